@@ -38,6 +38,7 @@ pub mod syntax {
     pub use crate::parse::contract::{Finding, check, strip_attributes};
     pub use crate::parse::modules::{ItemId, ModuleId, Modules, Resolved, encoding, segments_of};
     pub use crate::source::{Sources, Unreadable};
+    pub use crate::write::write_if_changed;
 }
 
 /// Generates everything from a file, with the defaults of [`configure`].

@@ -1,11 +1,11 @@
-//! `#[dd(…)]` as text, laid out as rustfmt does.
+//! Formats `#[dd(…)]` attributes as rustfmt does.
 
 use unicode_width::UnicodeWidthStr;
 
-/// The widest that several items between brackets may be on one line, in columns.
+/// Maximum width of an argument list on one line, in columns.
 const ITEMS: usize = 70;
 
-/// The widest that a line may be.
+/// Maximum line width, in columns.
 pub(super) const LINE: usize = 100;
 
 /// One item of an attribute.
@@ -13,12 +13,12 @@ pub(super) const LINE: usize = 100;
 pub(super) enum Item {
     /// `pk`, `type = "text"`.
     Plain(String),
-    /// `index(name = "a", columns(b))`: its name and what stands between the brackets.
+    /// A name with nested items: `index(name = "a", columns(b))`.
     List(String, Vec<Self>),
 }
 
 impl Item {
-    /// A sole word, or a text that is Rust already.
+    /// Creates an item from Rust source text.
     pub(super) fn plain(text: impl Into<String>) -> Self {
         Self::Plain(text.into())
     }
@@ -33,7 +33,7 @@ impl Item {
         Self::Plain(format!("{name} = {}", literal(text)))
     }
 
-    /// The word that it begins with.
+    /// Returns the item's leading word.
     pub(super) fn name(&self) -> &str {
         match self {
             Self::Plain(text) => text.split([' ', '(']).next().unwrap_or_default(),
@@ -41,7 +41,7 @@ impl Item {
         }
     }
 
-    /// Its place among others: the primary key comes first, the comment last.
+    /// Returns the sort key: the primary key comes first, the comment last.
     pub(super) fn rank(&self) -> usize {
         const FIRST: &[&str] = &[
             "name",
@@ -64,7 +64,7 @@ impl Item {
         }
     }
 
-    /// On one line.
+    /// Formats the item on one line.
     pub(super) fn one_line(&self) -> String {
         match self {
             Self::Plain(text) => text.clone(),
@@ -72,7 +72,7 @@ impl Item {
         }
     }
 
-    /// On as many lines as it needs, when there is so much room on the first.
+    /// Formats the item, on several lines if it is wider than `room` columns.
     fn laid_out(&self, indent: usize, room: usize) -> String {
         match self {
             Self::Plain(text) => text.clone(),
@@ -84,12 +84,12 @@ impl Item {
     }
 }
 
-/// A text as a Rust literal.
+/// Returns the text as a Rust string literal.
 pub(super) fn literal(text: &str) -> String {
     format!("{text:?}")
 }
 
-/// `#[name(…)]`; lines behind the first are indented by this many columns.
+/// Formats `#[name(…)]`. Continuation lines are indented by `indent` columns.
 pub(super) fn attribute(name: &str, items: &[Item], indent: usize) -> String {
     let room = LINE.saturating_sub(indent + "#[()]".len() + name.len() + 1);
     format!("#[{name}({})]", laid_out(items, indent, room))
@@ -99,7 +99,7 @@ fn arguments(items: &[Item]) -> String {
     items.iter().map(Item::one_line).collect::<Vec<_>>().join(", ")
 }
 
-/// What stands between the brackets: on one line, or each item on its own.
+/// Formats an argument list on one line, or with one item per line.
 fn laid_out(items: &[Item], indent: usize, room: usize) -> String {
     let line = arguments(items);
     let widest = if items.len() == 1 { room } else { room.min(ITEMS) };

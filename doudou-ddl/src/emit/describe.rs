@@ -1,4 +1,4 @@
-//! A table as the struct that says the same: names, types and what attributes have to say.
+//! Derives the names, types and attributes of a struct from a table.
 
 use std::collections::BTreeMap;
 
@@ -10,33 +10,30 @@ use crate::model::{Column, ColumnType, Server, Table, TableOptions};
 use crate::normalise;
 use crate::parse::{column_name, snake_case};
 
-/// What the structs around a table are called, and who is spoken to.
+/// The names in use and the server, shared while structs are generated.
 #[derive(Debug)]
-pub(super) struct Surroundings<'a> {
-    /// What the names of tables begin with.
+pub(super) struct NamingContext<'a> {
+    /// The table name prefix.
     pub(super) prefix: &'a str,
     /// The server that the tables come from.
     pub(super) server: &'a Server,
-    /// Table → its struct.
+    /// Struct name by table name.
     pub(super) structs: BTreeMap<String, String>,
-    /// The names of types that are taken.
+    /// The type names in use.
     pub(super) types: Names,
 }
 
 /// A struct for a table.
 #[derive(Debug)]
 pub(super) struct Struct {
-    /// Its name.
     pub(super) name: String,
-    /// Its doc comment.
     pub(super) doc: Option<String>,
-    /// What it says of the table as a whole.
+    /// Attributes for the table options.
     pub(super) options: Vec<Item>,
-    /// Keys and checks that don't stand on fields.
+    /// Keys and checks declared on the struct instead of a field.
     pub(super) keys: Vec<Item>,
-    /// The columns.
     pub(super) fields: Vec<Field>,
-    /// Those of its columns that are enums.
+    /// The enums generated for `ENUM` columns.
     pub(super) enums: Vec<Enum>,
 }
 
@@ -45,33 +42,30 @@ pub(super) struct Struct {
 pub(super) struct Field {
     /// The column's name.
     pub(super) column: String,
-    /// Its own name, `r#` included.
+    /// The field name, including `r#`.
     pub(super) name: String,
-    /// Its doc comment.
     pub(super) doc: Option<String>,
-    /// Whether it has to say how the column is called.
+    /// Whether the field needs a rename attribute.
     pub(super) renamed: bool,
-    /// What it says of the column.
+    /// The `#[dd(…)]` items of the field.
     pub(super) items: Vec<Item>,
-    /// What its values are.
+    /// The field type without `Option`.
     pub(super) ty: RustType,
-    /// Whether they may be missing.
     pub(super) nullable: bool,
 }
 
 /// An enum for the members of a column.
 #[derive(Debug)]
 pub(super) struct Enum {
-    /// Its name.
     pub(super) name: String,
-    /// Its variants, each with the member that it stands for.
+    /// Pairs of variant name and `ENUM` member.
     pub(super) variants: Vec<(String, String)>,
 }
 
-/// The struct for a table.
-pub(super) fn describe(table: &Table, around: &mut Surroundings<'_>) -> Struct {
-    let mut described = without_keys(table, around);
-    let mut keys = keys::place(table, around);
+/// Describes a table as a struct.
+pub(super) fn describe(table: &Table, naming: &mut NamingContext<'_>) -> Struct {
+    let mut described = without_keys(table, naming);
+    let mut keys = keys::place(table, naming);
     for field in &mut described.fields {
         field.items.extend(keys.fields.remove(&field.column).unwrap_or_default());
         field.items.sort_by_key(Item::rank);
@@ -80,23 +74,23 @@ pub(super) fn describe(table: &Table, around: &mut Surroundings<'_>) -> Struct {
     described
 }
 
-/// The struct for a table, its keys and checks aside.
-pub(super) fn without_keys(table: &Table, around: &mut Surroundings<'_>) -> Struct {
-    let name = around.structs.get(&table.name).cloned().unwrap_or_default();
-    let canonical = normalise::canonical(table, around.server);
-    let stripped = stripped(&table.name, around.prefix);
+/// Describes a table as a struct, without keys and checks.
+pub(super) fn without_keys(table: &Table, naming: &mut NamingContext<'_>) -> Struct {
+    let name = naming.structs.get(&table.name).cloned().unwrap_or_default();
+    let canonical = normalise::canonical(table, naming.server);
+    let stripped = stripped(&table.name, naming.prefix);
     let mut options = Vec::new();
     if snake_case(&name) != stripped {
         options.push(Item::text("name", &exact_if_odd(&table.name, stripped)));
     }
-    options.extend(said_of_table(table, &canonical.options, around.server));
-    let (doc, comment) = told(&table.options.comment);
+    options.extend(table_attributes(table, &canonical.options, naming.server));
+    let (doc, comment) = doc_or_attribute(&table.options.comment);
     options.extend(comment);
     let mut described =
         Struct { name, doc, options, keys: Vec::new(), fields: Vec::new(), enums: Vec::new() };
     let mut fields = Names::default();
     for column in &table.columns {
-        let mut field = field(&described.name, column, &canonical, around);
+        let mut field = field(&described.name, column, &canonical, naming);
         field.call(fields.unique(field.name.clone(), "_"));
         if let ColumnType::Enum(members) = &column.ty {
             described.enums.push(Enum { name: field.ty.name.clone(), variants: variants(members) });
@@ -107,7 +101,7 @@ pub(super) fn without_keys(table: &Table, around: &mut Surroundings<'_>) -> Stru
 }
 
 impl Field {
-    /// Gives it a name, by which its column is found or not.
+    /// Sets the field name and records whether it needs a rename attribute.
     pub(super) fn call(&mut self, name: String) {
         self.renamed = column_name(name.trim_start_matches("r#")) != self.column;
         self.name = name;
@@ -118,15 +112,15 @@ fn field(
     of_struct: &str,
     column: &Column,
     canonical: &Table,
-    around: &mut Surroundings<'_>,
+    naming: &mut NamingContext<'_>,
 ) -> Field {
     let of_enum = match column.ty {
-        ColumnType::Enum(_) => around.types.unique(names::of_enum(of_struct, &column.name), ""),
+        ColumnType::Enum(_) => naming.types.unique(names::of_enum(of_struct, &column.name), ""),
         _ => String::new(),
     };
     let ty = types::rust_type(&column.ty, &of_enum);
-    let (doc, comment) = told(&column.comment);
-    let mut items = said_of_column(column, &ty, &canonical.options, around.server);
+    let (doc, comment) = doc_or_attribute(&column.comment);
+    let mut items = column_attributes(column, &ty, &canonical.options, naming.server);
     items.extend(comment);
     Field {
         column: column.name.clone(),
@@ -139,8 +133,8 @@ fn field(
     }
 }
 
-/// What a field says of its column, keys and the comment excepted.
-fn said_of_column(
+/// Returns the attributes of a column, except keys and the comment.
+fn column_attributes(
     column: &Column,
     ty: &RustType,
     of_table: &TableOptions,
@@ -151,7 +145,7 @@ fn said_of_column(
         items.push(Item::plain("auto"));
     }
     items.extend(types::stated(&column.ty, ty, server).map(|ty| Item::text("type", &ty)));
-    // MySQL shows the collation alone of a column that has it from its table.
+    // MySQL shows a collation without a charset when the column inherits it from the table.
     let inherited = column.charset.is_none() && column.collation == of_table.collation;
     if !inherited {
         items.extend(charset(column.charset.as_deref(), column.collation.as_deref(), server));
@@ -173,7 +167,8 @@ fn said_of_column(
     items
 }
 
-/// A collation says its charset; the charset alone says its default collation.
+/// Returns the one attribute needed: a collation implies its charset, and a charset implies its
+/// default collation.
 fn charset(charset: Option<&str>, collation: Option<&str>, server: &Server) -> Option<Item> {
     let Some(collation) = collation else {
         return charset.map(|charset| Item::text("charset", charset));
@@ -185,13 +180,13 @@ fn charset(charset: Option<&str>, collation: Option<&str>, server: &Server) -> O
     })
 }
 
-/// What a struct says of its table, the comment excepted.
-fn said_of_table(table: &Table, meant: &TableOptions, server: &Server) -> Vec<Item> {
+/// Returns the attributes of a table, except the comment.
+fn table_attributes(table: &Table, meant: &TableOptions, server: &Server) -> Vec<Item> {
     let mut items = Vec::new();
     if let Some(engine) = meant.engine.as_deref().filter(|engine| *engine != server.engine) {
         items.push(Item::text("engine", engine));
     }
-    // A struct that names no charset is reckoned with 4 bytes a character, which may be too wide.
+    // Size checks assume 4 bytes per character unless the struct names a charset.
     let wide = server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
     let inherited = meant.collation.as_deref() == Some(&*server.collation);
     if !(inherited && wide) {
@@ -209,9 +204,9 @@ fn said_of_table(table: &Table, meant: &TableOptions, server: &Server) -> Vec<It
     items
 }
 
-/// A comment as a doc comment or, when that can't hold it to the letter, as an item.
-pub(super) fn told(comment: &str) -> (Option<String>, Option<Item>) {
-    // rustc refuses marks of direction in comments, and a carriage return in docs.
+/// Converts an SQL comment to a doc comment, or to an attribute if a doc comment would change it.
+pub(super) fn doc_or_attribute(comment: &str) -> (Option<String>, Option<Item>) {
+    // rustc rejects bidirectional controls in comments and carriage returns in doc comments.
     let odd =
         |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     match comment {
@@ -223,7 +218,7 @@ pub(super) fn told(comment: &str) -> (Option<String>, Option<Item>) {
     }
 }
 
-/// The variants for the members of an enum, each name once.
+/// Returns a unique variant name for each `ENUM` member.
 pub(super) fn variants(members: &[String]) -> Vec<(String, String)> {
     let mut names = Names::default();
     let variant = |member: &String| {
@@ -238,7 +233,7 @@ pub(super) fn stripped<'a>(table: &'a str, prefix: &str) -> &'a str {
     table.strip_prefix(prefix).unwrap_or(table)
 }
 
-/// A name as attributes have it: without the prefix, or `=` and all of it.
+/// Returns a table name for an attribute: without the prefix, or `=` followed by the full name.
 pub(super) fn exact_if_odd(table: &str, stripped: &str) -> String {
     match stripped.starts_with('=') || stripped.is_empty() {
         true => format!("={table}"),

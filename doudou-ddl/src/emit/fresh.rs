@@ -1,36 +1,36 @@
-//! A folder of structs from nothing.
+//! Generates a new domain folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::describe::{Struct, Surroundings, describe, stripped};
+use super::describe::{NamingContext, Struct, describe, stripped};
 use super::names::{self, Names};
 use super::{module, render};
 use crate::model::{Schema, Server, Table};
 
-/// A file of the folder of structs.
+/// A generated source file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
-    /// Its name, with `.rs`.
+    /// The file name, including `.rs`.
     pub name: String,
-    /// Its text.
+    /// The source text.
     pub text: String,
 }
 
-/// The structs for the tables that begin with the prefix: a file for each, and `mod.rs`.
+/// Generates a file for each table whose name begins with `prefix`, and `mod.rs`.
 ///
-/// What a struct means on this server without saying so isn't said. Parsed, the files give these
-/// tables again.
+/// Attributes that equal the server's defaults are omitted. Parsing the files gives the same
+/// tables.
 #[must_use]
 pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
-    let mut around = Surroundings::new(prefix, server);
+    let mut naming = NamingContext::new(prefix, server);
     let tables = claimed(prefix, actual);
-    around.name_structs(&tables);
+    naming.name_structs(&tables);
     let mut modules = Names::default();
     let mut files = Vec::with_capacity(tables.len() + 1);
     let mut lines = module::Lines::default();
     for table in tables {
         let name = of_module(table, prefix, &mut modules);
-        let described = describe(table, &mut around);
+        let described = describe(table, &mut naming);
         lines.add(&name, &types(&described));
         files.push(File {
             name: format!("{name}.rs"),
@@ -57,8 +57,8 @@ pub(super) fn types(described: &Struct) -> BTreeSet<&str> {
     enums.chain([&*described.name]).collect()
 }
 
-impl<'a> Surroundings<'a> {
-    /// Where no struct is named yet.
+impl<'a> NamingContext<'a> {
+    /// Creates a context without any struct names.
     pub(super) fn new(prefix: &'a str, server: &'a Server) -> Self {
         Self { prefix, server, structs: BTreeMap::new(), types: Names::default() }
     }

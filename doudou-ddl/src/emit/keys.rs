@@ -1,25 +1,25 @@
-//! Keys and checks: which of them stand on a field, which on the struct, and how.
+//! Writes keys and checks as attributes of fields or of the struct.
 
 use std::collections::BTreeMap;
 
 use super::attribute::{Item, literal};
-use super::describe::{Surroundings, exact_if_odd};
+use super::describe::{NamingContext, exact_if_odd};
 use crate::model::{
     Action, Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name,
 };
 
-/// Where the keys and checks of a table are said.
+/// The key and check attributes of a table.
 #[derive(Debug, Default)]
 pub(super) struct Placed {
-    /// On the struct.
+    /// Attributes of the struct.
     pub(super) of_table: Vec<Item>,
-    /// Column → what its field says.
+    /// Attributes of the fields, by column name.
     pub(super) fields: BTreeMap<String, Vec<Item>>,
 }
 
-/// Places them so that their order is the table's: what stands on the struct comes first, then
-/// one field after the other.
-pub(super) fn place(table: &Table, around: &Surroundings<'_>) -> Placed {
+/// Distributes keys and checks so that parsing restores their order: struct attributes first, then
+/// the fields in order.
+pub(super) fn place(table: &Table, naming: &NamingContext<'_>) -> Placed {
     let mut placed = Placed::default();
     if let Some(key) = &table.primary_key {
         match on_fields(key, table) {
@@ -29,7 +29,7 @@ pub(super) fn place(table: &Table, around: &Surroundings<'_>) -> Placed {
                         .fields
                         .entry(column)
                         .or_default()
-                        .push(said("pk", options(key).collect()));
+                        .push(word_or_list("pk", options(key).collect()));
                 }
             }
             false => placed
@@ -48,9 +48,9 @@ pub(super) fn place(table: &Table, around: &Surroundings<'_>) -> Placed {
         match (&*key.columns, &*key.references) {
             ([column], [referenced]) if table.column(column).is_some() => {
                 let column = spelled(table, column);
-                placed.fields.entry(column).or_default().push(references(key, referenced, around));
+                placed.fields.entry(column).or_default().push(references(key, referenced, naming));
             }
-            _ => placed.of_table.push(foreign_key(key, around)),
+            _ => placed.of_table.push(foreign_key(key, naming)),
         }
     }
     for check in &table.checks {
@@ -78,11 +78,11 @@ fn columns_of(table: &Table, index: &Index) -> Vec<String> {
     index.columns().map(|column| spelled(table, column)).collect()
 }
 
-/// Whether `pk` on each of its columns says all of a primary key.
+/// Whether `pk` on each field fully describes the primary key.
 fn on_fields(key: &Index, table: &Table) -> bool {
     let plain = key.parts.iter().all(|part| part.prefix.is_none() && !part.descending);
-    let says_no_more = key.parts.len() == 1 || options(key).next().is_none();
-    plain && says_no_more && key.columns().map(|column| position(table, column)).is_sorted()
+    let declares_no_more = key.parts.len() == 1 || options(key).next().is_none();
+    plain && declares_no_more && key.columns().map(|column| position(table, column)).is_sorted()
 }
 
 fn position(table: &Table, column: &str) -> usize {
@@ -90,7 +90,7 @@ fn position(table: &Table, column: &str) -> usize {
     at.unwrap_or(usize::MAX)
 }
 
-/// The sole column of an index that a field can say.
+/// Returns the column of a single-column index that can be declared on its field.
 fn own_column(table: &Table, index: &Index) -> Option<String> {
     match &*index.parts {
         [IndexPart { key: IndexKey::Column(column), .. }] if table.column(column).is_some() => {
@@ -100,8 +100,8 @@ fn own_column(table: &Table, index: &Index) -> Option<String> {
     }
 }
 
-/// Where the indexes that stand on fields begin: the longest end of the list that keeps its order
-/// when the fields say it.
+/// Returns the start of the longest suffix of the indexes that keeps its order when declared on
+/// fields.
 fn tail(table: &Table) -> usize {
     let mut last = usize::MAX;
     let mut tail = table.indexes.len();
@@ -125,7 +125,7 @@ fn kind(index: &Index) -> &'static str {
     }
 }
 
-/// `index(name = "…")` of a field, `index` when it has the name that it would get.
+/// Writes a field's index as `index(name = "…")`, or as `index` if it has the default name.
 fn on_field(index: &Index) -> Item {
     let mut items = Vec::new();
     let default = index.columns().next().map(|column| format!("{column}_idx"));
@@ -139,11 +139,11 @@ fn on_field(index: &Index) -> Item {
         }
     }
     items.extend(options(index));
-    said(kind(index), items)
+    word_or_list(kind(index), items)
 }
 
-/// A word, with brackets when it says more.
-fn said(word: &str, items: Vec<Item>) -> Item {
+/// Writes `word`, or `word(items)` if there are items.
+fn word_or_list(word: &str, items: Vec<Item>) -> Item {
     match items.is_empty() {
         true => Item::plain(word),
         false => Item::list(word, items),
@@ -170,7 +170,7 @@ fn parts(parts: &[IndexPart]) -> impl Iterator<Item = Item> {
     })
 }
 
-/// What an index says beyond its columns.
+/// Returns the options of an index.
 fn options(index: &Index) -> impl Iterator<Item = Item> {
     let comment = Some(&*index.comment).filter(|comment| !comment.is_empty());
     let texts = [
@@ -183,7 +183,7 @@ fn options(index: &Index) -> impl Iterator<Item = Item> {
     texts.chain(size).chain(index.invisible.then(|| Item::plain("invisible")))
 }
 
-/// A name of a column inside of brackets: a word where it is one, else a text.
+/// Writes a column name as an identifier if possible, otherwise as a string literal.
 fn word(name: &str) -> String {
     match syn::parse_str::<syn::Ident>(name) {
         Ok(_) => name.to_owned(),
@@ -191,12 +191,12 @@ fn word(name: &str) -> String {
     }
 }
 
-/// The table referred to, as its struct or by name.
-fn referred(key: &ForeignKey, around: &Surroundings<'_>) -> String {
-    if let (None, Some(name)) = (&key.database, around.structs.get(&key.table)) {
+/// Writes the referenced table as its struct name or its table name.
+fn referred(key: &ForeignKey, naming: &NamingContext<'_>) -> String {
+    if let (None, Some(name)) = (&key.database, naming.structs.get(&key.table)) {
         return name.clone();
     }
-    let name = match key.table.strip_prefix(around.prefix) {
+    let name = match key.table.strip_prefix(naming.prefix) {
         Some(stripped) => exact_if_odd(&key.table, stripped),
         None => format!("={}", key.table),
     };
@@ -204,8 +204,8 @@ fn referred(key: &ForeignKey, around: &Surroundings<'_>) -> String {
 }
 
 /// `references(Dept.id, …)` of a field.
-fn references(key: &ForeignKey, referenced: &str, around: &Surroundings<'_>) -> Item {
-    let target = format!("{}.{}", referred(key, around), word(referenced));
+fn references(key: &ForeignKey, referenced: &str, naming: &NamingContext<'_>) -> Item {
+    let target = format!("{}.{}", referred(key, naming), word(referenced));
     let mut items = vec![Item::plain(target)];
     if crate::parse::foreign_key_name(&key.columns, &key.table, &key.references) != key.name {
         items.push(Item::text("name", &key.name));
@@ -214,23 +214,23 @@ fn references(key: &ForeignKey, referenced: &str, around: &Surroundings<'_>) -> 
     Item::list("references", items)
 }
 
-fn foreign_key(key: &ForeignKey, around: &Surroundings<'_>) -> Item {
+fn foreign_key(key: &ForeignKey, naming: &NamingContext<'_>) -> Item {
     let words =
         |names: &[String]| names.iter().map(|name| word(name)).collect::<Vec<_>>().join(", ");
     let mut items = vec![
         Item::text("name", &key.name),
         Item::plain(format!("columns({})", words(&key.columns))),
-        Item::plain(format!("references({}({}))", referred(key, around), words(&key.references))),
+        Item::plain(format!("references({}({}))", referred(key, naming), words(&key.references))),
     ];
     items.extend(rules(key));
     Item::list("foreign_key", items)
 }
 
-/// What a foreign key says beyond its columns.
+/// Returns the options of a foreign key.
 fn rules(key: &ForeignKey) -> impl Iterator<Item = Item> {
-    let said = |name, action: Option<Action>| Some((name, action?.as_sql().to_lowercase()));
+    let declared = |name, action: Option<Action>| Some((name, action?.as_sql().to_lowercase()));
     let database = key.database.clone().map(|database| ("database", database));
-    [database, said("on_delete", key.on_delete), said("on_update", key.on_update)]
+    [database, declared("on_delete", key.on_delete), declared("on_update", key.on_update)]
         .into_iter()
         .flatten()
         .map(|(name, text)| Item::text(name, &text))

@@ -1,4 +1,4 @@
-//! Structs written from tables: new files, and edits of those that are there.
+//! Generates structs from tables, as new files or as edits of existing files.
 
 mod attribute;
 mod describe;

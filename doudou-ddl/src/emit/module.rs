@@ -1,4 +1,4 @@
-//! `mod.rs`: a line for each module, and one for what it declares.
+//! Generates `mod.rs`: module declarations and re-exports.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -37,8 +37,8 @@ impl fmt::Display for Lines {
     }
 }
 
-/// The order of imports in the style of the edition 2024: numbers by their value, underscores
-/// before all else. That of modules is the one of their bytes.
+/// Compares imports as rustfmt's 2024 style does: numbers by value, underscores first. Modules are
+/// sorted bytewise instead.
 pub(super) fn order(one: &str, other: &str) -> Ordering {
     let (mut a, mut b) = (one, other);
     loop {
@@ -65,7 +65,7 @@ pub(super) fn order(one: &str, other: &str) -> Ordering {
     }
 }
 
-/// The digits at the beginning, and what follows.
+/// Splits off the leading digits.
 fn number(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     text.split_at(end)

@@ -1,8 +1,8 @@
-//! Names of Rust for those of MySQL: legal, in Rust's style, and each once.
+//! Converts MySQL names to valid, idiomatic and unique Rust names.
 
 use std::collections::BTreeSet;
 
-/// Names that mean something else in the files that are written.
+/// Names that generated files use for other purposes.
 const TAKEN: &[&str] = &[
     "BigDecimal",
     "Box",
@@ -25,7 +25,8 @@ const TAKEN: &[&str] = &[
 
 /// The words of a name: `userID_2` → `user`, `ID`, `2`.
 ///
-/// What can't stand in an identifier parts words, and so does a capital behind a small letter.
+/// Words are split at characters that are invalid in identifiers and at a capital after a lowercase
+/// letter.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut before = ' ';
@@ -43,7 +44,7 @@ fn words(name: &str) -> Vec<String> {
     words
 }
 
-/// Whether a character can stand inside of an identifier.
+/// Whether a character is valid within an identifier.
 fn is_legal(c: char) -> bool {
     match c.is_ascii() {
         true => c.is_ascii_alphanumeric() || c == '_',
@@ -52,11 +53,11 @@ fn is_legal(c: char) -> bool {
 }
 
 fn is_identifier(name: &str) -> bool {
-    // A keyword since the edition 2024, which syn lets pass.
+    // `gen` is a keyword since edition 2024, but syn accepts it.
     name != "gen" && syn::parse_str::<syn::Ident>(name).is_ok()
 }
 
-/// `group by` → `GroupBy`; `otherwise` when nothing of the name can be said in Rust.
+/// Converts `group by` to `GroupBy`. Returns `otherwise` if the name has no valid character.
 pub(super) fn upper_camel(name: &str, otherwise: &str) -> String {
     let mut camel = String::with_capacity(name.len());
     for word in words(name) {
@@ -95,12 +96,12 @@ pub(super) fn of_struct(table: &str) -> String {
     }
 }
 
-/// The name of an enum that stands for a column.
+/// Returns the name of the enum for an `ENUM` column.
 pub(super) fn of_enum(of_struct: &str, column: &str) -> String {
     format!("{of_struct}{}", upper_camel(column, "Column"))
 }
 
-/// The name of a table's module, which is a file's too: rustc finds no others than those in ASCII.
+/// Returns a table's module name. It is ASCII because rustc requires that of module files.
 pub(super) fn of_module(table: &str) -> String {
     let ascii = table.chars().fold(String::new(), |mut name, c| {
         match c.is_ascii() || !is_legal(c) {
@@ -119,7 +120,7 @@ pub(super) fn of_module(table: &str) -> String {
 
 /// The name of a column's field, `r#` included.
 pub(super) fn of_field(column: &str) -> String {
-    // What rustc takes for snake case stays to the letter.
+    // A name that rustc accepts as snake case is unchanged.
     let small = column.chars().all(|c| is_legal(c) && !c.is_uppercase());
     let snake = match small && !column.trim_matches('_').contains("__") {
         true => column.to_owned(),
@@ -142,18 +143,18 @@ fn snake(name: &str, otherwise: &str) -> String {
     }
 }
 
-/// Hands out each name once.
+/// A set of names in use.
 #[derive(Debug, Default)]
 pub(super) struct Names(BTreeSet<String>);
 
 impl Names {
-    /// Says that a name is taken.
+    /// Reserves a name.
     pub(super) fn take(&mut self, name: &str) {
         self.0.insert(name.to_lowercase());
     }
 
-    /// This name, or the first of `name_2`, `name_3` … that is free. Capitals don't tell names
-    /// apart: file systems mix them up.
+    /// Reserves and returns the first unused of `name`, `name_2`, `name_3` … Case is ignored, as
+    /// some file systems ignore it.
     pub(super) fn unique(&mut self, name: String, separator: &str) -> String {
         let mut free = name;
         let base = free.trim_end_matches('_').to_owned();

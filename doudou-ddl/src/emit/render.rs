@@ -1,4 +1,4 @@
-//! The text of a file.
+//! Renders struct descriptions as source text.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -9,7 +9,7 @@ use super::attribute::{Item, LINE, attribute};
 use super::describe::{Enum, Field, Struct};
 use super::module;
 
-/// The file of these structs.
+/// Renders a file that contains the structs.
 pub(super) fn file(structs: &[Struct]) -> String {
     let mut text = String::new();
     for (from, names) in imports(structs) {
@@ -42,7 +42,7 @@ fn of_struct(described: &Struct) -> String {
     text
 }
 
-/// What the types of structs need, by where it comes from.
+/// Returns the names that the structs must import, by crate.
 fn imports(structs: &[Struct]) -> BTreeMap<&'static str, BTreeSet<&'static str>> {
     let fields = structs.iter().flat_map(|described| &described.fields);
     let of_fields = fields.flat_map(|field| field.ty.imports);
@@ -53,7 +53,7 @@ fn imports(structs: &[Struct]) -> BTreeMap<&'static str, BTreeSet<&'static str>>
     imports
 }
 
-/// `use a::{B, C};`, as `how` says `pub ` or nothing; broken where it is too long.
+/// Renders `use a::{B, C};`, wrapped if it is too long. `how` is `"pub "` or empty.
 pub(super) fn import(how: &str, from: &str, names: &BTreeSet<&str>) -> String {
     let mut names: Vec<_> = names.iter().copied().collect();
     names.sort_by(|one, other| module::order(one, other));
@@ -79,7 +79,7 @@ pub(super) fn import(how: &str, from: &str, names: &BTreeSet<&str>) -> String {
     text
 }
 
-/// A field with all that stands above it, ending with its line.
+/// Renders a field with its docs, its attributes and a trailing newline.
 pub(super) fn field(field: &Field, indent: &str) -> String {
     let mut text = docs(field.doc.as_deref(), indent);
     if field.renamed {
@@ -101,7 +101,7 @@ pub(super) fn field(field: &Field, indent: &str) -> String {
     text
 }
 
-/// An enum with its derives.
+/// Renders an enum with its derives.
 pub(super) fn of_enum(described: &Enum) -> String {
     let mut text = "#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]\n".to_owned();
     let _ = writeln!(text, "pub enum {} {{", described.name);
@@ -112,7 +112,7 @@ pub(super) fn of_enum(described: &Enum) -> String {
     text
 }
 
-/// A variant, with its member where it isn't called so.
+/// Renders a variant, with a rename attribute if its name differs from the `ENUM` member.
 pub(super) fn variant(name: &str, member: &str, indent: &str) -> String {
     match name == member {
         true => format!("{indent}{name},\n"),
@@ -120,13 +120,13 @@ pub(super) fn variant(name: &str, member: &str, indent: &str) -> String {
     }
 }
 
-/// A variant with its member.
+/// Renders a variant with a rename attribute.
 pub(super) fn renamed_variant(name: &str, member: &str, indent: &str) -> String {
     let rename = attribute("sqlx", &[Item::text("rename", member)], indent.len());
     format!("{indent}{rename}\n{indent}{name},\n")
 }
 
-/// A doc comment, ending with its line.
+/// Renders a doc comment with a trailing newline.
 pub(super) fn docs(text: Option<&str>, indent: &str) -> String {
     text.map_or_else(String::new, |text| format!("{indent}/// {text}\n"))
 }

@@ -1,15 +1,15 @@
-//! The Rust type that holds a column's values and loses none of them.
+//! Maps column types to Rust types that can hold all their values.
 
 use crate::model::{ColumnType, IntegerKind, Server, Table};
 
 /// A Rust type for a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RustType {
-    /// Its name, once its imports are there: `DateTime<Utc>`.
+    /// The type as written after its imports: `DateTime<Utc>`.
     pub(super) name: String,
-    /// What it needs, with where from.
+    /// The required imports, as pairs of crate and name.
     pub(super) imports: &'static [(&'static str, &'static str)],
-    /// The type of a column whose field says nothing else.
+    /// The column type that this Rust type maps to by default.
     pub(super) column: Option<ColumnType>,
 }
 
@@ -38,7 +38,7 @@ pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
         }
         ColumnType::Bit(_) => RustType::integer("u64", IntegerKind::Big, true),
         ColumnType::Year => RustType::integer("u16", IntegerKind::Small, true),
-        // What rust_decimal holds: 96 bits.
+        // rust_decimal has a 96-bit mantissa, enough for 28 digits.
         ColumnType::Decimal { precision: ..=28, .. } => {
             let column =
                 ColumnType::Decimal { precision: 6, scale: 2, unsigned: false, zerofill: false };
@@ -70,7 +70,7 @@ pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
         ColumnType::Date => {
             RustType::new("NaiveDate", ColumnType::Date, &[("chrono", "NaiveDate")])
         }
-        // A time of MySQL may be negative, and longer than a day.
+        // A MySQL `TIME` may be negative or longer than a day.
         ColumnType::Time(_) => {
             RustType::new("TimeDelta", ColumnType::Time(0), &[("chrono", "TimeDelta")])
         }
@@ -105,7 +105,7 @@ fn integer(kind: IntegerKind, unsigned: bool) -> RustType {
     RustType::integer(name, column, unsigned)
 }
 
-/// What a field has to say of its column's type, if anything.
+/// Returns the `type` attribute's value if the column differs from the default mapping.
 pub(super) fn stated(ty: &ColumnType, rust: &RustType, server: &Server) -> Option<String> {
     let canonical = |ty: &ColumnType| canonical(ty, server);
     let meant = canonical(ty);

@@ -1,11 +1,11 @@
-//! Values and clauses as attributes have them.
+//! Formats SQL values and clauses for attributes.
 
 use super::attribute::Item;
 use super::types::RustType;
 use crate::model::{ColumnType, DefaultValue};
 use crate::sql;
 
-/// `default = …`: a value of Rust where there is one, SQL otherwise.
+/// Writes `default = …` as a Rust literal if possible, otherwise as SQL.
 pub(super) fn default(value: &DefaultValue, rust: &RustType, ty: &ColumnType) -> Item {
     let text = match value {
         DefaultValue::Literal(text) => match (&*rust.name, &**text) {
@@ -27,7 +27,7 @@ pub(super) fn default(value: &DefaultValue, rust: &RustType, ty: &ColumnType) ->
     Item::text("default", &text)
 }
 
-/// `CURRENT_TIMESTAMP`, with the digits behind the second.
+/// Writes `CURRENT_TIMESTAMP` with its fractional seconds precision.
 pub(super) fn current_timestamp(digits: u8) -> String {
     match digits {
         0 => "CURRENT_TIMESTAMP".to_owned(),
@@ -35,7 +35,7 @@ pub(super) fn current_timestamp(digits: u8) -> String {
     }
 }
 
-/// A clause that begins with `PARTITION BY`, without these words.
+/// Strips the leading `PARTITION BY` from a clause.
 pub(super) fn partition_by(clause: &str) -> String {
     let text = sql::canonical_expression(clause);
     match text.get(.."PARTITION BY ".len()) {
@@ -50,7 +50,7 @@ fn is_numeric(ty: &ColumnType) -> bool {
     matches!(ty, ColumnType::Integer { .. } | ColumnType::Decimal { .. } | ColumnType::Float { .. })
 }
 
-/// Whether a text is a number of Rust's, and the same one.
+/// Whether the text is a Rust number literal of the same value.
 fn is_number(text: &str) -> bool {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, "0"));

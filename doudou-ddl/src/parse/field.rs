@@ -1,4 +1,4 @@
-//! A field, as a column.
+//! Parses a struct field into a column.
 
 use doudou_build::syntax::{ItemId, ModuleId, docs, ident_text, segments_of};
 use proc_macro2::TokenTree;
@@ -6,7 +6,7 @@ use syn::{Lit, Type};
 
 use super::index::{self, IndexSyntax};
 use super::names::{RenameRule, column_name};
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 use super::reader::Reader;
 use super::reference::ReferenceSyntax;
 use super::registry::Target;
@@ -14,73 +14,74 @@ use super::syntax::{Item, Value, text};
 use super::{sql, sqlx, types};
 use crate::model::{Column, ColumnType, DefaultValue, Generated};
 
-/// What a field is to a table.
+/// The contribution of a field to its table.
 #[derive(Debug)]
 pub(super) enum Member {
     /// A column.
     Column(Box<Field>),
-    /// The fields of another struct, in its place.
-    Embed(ItemId, Place),
+    /// An embedded struct, whose fields become columns at this position.
+    Embed(ItemId, SourceSpan),
 }
 
-/// A field that is a column, with everything that it says of keys.
+/// A column with the keys and constraints declared on its field.
 #[derive(Debug)]
 pub(super) struct Field {
     pub(super) ident: String,
     pub(super) column: Column,
-    pub(super) places: ColumnPlaces,
+    pub(super) places: ColumnSpans,
     pub(super) indexes: Vec<IndexSyntax>,
     pub(super) references: Vec<ReferenceSyntax>,
-    pub(super) check: Option<Said<String>>,
+    pub(super) check: Option<Declared<String>>,
 }
 
-/// Where a column says what; what it doesn't say is where its name is.
+/// Source locations of a column's attributes. An absent attribute has the location of the field
+/// name.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct ColumnPlaces {
-    pub(super) name: Place,
-    pub(super) ty: Place,
-    pub(super) default: Place,
-    pub(super) auto: Place,
-    pub(super) on_update: Place,
-    pub(super) renamed_from: Place,
-    pub(super) comment: Place,
+pub(super) struct ColumnSpans {
+    pub(super) name: SourceSpan,
+    pub(super) ty: SourceSpan,
+    pub(super) default: SourceSpan,
+    pub(super) auto: SourceSpan,
+    pub(super) on_update: SourceSpan,
+    pub(super) renamed_from: SourceSpan,
+    pub(super) comment: SourceSpan,
 }
 
-/// What `#[dd(…)]` says of a field.
+/// The `#[dd(…)]` attributes of a field.
 #[derive(Default)]
 struct Attributes {
-    name: Option<Said<String>>,
-    rename_from: Option<Said<String>>,
-    comment: Option<Said<String>>,
-    charset: Option<Said<String>>,
-    collation: Option<Said<String>>,
-    ty: Option<Said<String>>,
-    default: Option<Said<Option<DefaultValue>>>,
-    on_update: Option<Said<u8>>,
-    extra: Option<Said<String>>,
-    generated: Option<Said<String>>,
-    check: Option<Said<String>>,
-    srid: Option<Said<u32>>,
-    auto: Option<Place>,
-    null: Option<Place>,
-    not_null: Option<Place>,
-    unsigned: Option<Place>,
-    zerofill: Option<Place>,
-    invisible: Option<Place>,
-    stored: Option<Place>,
-    embed: Option<Place>,
-    skip: Option<Place>,
+    name: Option<Declared<String>>,
+    rename_from: Option<Declared<String>>,
+    comment: Option<Declared<String>>,
+    charset: Option<Declared<String>>,
+    collation: Option<Declared<String>>,
+    ty: Option<Declared<String>>,
+    default: Option<Declared<Option<DefaultValue>>>,
+    on_update: Option<Declared<u8>>,
+    extra: Option<Declared<String>>,
+    generated: Option<Declared<String>>,
+    check: Option<Declared<String>>,
+    srid: Option<Declared<u32>>,
+    auto: Option<SourceSpan>,
+    null: Option<SourceSpan>,
+    not_null: Option<SourceSpan>,
+    unsigned: Option<SourceSpan>,
+    zerofill: Option<SourceSpan>,
+    invisible: Option<SourceSpan>,
+    stored: Option<SourceSpan>,
+    embed: Option<SourceSpan>,
+    skip: Option<SourceSpan>,
     indexes: Vec<IndexSyntax>,
     references: Vec<ReferenceSyntax>,
 }
 
 impl Attributes {
     fn read(reader: &mut Reader, module: ModuleId, field: &syn::Field) -> Self {
-        let mut said = Self::default();
+        let mut declared = Self::default();
         for item in reader.items(module, &field.attrs, Target::Field) {
-            said.read_item(&item, &mut reader.problems);
+            declared.read_item(&item, &mut reader.problems);
         }
-        said
+        declared
     }
 
     fn read_item(&mut self, item: &Item, problems: &mut Vec<Problem>) {
@@ -97,9 +98,9 @@ impl Attributes {
             "type" => self.ty = item.text(problems),
             "default" => self.default = default(item, problems),
             "on_update" => {
-                self.on_update = item.text(problems).and_then(|said| {
-                    let value = sql::on_update(&said, problems)?;
-                    Some(Said { value, place: said.place })
+                self.on_update = item.text(problems).and_then(|declared| {
+                    let value = sql::on_update(&declared, problems)?;
+                    Some(Declared { value, place: declared.place })
                 });
             }
             "extra" => self.extra = item.text(problems),
@@ -121,8 +122,8 @@ impl Attributes {
         }
     }
 
-    /// Whether it says anything of a column.
-    fn says_column(&self) -> Option<Place> {
+    /// Returns the location of an attribute that only applies to a column, if there is one.
+    fn declares_column(&self) -> Option<SourceSpan> {
         let texts = [
             &self.name,
             &self.rename_from,
@@ -144,27 +145,27 @@ impl Attributes {
             self.stored,
         ];
         let others = [
-            self.default.as_ref().map(|said| said.place),
-            self.on_update.as_ref().map(|said| said.place),
-            self.srid.as_ref().map(|said| said.place),
+            self.default.as_ref().map(|declared| declared.place),
+            self.on_update.as_ref().map(|declared| declared.place),
+            self.srid.as_ref().map(|declared| declared.place),
             self.indexes.first().map(|index| index.place),
             self.references.first().map(|reference| reference.place),
         ];
-        let texts = texts.into_iter().flatten().map(|said| said.place);
+        let texts = texts.into_iter().flatten().map(|declared| declared.place);
         texts.chain(flags.into_iter().flatten()).chain(others.into_iter().flatten()).next()
     }
 }
 
-/// `default = "'jack'"`, `default = 0`, `default = -1.5`, `default = true`.
-fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<Said<Option<DefaultValue>>> {
+/// Parses `default = "'jack'"`, `default = 0`, `default = -1.5` or `default = true`.
+fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<Declared<Option<DefaultValue>>> {
     let place = item.value_place();
     let Value::Assigned(tokens) = &item.value else {
         item.refuse("takes a value", "write `default = 0` or `default = \"'jack'\"`", problems);
         return None;
     };
-    if let Some(said) = text(item.place.module, tokens) {
-        let value = sql::default(&said, problems)?;
-        return Some(Said { value, place });
+    if let Some(declared) = text(item.place.module, tokens) {
+        let value = sql::default(&declared, problems)?;
+        return Some(Declared { value, place });
     }
     let literal = |token: &TokenTree| match token {
         TokenTree::Literal(literal) => match Lit::new(literal.clone()) {
@@ -191,16 +192,17 @@ fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<Said<Option<Defau
         let help = "write a number, `true`, `false`, or SQL in quotes: `default = \"'jack'\"`";
         item.refuse("takes a value", help, problems);
     }
-    Some(Said { value: Some(DefaultValue::Literal(value?)), place })
+    Some(Declared { value: Some(DefaultValue::Literal(value?)), place })
 }
 
-fn expression(item: &Item, problems: &mut Vec<Problem>) -> Option<Said<String>> {
-    let said = item.text(problems)?;
-    let value = sql::expression(&said, problems)?;
-    Some(Said { value, place: said.place })
+fn expression(item: &Item, problems: &mut Vec<Problem>) -> Option<Declared<String>> {
+    let declared = item.text(problems)?;
+    let value = sql::expression(&declared, problems)?;
+    Some(Declared { value, place: declared.place })
 }
 
-/// Reads a field of a struct whose columns sqlx renames by `rule`; `None` when it is no column.
+/// Parses a field. `rule` is the struct's `#[sqlx(rename_all)]`. Returns `None` if the field adds
+/// no column.
 pub(super) fn read(
     reader: &mut Reader,
     module: ModuleId,
@@ -208,69 +210,69 @@ pub(super) fn read(
     rule: Option<RenameRule>,
 ) -> Option<Member> {
     let ident = field.ident.as_ref()?;
-    let place = Place::new(module, ident.span());
+    let place = SourceSpan::new(module, ident.span());
     let ident = ident_text(ident);
     let sqlx = sqlx::child(&field.attrs);
-    let said = Attributes::read(reader, module, field);
-    if said.skip.is_some() || sqlx.skip {
+    let declared = Attributes::read(reader, module, field);
+    if declared.skip.is_some() || sqlx.skip {
         return None;
     }
-    if let Some(place) = said.embed.or(sqlx.flatten.then_some(place)) {
-        if let Some(column) = said.says_column() {
+    if let Some(place) = declared.embed.or(sqlx.flatten.then_some(place)) {
+        if let Some(column) = declared.declares_column() {
             reader.problems.push(
                 Problem::error(
                     column,
-                    format!("`{ident}` is embedded: it is no column of its own"),
+                    format!("`{ident}` is embedded and can't have column attributes"),
                 )
-                .help("say it on the field inside of the struct"),
+                .help("move the attribute to a field of the embedded struct"),
             );
         }
         return embed(reader, module, &field.ty, place);
     }
-    let name = name(&ident, place, &said, &sqlx, rule, &mut reader.problems);
+    let name = name(&ident, place, &declared, &sqlx, rule, &mut reader.problems);
     let rust = types::read(
         &mut reader.modules,
         &reader.named,
         module,
         sqlx.try_from.as_ref().unwrap_or(&field.ty),
     );
-    let ty_place = match &said.ty {
+    let ty_place = match &declared.ty {
         Some(ty) => ty.place,
         None => types::place_of(module, &field.ty),
     };
     let problems = &mut reader.problems;
-    let ty = match &said.ty {
+    let ty = match &declared.ty {
         Some(ty) => sql::column_type(ty, problems),
         None if sqlx.json => Some(ColumnType::Json),
         None => rust.column.map_err(|problem| problems.push(*problem)).ok(),
     };
-    // What was refused is checked no further.
+    // A rejected type gets a placeholder, which later checks skip.
     let mut column = Column::new(name.value, ty.unwrap_or(ColumnType::Other(String::new())));
-    column.nullable = (rust.nullable || said.null.is_some()) && said.not_null.is_none();
-    let at = |place: Option<Place>| place.unwrap_or(name.place);
-    let mut places = ColumnPlaces {
+    column.nullable = (rust.nullable || declared.null.is_some()) && declared.not_null.is_none();
+    let at = |place: Option<SourceSpan>| place.unwrap_or(name.place);
+    let mut places = ColumnSpans {
         name: name.place,
         ty: ty_place,
-        default: at(said.default.as_ref().map(|said| said.place)),
-        auto: at(said.auto),
-        on_update: at(said.on_update.as_ref().map(|said| said.place)),
-        renamed_from: at(said.rename_from.as_ref().map(|said| said.place)),
-        comment: at(said.comment.as_ref().map(|said| said.place)),
+        default: at(declared.default.as_ref().map(|declared| declared.place)),
+        auto: at(declared.auto),
+        on_update: at(declared.on_update.as_ref().map(|declared| declared.place)),
+        renamed_from: at(declared.rename_from.as_ref().map(|declared| declared.place)),
+        comment: at(declared.comment.as_ref().map(|declared| declared.place)),
     };
-    fill(&mut column, &said, problems);
-    let mut check = said.check;
-    if let Some(extra) = &said.extra {
+    fill(&mut column, &declared, problems);
+    let mut check = declared.check;
+    if let Some(extra) = &declared.extra {
         add_extra(&mut column, &mut places, &mut check, extra, problems);
     }
-    if column.comment.is_empty() && said.comment.is_none() {
+    if column.comment.is_empty() && declared.comment.is_none() {
         column.comment = docs(&field.attrs);
     }
-    let (indexes, references) = (said.indexes, said.references);
+    let (indexes, references) = (declared.indexes, declared.references);
     Some(Member::Column(Box::new(Field { ident, column, places, indexes, references, check })))
 }
 
-/// The struct whose fields stand here.
-fn embed(reader: &mut Reader, module: ModuleId, ty: &Type, place: Place) -> Option<Member> {
+/// Resolves the struct of an embedded field.
+fn embed(reader: &mut Reader, module: ModuleId, ty: &Type, place: SourceSpan) -> Option<Member> {
     let path = match ty {
         Type::Path(path) if path.qself.is_none() => segments_of(&path.path),
         _ => Vec::new(),
@@ -292,91 +294,103 @@ fn embed(reader: &mut Reader, module: ModuleId, ty: &Type, place: Place) -> Opti
     None
 }
 
-/// The column's name, which sqlx must look for too.
+/// Determines the column name and checks that sqlx uses the same name.
 fn name(
     ident: &str,
-    place: Place,
-    said: &Attributes,
+    place: SourceSpan,
+    declared: &Attributes,
     sqlx: &sqlx::Child,
     rule: Option<RenameRule>,
     problems: &mut Vec<Problem>,
-) -> Said<String> {
+) -> Declared<String> {
     let renamed = match (&sqlx.rename, rule) {
         (Some((name, span)), _) => {
-            Some(Said { value: name.clone(), place: Place::new(place.module, *span) })
+            Some(Declared { value: name.clone(), place: SourceSpan::new(place.module, *span) })
         }
-        (None, Some(rule)) => Some(Said { value: rule.apply(ident), place }),
+        (None, Some(rule)) => Some(Declared { value: rule.apply(ident), place }),
         (None, None) => None,
     };
-    if let (Some(name), Some(renamed)) = (&said.name, &renamed)
+    if let (Some(name), Some(renamed)) = (&declared.name, &renamed)
         && name.value != renamed.value
     {
         let message =
             format!("sqlx looks for a column `{}`, not for `{}`", renamed.value, name.value);
-        problems.push(
-            Problem::error(name.place, message)
-                .also(renamed.place, "sqlx's name")
-                .help(format!("take this away and write `#[sqlx(rename = \"{}\")]`", name.value)),
-        );
+        problems.push(Problem::error(name.place, message).also(renamed.place, "sqlx's name").help(
+            format!("remove this attribute and write `#[sqlx(rename = \"{}\")]`", name.value),
+        ));
     }
-    said.name.clone().or(renamed).unwrap_or_else(|| Said { value: column_name(ident), place })
+    declared
+        .name
+        .clone()
+        .or(renamed)
+        .unwrap_or_else(|| Declared { value: column_name(ident), place })
 }
 
-/// Writes what was said into the column.
-fn fill(column: &mut Column, said: &Attributes, problems: &mut Vec<Problem>) {
+/// Applies the declared attributes to the column.
+fn fill(column: &mut Column, declared: &Attributes, problems: &mut Vec<Problem>) {
     let name = column.name.clone();
-    let mut refuse = |place: Place, message: String, help: &str| {
+    let mut refuse = |place: SourceSpan, message: String, help: &str| {
         problems.push(Problem::error(place, message).help(help));
     };
-    if let (Some(null), Some(_)) = (said.null, said.not_null) {
-        refuse(null, format!("`{name}` is said to take `NULL` and not to"), "keep one of the two");
+    if let (Some(null), Some(_)) = (declared.null, declared.not_null) {
+        refuse(null, format!("`{name}` has both `null` and `not_null`"), "keep one of the two");
     }
-    for (place, is_zerofill) in [(said.unsigned, false), (said.zerofill, true)] {
+    for (place, is_zerofill) in [(declared.unsigned, false), (declared.zerofill, true)] {
         let Some(place) = place else { continue };
         if !make_unsigned(&mut column.ty, is_zerofill) {
-            refuse(place, format!("`{name}` is no number"), "take this away");
+            refuse(place, format!("`{name}` is not numeric"), "remove this attribute");
         }
     }
-    for text in [&said.charset, &said.collation].into_iter().flatten() {
+    for text in [&declared.charset, &declared.collation].into_iter().flatten() {
         if !column.ty.has_charset() && !is_refused(&column.ty) {
-            refuse(text.place, format!("`{name}` is no text: it has no charset"), "take this away");
+            refuse(
+                text.place,
+                format!("`{name}` is not a text column and has no charset"),
+                "remove this attribute",
+            );
         }
     }
-    if let Some(srid) = &said.srid
+    if let Some(srid) = &declared.srid
         && !matches!(column.ty, ColumnType::Geometry(_))
         && !is_refused(&column.ty)
     {
-        refuse(srid.place, format!("`{name}` is no geometry"), "give it a type such as `point`");
+        refuse(
+            srid.place,
+            format!("`{name}` is not a geometry column"),
+            "give it a type such as `point`",
+        );
     }
-    if let (Some(stored), None) = (said.stored, &said.generated) {
+    if let (Some(stored), None) = (declared.stored, &declared.generated) {
         refuse(stored, format!("`{name}` isn't computed"), "write `generated = \"…\"` beside it");
     }
-    let text = |said: &Option<Said<String>>| said.as_ref().map(|said| said.value.clone());
-    column.renamed_from = text(&said.rename_from);
-    column.charset = text(&said.charset);
-    column.collation = text(&said.collation);
-    column.comment = text(&said.comment).unwrap_or_default();
-    column.auto_increment = said.auto.is_some();
-    column.invisible = said.invisible.is_some();
-    column.srid = said.srid.as_ref().map(|said| said.value);
-    column.on_update = said.on_update.as_ref().map(|said| said.value);
-    let stored = said.stored.is_some();
-    column.generated = text(&said.generated).map(|expression| Generated { expression, stored });
-    if let Some(default) = &said.default {
+    let text = |declared: &Option<Declared<String>>| {
+        declared.as_ref().map(|declared| declared.value.clone())
+    };
+    column.renamed_from = text(&declared.rename_from);
+    column.charset = text(&declared.charset);
+    column.collation = text(&declared.collation);
+    column.comment = text(&declared.comment).unwrap_or_default();
+    column.auto_increment = declared.auto.is_some();
+    column.invisible = declared.invisible.is_some();
+    column.srid = declared.srid.as_ref().map(|declared| declared.value);
+    column.on_update = declared.on_update.as_ref().map(|declared| declared.value);
+    let stored = declared.stored.is_some();
+    column.generated = text(&declared.generated).map(|expression| Generated { expression, stored });
+    if let Some(default) = &declared.default {
         column.default = default.value.clone();
         if default.value.is_none() && !column.nullable {
             let help = "make the field an `Option`, or give another default";
-            refuse(default.place, format!("`{name}` takes no `NULL`"), help);
+            refuse(default.place, format!("`{name}` is not nullable"), help);
         }
     }
 }
 
-/// Whether the type stands for one that was refused.
+/// Whether the type is the placeholder for a rejected type.
 pub(super) fn is_refused(ty: &ColumnType) -> bool {
     matches!(ty, ColumnType::Other(name) if name.is_empty())
 }
 
-/// Makes a number `UNSIGNED`, and `ZEROFILL`; `false` when it is none.
+/// Makes a numeric type `UNSIGNED` and, with `fill`, `ZEROFILL`. Returns `false` for other types.
 fn make_unsigned(ty: &mut ColumnType, fill: bool) -> bool {
     match ty {
         ColumnType::Integer { unsigned, zerofill, .. }
@@ -390,18 +404,18 @@ fn make_unsigned(ty: &mut ColumnType, fill: bool) -> bool {
     }
 }
 
-/// Adds what `extra` says; what was said before isn't said again.
+/// Applies the clauses of `extra`. A clause that another attribute already sets is an error.
 fn add_extra(
     column: &mut Column,
-    places: &mut ColumnPlaces,
-    check: &mut Option<Said<String>>,
-    said: &Said<String>,
+    places: &mut ColumnSpans,
+    check: &mut Option<Declared<String>>,
+    declared: &Declared<String>,
     problems: &mut Vec<Problem>,
 ) {
     if is_refused(&column.ty) {
         return;
     }
-    let Some((extra, condition)) = sql::extra(said, column, problems) else { return };
+    let Some((extra, condition)) = sql::extra(declared, column, problems) else { return };
     let mut twice = Vec::new();
     let mut add = |what, is_said: bool, was_said: bool| {
         if is_said && was_said {
@@ -410,13 +424,13 @@ fn add_extra(
         is_said && !was_said
     };
     if add("default", extra.default.is_some(), column.default.is_some()) {
-        (column.default, places.default) = (extra.default, said.place);
+        (column.default, places.default) = (extra.default, declared.place);
     }
     if add("on_update", extra.on_update.is_some(), column.on_update.is_some()) {
-        (column.on_update, places.on_update) = (extra.on_update, said.place);
+        (column.on_update, places.on_update) = (extra.on_update, declared.place);
     }
     if add("comment", !extra.comment.is_empty(), !column.comment.is_empty()) {
-        (column.comment, places.comment) = (extra.comment, said.place);
+        (column.comment, places.comment) = (extra.comment, declared.place);
     }
     if add("charset", extra.charset.is_some(), column.charset.is_some()) {
         column.charset = extra.charset;
@@ -431,16 +445,16 @@ fn add_extra(
         column.srid = extra.srid;
     }
     if add("check", condition.is_some(), check.is_some()) {
-        *check = condition.map(|value| Said { value, place: said.place });
+        *check = condition.map(|value| Declared { value, place: declared.place });
     }
     if extra.auto_increment {
-        (column.auto_increment, places.auto) = (true, said.place);
+        (column.auto_increment, places.auto) = (true, declared.place);
     }
     column.invisible |= extra.invisible;
     column.nullable &= extra.nullable;
     for what in twice {
         problems.push(
-            Problem::error(said.place, format!("`extra` and `{what}` say the same"))
+            Problem::error(declared.place, format!("`extra` and `{what}` set the same option"))
                 .help("keep one of the two"),
         );
     }

@@ -7,22 +7,22 @@ use std::path::{Path, PathBuf};
 use doudou_build::Diagnostic;
 use doudou_build::syntax::{Modules, Sources, Unreadable, encoding};
 
-/// Why a domain can't be read at all.
+/// An error that prevents reading a domain.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParseError {
-    /// There is neither such a folder nor such a file.
-    #[error("`{}` isn't there: create the folder, or name another with --domain", path.display())]
+    /// The folder or file doesn't exist.
+    #[error("`{}` doesn't exist: create the folder, or name another with --domain", path.display())]
     NotFound {
-        /// The path that was asked for.
+        /// The requested path.
         path: PathBuf,
     },
-    /// It is there, but can't be read.
+    /// The folder or file exists but can't be read.
     #[error("{} can't be read: {source}", path.display())]
     Read {
         /// The file or the folder.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         source: io::Error,
     },
 }
@@ -50,14 +50,14 @@ pub(super) fn read(domain: &Path) -> Result<Modules, ParseError> {
         if !read.contains(&file) {
             load(&mut modules, &place, &file)?;
         }
-        // One file may have brought others with it.
+        // Reading a file also reads its submodules.
         read.extend(paths(&modules, seen));
         seen = modules.ids().count();
     }
     Ok(modules)
 }
 
-/// The file that the module tree begins with.
+/// Returns the root file of the domain's module tree.
 fn root_file(domain: &Path) -> Option<PathBuf> {
     if domain.is_file() {
         return Some(domain.to_owned());
@@ -67,10 +67,10 @@ fn root_file(domain: &Path) -> Option<PathBuf> {
     [domain.join("mod.rs"), beside.into()].into_iter().find(|file| file.is_file())
 }
 
-/// Where a domain is in its package.
+/// The position of a domain within its package.
 struct Location {
     package: PathBuf,
-    /// Where paths that begin with `crate` begin.
+    /// The folder of the crate root.
     crate_dir: PathBuf,
 }
 
@@ -89,7 +89,7 @@ impl Location {
         let below = file.strip_prefix(&self.crate_dir).unwrap_or(file).with_extension("");
         let mut path = vec!["crate".to_owned()];
         path.extend(below.iter().map(|part| part.to_string_lossy().into_owned()));
-        // `mod.rs` is the module around it, `lib.rs` and `main.rs` are the crate itself.
+        // `mod.rs` is named after its folder; `lib.rs` and `main.rs` are the crate root.
         if path.last().is_some_and(|last| last == "mod")
             || [["crate", "lib"], ["crate", "main"]].iter().any(|root| path == root)
         {
@@ -115,7 +115,7 @@ fn unreadable(path: &Path, source: io::Error) -> ParseError {
     ParseError::Read { path: path.to_owned(), source }
 }
 
-/// The files of a folder and those below it, a module before those inside of it.
+/// Lists the Rust files below a folder, parent modules first.
 fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
     let failed = |source| unreadable(folder, source);
     let mut entries = Vec::new();
@@ -135,13 +135,13 @@ fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
     Ok(files)
 }
 
-/// The files of the modules, the first `seen` of them left out.
+/// Returns the files of all modules except the first `seen`.
 fn paths(modules: &Modules, seen: usize) -> BTreeSet<PathBuf> {
     let files = modules.ids().skip(seen).map(|module| modules.file(module));
     files.filter_map(|file| modules.sources.path(file).map(Path::to_owned)).collect()
 }
 
-/// A file that is forgotten in mod.rs declares tables that nobody sees.
+/// Warns about files without a `mod` declaration, whose tables would be ignored silently.
 fn warn_of_unreached(modules: &mut Modules, files: &[PathBuf]) {
     let read = paths(modules, 0);
     for file in files.iter().filter(|file| !read.contains(*file)) {
@@ -150,10 +150,12 @@ fn warn_of_unreached(modules: &mut Modules, files: &[PathBuf]) {
         let Ok(number) = modules.sources.read(file) else { continue };
         let span = modules.sources.begin(number);
         modules.diagnostics.push(
-            Diagnostic::warning("no `mod` reaches this file: its tables aren't seen", span, "")
-                .with_help(format!(
-                    "write `mod {name};` in the module around it, or remove the file"
-                )),
+            Diagnostic::warning(
+                "this file has no `mod` declaration, so its tables are ignored",
+                span,
+                "",
+            )
+            .with_help(format!("write `mod {name};` in the parent module, or remove the file")),
         );
     }
 }

@@ -3,46 +3,46 @@
 use doudou_build::syntax::{ModuleId, ident_text};
 use proc_macro2::{Delimiter, TokenTree};
 
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 use super::registry::unknown_option;
 use super::sql::expression;
 use super::syntax::{Item, Value, extent, item, split, text};
 use crate::model::IndexKind;
 
-/// An index as it is written.
+/// An index declaration before its columns are resolved.
 #[derive(Debug, Clone)]
 pub(super) struct IndexSyntax {
     pub(super) kind: IndexKind,
-    pub(super) place: Place,
-    pub(super) name: Option<Said<String>>,
-    /// Where a field stands in the index: 1 when it isn't said.
+    pub(super) place: SourceSpan,
+    pub(super) name: Option<Declared<String>>,
+    /// Position of the field in the index. Default: 1.
     pub(super) order: u32,
-    /// On a field its own part alone.
+    /// The key parts. A declaration on a field has exactly one.
     pub(super) parts: Vec<PartSyntax>,
-    pub(super) method: Option<Said<String>>,
-    pub(super) parser: Option<Said<String>>,
-    pub(super) key_block_size: Option<Said<u32>>,
-    pub(super) comment: Option<Said<String>>,
-    pub(super) invisible: Option<Place>,
+    pub(super) method: Option<Declared<String>>,
+    pub(super) parser: Option<Declared<String>>,
+    pub(super) key_block_size: Option<Declared<u32>>,
+    pub(super) comment: Option<Declared<String>>,
+    pub(super) invisible: Option<SourceSpan>,
 }
 
 /// A part of an index.
 #[derive(Debug, Clone)]
 pub(super) struct PartSyntax {
-    pub(super) place: Place,
+    pub(super) place: SourceSpan,
     pub(super) key: KeySyntax,
     pub(super) prefix: Option<u32>,
     pub(super) descending: bool,
 }
 
-/// What a part is made from.
+/// The column or expression of a key part.
 #[derive(Debug, Clone)]
 pub(super) enum KeySyntax {
-    /// The field that the attribute stands on.
+    /// The field that carries the attribute.
     Field,
-    /// A column, or a field by its identifier.
+    /// A column name or a field name.
     Name(String),
-    /// SQL.
+    /// An SQL expression.
     Expression(String),
 }
 
@@ -59,7 +59,7 @@ pub(super) fn kind(item: &str) -> Option<IndexKind> {
 }
 
 impl IndexSyntax {
-    fn new(kind: IndexKind, place: Place) -> Self {
+    fn new(kind: IndexKind, place: SourceSpan) -> Self {
         Self {
             kind,
             place,
@@ -74,7 +74,7 @@ impl IndexSyntax {
         }
     }
 
-    /// Reads an item on a field.
+    /// Parses an index attribute of a field.
     pub(super) fn on_field(item: &Item, kind: IndexKind, problems: &mut Vec<Problem>) -> Self {
         let mut index = Self::new(kind, item.place);
         index.parts.push(PartSyntax {
@@ -102,12 +102,13 @@ impl IndexSyntax {
         index
     }
 
-    /// `index = "name,2,desc"`.
+    /// Parses the short form `index = "name,2,desc"`.
     fn read_short(&mut self, item: &Item, problems: &mut Vec<Problem>) {
-        let Some(said) = item.text(problems) else { return };
-        let mut words = said.value.split(',').map(str::trim);
+        let Some(declared) = item.text(problems) else { return };
+        let mut words = declared.value.split(',').map(str::trim);
         let name = words.next().unwrap_or_default().to_owned();
-        self.name = Some(Said { value: name, place: said.place }).filter(|it| !it.value.is_empty());
+        self.name =
+            Some(Declared { value: name, place: declared.place }).filter(|it| !it.value.is_empty());
         let order = words.next().map(str::parse);
         let sort = words.next();
         if let Some(Ok(order)) = order {
@@ -121,13 +122,13 @@ impl IndexSyntax {
         });
         if matches!(order, Some(Err(_))) || !sort_is_known || words.next().is_some() {
             problems.push(
-                Problem::error(said.place, "this isn't `name,order,asc|desc`")
+                Problem::error(declared.place, "this isn't `name,order,asc|desc`")
                     .help(format!("write `{}(name = \"x\", order = 2, desc)`", item.name)),
             );
         }
     }
 
-    /// Reads an item on a struct. `pk(a, b)` may name its columns directly.
+    /// Parses an index attribute of a struct. `pk(a, b)` may list its columns directly.
     pub(super) fn on_struct(
         item: &Item,
         kind: IndexKind,
@@ -172,7 +173,7 @@ impl IndexSyntax {
     ) {
         match &*option.name {
             "name" if self.kind == IndexKind::Primary => {
-                let message = "the primary key has no name of its own";
+                let message = "the primary key can't be named";
                 problems.push(Problem::error(option.place, message).help("take `name` away"));
             }
             "name" => self.name = option.text(problems),
@@ -200,8 +201,8 @@ impl IndexSyntax {
                 });
             }
             "asc" | "desc" if on_field => {
-                let said = option.flag(problems).is_some() && option.name == "desc";
-                self.parts.iter_mut().for_each(|part| part.descending = said);
+                let declared = option.flag(problems).is_some() && option.name == "desc";
+                self.parts.iter_mut().for_each(|part| part.descending = declared);
             }
             "columns" => problems.push(
                 Problem::error(option.place, "an index on a field covers that field")
@@ -212,7 +213,7 @@ impl IndexSyntax {
                     option.place,
                     format!("`{}` belongs to an index on a field", option.name),
                 )
-                .help("say it behind the column: `columns(a(10) desc, b)`"),
+                .help("write it after the column: `columns(a(10) desc, b)`"),
             ),
             _ if on_field => unknown_option(&item.name, option, &["columns"], problems),
             _ => unknown_option(&item.name, option, &["order", "asc", "desc", "prefix"], problems),
@@ -220,8 +221,8 @@ impl IndexSyntax {
     }
 }
 
-/// Whether a piece is an option and no column: `columns(…)`, `comment = …`, `invisible` is a
-/// column like any other word.
+/// Whether the tokens are an option such as `columns(…)` or `comment = …`. A single word, even
+/// `invisible`, is a column name.
 fn is_option(piece: &[TokenTree]) -> bool {
     match piece {
         [TokenTree::Ident(_), TokenTree::Punct(equals), ..] => equals.as_char() == '=',
@@ -236,10 +237,12 @@ pub(super) fn part(
     piece: &[TokenTree],
     problems: &mut Vec<Problem>,
 ) -> Option<PartSyntax> {
-    let place = extent(module, piece, Place::new(module, proc_macro2::Span::call_site()));
+    let place = extent(module, piece, SourceSpan::new(module, proc_macro2::Span::call_site()));
     let bad = |place, problems: &mut Vec<Problem>| {
         let help = "write `a`, `a(10)`, `a desc`, `\"group by\"` or `expr = \"lower(a)\"`";
-        problems.push(Problem::error(place, "this isn't a part of an index").help(help));
+        problems.push(
+            Problem::error(place, "expected a column or an expression of the index").help(help),
+        );
     };
     let (key, mut rest) = match piece {
         [TokenTree::Ident(name), TokenTree::Punct(equals), value @ ..]
@@ -247,15 +250,15 @@ pub(super) fn part(
         {
             let mut value = value.to_vec();
             let order = value.split_off(1.min(value.len()));
-            let Some(said) = text(module, &value) else {
+            let Some(declared) = text(module, &value) else {
                 bad(place, problems);
                 return None;
             };
-            (KeySyntax::Expression(expression(&said, problems)?), order)
+            (KeySyntax::Expression(expression(&declared, problems)?), order)
         }
         [TokenTree::Ident(name), rest @ ..] => (KeySyntax::Name(ident_text(name)), rest.to_vec()),
         [TokenTree::Literal(_), rest @ ..] => match text(module, &piece[..1]) {
-            Some(said) => (KeySyntax::Name(said.value), rest.to_vec()),
+            Some(declared) => (KeySyntax::Name(declared.value), rest.to_vec()),
             None => {
                 bad(place, problems);
                 return None;
@@ -272,7 +275,7 @@ pub(super) fn part(
     {
         prefix = group.stream().to_string().parse().ok();
         if prefix.is_none() {
-            bad(Place::new(module, group.span()), problems);
+            bad(SourceSpan::new(module, group.span()), problems);
         }
         rest.remove(0);
     }

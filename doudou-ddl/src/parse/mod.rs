@@ -1,4 +1,4 @@
-//! From the structs of a domain to the tables that they declare.
+//! Parses the structs of a domain into the tables that they declare.
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -23,8 +23,8 @@
 //! # }
 //! ```
 //!
-//! A column is called as its field, or as `#[sqlx(rename)]` and `#[sqlx(rename_all)]` say, for
-//! sqlx looks for it by that name. Its type follows from the field's:
+//! A column has the name of its field, after `#[sqlx(rename)]` and `#[sqlx(rename_all)]`, because
+//! sqlx reads it by that name. The column type follows from the field type:
 //!
 //! | Rust | MySQL |
 //! |---|---|
@@ -40,7 +40,7 @@
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
 //!
-//! `Option` takes `NULL`, everything else takes none. Doc comments are comments.
+//! Only `Option` fields are nullable. Doc comments become SQL comments.
 
 mod check;
 mod field;
@@ -67,43 +67,43 @@ pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 use crate::model::Schema;
 
-/// What the structs of a domain declare.
+/// The result of parsing a domain.
 #[derive(Debug, Default)]
 pub struct Parsed {
-    /// The tables. It is whole only when there are no errors.
+    /// The declared tables. Complete only if there are no errors.
     pub schema: Schema,
-    /// Where the struct of each table is: `src/domain/user.rs:12:12`.
+    /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
     pub places: BTreeMap<String, String>,
-    /// Everything that is wrong, or hardly meant.
+    /// All errors and warnings.
     pub diagnostics: Diagnostics,
-    /// Where the struct of each table can be edited.
+    /// Position of each table's struct, for editing it.
     pub(crate) sites: BTreeMap<String, Site>,
     /// The files that were read.
     pub(crate) files: Vec<PathBuf>,
 }
 
-/// Where a struct is written.
+/// The position of a struct in its source file.
 #[derive(Debug)]
 pub(crate) struct Site {
-    /// Its file.
+    /// The source file.
     pub(crate) file: PathBuf,
-    /// The first byte of its name.
+    /// Byte offset of the struct's name.
     pub(crate) at: usize,
-    /// Its name.
+    /// The struct's name.
     pub(crate) ident: String,
-    /// Its own fields that are columns: field, without `r#`, and column.
+    /// Pairs of field name (without `r#`) and column name. Embedded fields are omitted.
     pub(crate) fields: Vec<(String, String)>,
 }
 
 /// Reads the tables of a domain.
 ///
-/// `domain` is a folder with a `mod.rs`, or with a file of its name beside it: then the module
-/// tree is read as rustc reads it, and a file that no `mod` reaches is warned of. A folder without
-/// either is read whole. It may also be a single file.
+/// `domain` is a single file or a folder. If the folder has a `mod.rs`, or a file of the same name
+/// beside it, the module tree is read as rustc reads it, and a file without a `mod` declaration
+/// causes a warning. Otherwise every file of the folder is read.
 ///
-/// Each struct that derives `Table` is a table: `prefix` and its name in snake case, unless
-/// `#[dd(name = "…")]` names it. [`ATTRIBUTES`] lists what `#[dd(…)]` takes. What is wrong is in
-/// [`Parsed::diagnostics`], all of it at once.
+/// Each struct that derives `Table` is a table. Its name is `prefix` plus the struct name in snake
+/// case, or plus `#[dd(name = "…")]`. [`ATTRIBUTES`] lists the attributes. Errors in the structs
+/// are collected in [`Parsed::diagnostics`].
 ///
 /// # Errors
 ///
@@ -119,7 +119,7 @@ pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
     let mut found: Vec<Diagnostic> =
         problems.into_iter().map(|problem| problem.locate(&modules)).collect();
     found.append(&mut modules.diagnostics);
-    // What is wrong with an embedded field is found for each table that embeds it.
+    // An error in an embedded field is found once per embedding table; report it once.
     let mut seen = HashSet::new();
     found.retain(|found| seen.insert((found.primary.0, found.message.clone())));
     let spans: Vec<_> =

@@ -1,9 +1,9 @@
-//! How what is called one thing in Rust is called in the database.
+//! Derives database names from Rust names.
 
 use heck::{ToKebabCase, ToLowerCamelCase, ToShoutySnakeCase, ToSnakeCase, ToUpperCamelCase};
 
-/// The name of a table, its prefix aside, from that of its struct: `UserID` → `user_id`,
-/// `UniqueCol2` → `unique_col_2`.
+/// Converts a struct name to a table name without prefix: `UserID` → `user_id`, `UniqueCol2` →
+/// `unique_col_2`.
 #[must_use]
 pub fn snake_case(name: &str) -> String {
     let chars: Vec<char> = name.chars().collect();
@@ -30,8 +30,8 @@ fn is_boundary(before: char, c: char, after: Option<&char>) -> bool {
     }
 }
 
-/// The name of a column from that of its field, without `r#`: itself, as sqlx looks for it, unless
-/// it has capitals.
+/// Converts a field name (without `r#`) to a column name. A name without capitals is unchanged, as
+/// sqlx expects.
 #[must_use]
 pub fn column_name(field: &str) -> String {
     match field.chars().any(char::is_uppercase) {
@@ -40,7 +40,7 @@ pub fn column_name(field: &str) -> String {
     }
 }
 
-/// The name of an index that was given none: `<column>_idx`.
+/// Returns the default index name: `<column>_idx`.
 #[must_use]
 pub fn index_name<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
     let mut name: String = columns.into_iter().flat_map(|column| [column, "_"]).collect();
@@ -48,13 +48,13 @@ pub fn index_name<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
     name
 }
 
-/// The name of a foreign key that was given none: `fk_<column>_<table>_<column referred to>`.
+/// Returns the default foreign key name: `fk_<column>_<table>_<referenced column>`.
 #[must_use]
 pub fn foreign_key_name(columns: &[String], table: &str, references: &[String]) -> String {
     format!("fk_{}_{table}_{}", columns.join("_"), references.join("_"))
 }
 
-/// The name of a table as it was written: behind the prefix, unless it begins with `=`.
+/// Adds the prefix to a table name, unless the name begins with `=`.
 pub(super) fn with_prefix(prefix: &str, written: &str) -> String {
     written.strip_prefix('=').map_or_else(|| format!("{prefix}{written}"), str::to_owned)
 }
@@ -83,7 +83,7 @@ impl RenameRule {
         ("PascalCase", Self::Pascal),
     ];
 
-    /// What becomes of a name.
+    /// Applies the rule to a name.
     pub(super) fn apply(self, name: &str) -> String {
         match self {
             Self::Lower => name.to_lowercase(),

@@ -1,4 +1,4 @@
-//! What is wrong, before it is known where in which file that is.
+//! Diagnostics whose spans are not yet resolved to files and lines.
 
 use std::ops::Range;
 
@@ -6,21 +6,21 @@ use doudou_build::syntax::{ModuleId, Modules};
 use doudou_build::{Diagnostic, Severity, Span};
 use proc_macro2::Span as SynSpan;
 
-/// A piece of a module's syntax.
+/// A source span within a module.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct SourceSpan {
     pub(super) module: ModuleId,
     pub(super) span: SynSpan,
-    /// The bytes of a text in quotes that are meant, when it isn't the whole.
+    /// A byte range within the string literal at the span, if only that part is meant.
     within: Option<(usize, usize)>,
 }
 
-impl Place {
+impl SourceSpan {
     pub(super) fn new(module: ModuleId, span: SynSpan) -> Self {
         Self { module, span, within: None }
     }
 
-    /// A part of the text that stands here in quotes.
+    /// Narrows the span of a string literal to a byte range of its value.
     pub(super) fn part(self, range: Range<usize>) -> Self {
         Self { within: Some((range.start, range.end)), ..self }
     }
@@ -30,7 +30,7 @@ impl Place {
         let Some((start, end)) = self.within else { return span };
         let source = modules.sources.text(modules.file(self.module));
         let Some(literal) = source.get(span.range()) else { return span };
-        // A text with escapes has other places than its source: then the whole is shown.
+        // Escapes shift the offsets, so the whole literal is underlined.
         let Some(quote) = literal.find('"').filter(|_| !literal.contains('\\')) else {
             return span;
         };
@@ -42,26 +42,26 @@ impl Place {
     }
 }
 
-/// A value and where it was said.
+/// A declared value with its source location.
 #[derive(Debug, Clone)]
-pub(super) struct Said<T> {
+pub(super) struct Declared<T> {
     pub(super) value: T,
-    pub(super) place: Place,
+    pub(super) place: SourceSpan,
 }
 
-/// Something that is wrong, or hardly meant.
+/// An error or a warning.
 #[derive(Debug)]
 pub(super) struct Problem {
     severity: Severity,
-    place: Place,
+    place: SourceSpan,
     message: String,
     label: String,
-    also: Option<(Place, String)>,
+    also: Option<(SourceSpan, String)>,
     help: Option<String>,
 }
 
 impl Problem {
-    pub(super) fn error(place: Place, message: impl Into<String>) -> Self {
+    pub(super) fn error(place: SourceSpan, message: impl Into<String>) -> Self {
         Self {
             severity: Severity::Error,
             place,
@@ -72,27 +72,27 @@ impl Problem {
         }
     }
 
-    /// Something that may go well.
-    pub(super) fn warning(place: Place, message: impl Into<String>) -> Self {
+    /// Creates a warning.
+    pub(super) fn warning(place: SourceSpan, message: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::error(place, message) }
     }
 
-    /// What to say under the place.
+    /// Sets the label of the primary span.
     pub(super) fn label(self, label: impl Into<String>) -> Self {
         Self { label: label.into(), ..self }
     }
 
-    /// Another place that has to do with it.
-    pub(super) fn also(self, place: Place, label: impl Into<String>) -> Self {
+    /// Adds a secondary span.
+    pub(super) fn also(self, place: SourceSpan, label: impl Into<String>) -> Self {
         Self { also: Some((place, label.into())), ..self }
     }
 
-    /// What to do about it.
+    /// Sets the help text.
     pub(super) fn help(self, help: impl Into<String>) -> Self {
         Self { help: Some(help.into()), ..self }
     }
 
-    /// `did you mean …?`, or else another help.
+    /// Sets the help text to `did you mean …?`, or to `otherwise` if there is no suggestion.
     pub(super) fn meant(self, meant: Option<&str>, otherwise: &str) -> Self {
         match (meant, otherwise) {
             (Some(meant), _) => self.help(format!("did you mean `{meant}`?")),

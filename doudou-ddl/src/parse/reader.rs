@@ -1,4 +1,4 @@
-//! The structs of a domain, as they are written.
+//! Finds the structs of a domain and parses their attributes.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use syn::{Attribute, Fields, ItemStruct, Meta};
 
 use super::field::{self, Member};
 use super::index::{self, IndexSyntax};
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 use super::reference::ReferenceSyntax;
 use super::registry::{Target, lookup, unknown_option};
 use super::syntax::{Item, Value, items, metas, split};
@@ -18,7 +18,7 @@ use super::types::Named;
 use super::{sql, sqlx};
 use crate::model::{Check, TableOptions};
 
-/// What was read so far.
+/// The parser state: modules, parsed structs and diagnostics.
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) modules: Modules,
@@ -27,17 +27,17 @@ pub(super) struct Reader {
     structs: BTreeMap<ItemId, Rc<Struct>>,
 }
 
-/// A struct.
+/// A parsed struct.
 #[derive(Debug)]
 pub(super) struct Struct {
     pub(super) ident: String,
-    pub(super) place: Place,
+    pub(super) place: SourceSpan,
     pub(super) settings: Settings,
     pub(super) members: Vec<Member>,
 }
 
 impl Struct {
-    /// Its own fields that are columns: field and column.
+    /// Returns pairs of field name and column name. Embedded fields are omitted.
     pub(super) fn columns(&self) -> impl Iterator<Item = (&str, &str)> {
         self.members.iter().filter_map(|member| match member {
             Member::Column(field) => Some((&*field.ident, &*field.column.name)),
@@ -46,19 +46,19 @@ impl Struct {
     }
 }
 
-/// What `#[dd(…)]` says of a struct.
+/// The `#[dd(…)]` attributes of a struct.
 #[derive(Debug, Default)]
 pub(super) struct Settings {
-    pub(super) name: Option<Said<String>>,
-    pub(super) rename_from: Option<Said<String>>,
+    pub(super) name: Option<Declared<String>>,
+    pub(super) rename_from: Option<Declared<String>>,
     pub(super) options: TableOptions,
-    pub(super) comment: Option<Place>,
+    pub(super) comment: Option<SourceSpan>,
     pub(super) partitioning: Option<String>,
     pub(super) primary_key: Option<IndexSyntax>,
     pub(super) indexes: Vec<IndexSyntax>,
     pub(super) foreign_keys: Vec<ReferenceSyntax>,
-    pub(super) checks: Vec<Said<Check>>,
-    /// Whether it is no table.
+    pub(super) checks: Vec<Declared<Check>>,
+    /// Whether the struct is only embedded and has no table.
     pub(super) skip: bool,
 }
 
@@ -104,7 +104,7 @@ impl Reader {
         false
     }
 
-    /// Whether a derive called `Table` is ours and not another crate's.
+    /// Whether a derive named `Table` is the one of doudou-ddl.
     fn is_ours(&mut self, module: ModuleId, path: &[String]) -> bool {
         match self.modules.resolve(module, path) {
             Some(Resolved::Extern(full)) => {
@@ -114,32 +114,32 @@ impl Reader {
         }
     }
 
-    /// Says why a struct can be no table.
+    /// Reports a struct that can't be a table, and returns `true` for it.
     fn is_refused(&mut self, module: ModuleId, item: &ItemStruct) -> bool {
         let name = &item.ident;
         let (place, message, help) = match &item.fields {
             Fields::Named(_) if item.generics.params.is_empty() => return false,
             Fields::Named(_) => (
                 item.generics.span(),
-                format!("`{name}` is generic: it is no one table"),
+                format!("`{name}` is generic and can't be a table"),
                 "write a struct for each table, and embed what they share".to_owned(),
             ),
             Fields::Unnamed(fields) => (
                 fields.span(),
-                format!("the fields of `{name}` have no names: it is no table"),
+                format!("the fields of `{name}` have no names, so it can't be a table"),
                 format!("write `struct {name} {{ id: u64 }}`"),
             ),
             Fields::Unit => (
                 name.span(),
-                format!("`{name}` has no fields: it is no table"),
+                format!("`{name}` has no fields, so it can't be a table"),
                 format!("write `struct {name} {{ id: u64 }}`"),
             ),
         };
-        self.problems.push(Problem::error(Place::new(module, place), message).help(help));
+        self.problems.push(Problem::error(SourceSpan::new(module, place), message).help(help));
         true
     }
 
-    /// The struct of an item, read once.
+    /// Returns the parsed struct of an item. The result is cached.
     pub(super) fn structure(&mut self, id: ItemId) -> Option<Rc<Struct>> {
         match &*self.modules.item(id) {
             syn::Item::Struct(item) => Some(self.read(id, item)),
@@ -156,13 +156,13 @@ impl Reader {
         let rule = sqlx::container(&item.attrs).rename_all;
         let fields = item.fields.iter().filter(|field| hold(&field.attrs));
         let members = fields.filter_map(|field| field::read(self, module, field, rule)).collect();
-        let place = Place::new(module, item.ident.span());
+        let place = SourceSpan::new(module, item.ident.span());
         let read = Rc::new(Struct { ident: ident_text(&item.ident), place, settings, members });
         self.structs.insert(id, Rc::clone(&read));
         read
     }
 
-    /// The items of all `#[dd(…)]`, those that don't belong there left out.
+    /// Returns the items of all `#[dd(…)]` attributes. Misplaced items are reported and omitted.
     pub(super) fn items(
         &mut self,
         module: ModuleId,
@@ -175,7 +175,8 @@ impl Reader {
                 continue;
             }
             let Meta::List(list) = &*meta else {
-                let problem = Problem::error(Place::new(module, meta.span()), "this says nothing");
+                let problem =
+                    Problem::error(SourceSpan::new(module, meta.span()), "this says nothing");
                 self.problems.push(problem.help("write `#[dd(…)]`"));
                 continue;
             };
@@ -185,7 +186,7 @@ impl Reader {
                     all.iter().find(|first| first.name == item.name && !spec.repeats)
                 {
                     self.problems.push(
-                        Problem::error(item.place, format!("`{}` is said twice", item.name))
+                        Problem::error(item.place, format!("`{}` is given twice", item.name))
                             .also(first.place, "first here"),
                     );
                     continue;
@@ -205,15 +206,15 @@ impl Reader {
                 self.problems.push(
                     Problem::error(
                         other.place,
-                        format!("`{}` is no table: this is lost", item.ident),
+                        format!("`{}` is not a table, so this attribute has no effect", item.ident),
                     )
                     .also(skip.place, "no table of its own")
-                    .help("say it on the structs that embed this one"),
+                    .help("move it to the structs that embed this one"),
                 );
             }
             return settings;
         }
-        // `options` comes last: it must not say what others say.
+        // `options` is applied last, to detect conflicts with the other attributes.
         let (last, first): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.name == "options");
         for item in first.into_iter().chain(last) {
             settings.read_item(item, &mut self.problems);
@@ -231,7 +232,7 @@ impl Settings {
             let Some(read) = IndexSyntax::on_struct(item, kind, problems) else { return };
             match (kind, &self.primary_key) {
                 (crate::model::IndexKind::Primary, Some(first)) => problems.push(
-                    Problem::error(read.place, "a table has one primary key")
+                    Problem::error(read.place, "a table can have only one primary key")
                         .also(first.place, "the first"),
                 ),
                 (crate::model::IndexKind::Primary, None) => self.primary_key = Some(read),
@@ -239,7 +240,7 @@ impl Settings {
             }
             return;
         }
-        let text = |problems: &mut Vec<Problem>| item.text(problems).map(|said| said.value);
+        let text = |problems: &mut Vec<Problem>| item.text(problems).map(|declared| declared.value);
         match &*item.name {
             "name" => self.name = item.text(problems),
             "rename_from" => self.rename_from = item.text(problems),
@@ -254,14 +255,15 @@ impl Settings {
                 self.options.row_format = text(problems).map(|format| format.to_ascii_uppercase());
             }
             "options" => {
-                let Some(said) = item.text(problems) else { return };
-                if let Some(options) = sql::options(&said, problems) {
-                    self.add_options(options, said.place, problems);
+                let Some(declared) = item.text(problems) else { return };
+                if let Some(options) = sql::options(&declared, problems) {
+                    self.add_options(options, declared.place, problems);
                 }
             }
             "partition_by" => {
-                let said = item.text(problems);
-                self.partitioning = said.and_then(|said| sql::partitioning(&said, problems));
+                let declared = item.text(problems);
+                self.partitioning =
+                    declared.and_then(|declared| sql::partitioning(&declared, problems));
             }
             "foreign_key" => self.foreign_keys.extend(ReferenceSyntax::foreign_key(item, problems)),
             "check" => self.checks.extend(check(item, problems)),
@@ -269,8 +271,8 @@ impl Settings {
         }
     }
 
-    /// Adds what `options` says; what has an attribute of its own must not be said in both.
-    fn add_options(&mut self, read: TableOptions, place: Place, problems: &mut Vec<Problem>) {
+    /// Applies `options`. An option that another attribute already sets is an error.
+    fn add_options(&mut self, read: TableOptions, place: SourceSpan, problems: &mut Vec<Problem>) {
         let own = &mut self.options;
         for (name, mine, theirs) in [
             ("engine", &mut own.engine, read.engine),
@@ -280,7 +282,7 @@ impl Settings {
         ] {
             if theirs.is_some() && mine.is_some() {
                 problems.push(
-                    Problem::error(place, format!("`options` and `{name}` say the same"))
+                    Problem::error(place, format!("`options` and `{name}` set the same option"))
                         .help("keep one of the two"),
                 );
             }
@@ -301,29 +303,29 @@ fn name_of(token: &TokenTree) -> Option<String> {
     }
 }
 
-/// `check(name = "x", expr = "a < b", not_enforced)` or `check = "a < b"`.
-fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<Said<Check>> {
+/// Parses `check(name = "x", expr = "a < b", not_enforced)` or `check = "a < b"`.
+fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<Declared<Check>> {
     let mut check = Check { name: None, expression: String::new(), enforced: true, column: None };
     if let Value::Assigned(_) = &item.value {
-        let said = item.text(problems)?;
-        check.expression = sql::expression(&said, problems)?;
-        return Some(Said { value: check, place: item.place });
+        let declared = item.text(problems)?;
+        check.expression = sql::expression(&declared, problems)?;
+        return Some(Declared { value: check, place: item.place });
     }
-    let mut said = None;
+    let mut declared = None;
     if let Value::List(group) = &item.value {
         for option in items(item.place.module, group.stream(), problems) {
             match &*option.name {
-                "name" => check.name = option.text(problems).map(|said| said.value),
-                "expr" => said = Some(option.text(problems)?),
+                "name" => check.name = option.text(problems).map(|declared| declared.value),
+                "expr" => declared = Some(option.text(problems)?),
                 "not_enforced" => check.enforced = option.flag(problems).is_none(),
                 _ => unknown_option(&item.name, &option, &[], problems),
             }
         }
     }
-    let Some(said) = said else {
+    let Some(declared) = declared else {
         item.refuse("has no condition", "write `check(name = \"x\", expr = \"a > 0\")`", problems);
         return None;
     };
-    check.expression = sql::expression(&said, problems)?;
-    Some(Said { value: check, place: item.place })
+    check.expression = sql::expression(&declared, problems)?;
+    Some(Declared { value: check, place: item.place })
 }

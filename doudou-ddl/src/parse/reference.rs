@@ -1,41 +1,40 @@
-//! `references`, `fk` and `foreign_key`.
+//! Parses the foreign key attributes `references`, `fk` and `foreign_key`.
 
 use doudou_build::syntax::{ModuleId, ident_text};
 use proc_macro2::{TokenStream, TokenTree};
 
 use super::index::{KeySyntax, part};
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 use super::registry::unknown_option;
 use super::sql::action;
 use super::syntax::{Item, Value, extent, items, split, text};
 use crate::model::Action;
 
-/// A foreign key as it is written.
+/// A foreign key declaration before its names are resolved.
 #[derive(Debug, Clone)]
 pub(super) struct ReferenceSyntax {
-    pub(super) place: Place,
-    pub(super) name: Option<Said<String>>,
-    /// The columns that refer, each a column or a field; empty for the field that the attribute
-    /// stands on.
-    pub(super) columns: Vec<Said<String>>,
+    pub(super) place: SourceSpan,
+    pub(super) name: Option<Declared<String>>,
+    /// The referencing columns, by column or field name. Empty if the attribute is on a field.
+    pub(super) columns: Vec<Declared<String>>,
     pub(super) target: Target,
-    pub(super) references: Vec<Said<String>>,
+    pub(super) references: Vec<Declared<String>>,
     pub(super) database: Option<String>,
-    pub(super) on_delete: Option<Said<Action>>,
-    pub(super) on_update: Option<Said<Action>>,
+    pub(super) on_delete: Option<Declared<Action>>,
+    pub(super) on_update: Option<Declared<Action>>,
 }
 
-/// The table referred to.
+/// The referenced table.
 #[derive(Debug, Clone)]
 pub(super) enum Target {
-    /// That of a struct, by its path.
-    Struct(Said<Vec<String>>),
-    /// One named in quotes, without its prefix.
-    Table(Said<String>),
+    /// The path of the table's struct.
+    Struct(Declared<Vec<String>>),
+    /// The table name without prefix.
+    Table(Declared<String>),
 }
 
 impl ReferenceSyntax {
-    fn new(place: Place, target: Target) -> Self {
+    fn new(place: SourceSpan, target: Target) -> Self {
         Self {
             place,
             name: None,
@@ -53,7 +52,7 @@ impl ReferenceSyntax {
         const HELP: &str = "write `references(Dept.id)` or `references(\"dept\".\"id\")`";
         let module = item.place.module;
         let Value::List(group) = &item.value else {
-            item.refuse("names a column in brackets", HELP, problems);
+            item.refuse("takes a column in brackets", HELP, problems);
             return None;
         };
         let mut pieces = split(group.stream());
@@ -64,7 +63,7 @@ impl ReferenceSyntax {
         let first = pieces.remove(0);
         let place = extent(module, &first, item.place);
         let Some((target, column)) = column_of(module, &first) else {
-            let problem = Problem::error(place, "this isn't a column of a table");
+            let problem = Problem::error(place, "expected a table and its column");
             problems.push(problem.help(HELP));
             return None;
         };
@@ -96,7 +95,7 @@ impl ReferenceSyntax {
             item.refuse("names no table", HELP, problems);
             return None;
         };
-        let id = Said { value: "id".to_owned(), place: table.place };
+        let id = Declared { value: "id".to_owned(), place: table.place };
         let mut reference = Self::new(item.place, Target::Table(table));
         reference.references.push(column.unwrap_or(id));
         for option in rest {
@@ -127,7 +126,7 @@ impl ReferenceSyntax {
                     let tokens: Vec<_> = group.stream().into_iter().collect();
                     target = table_of(module, tokens, problems);
                     if target.is_none() {
-                        option.refuse("names a table and its columns", HELP, problems);
+                        option.refuse("takes a table and its columns", HELP, problems);
                         return None;
                     }
                 }
@@ -136,7 +135,7 @@ impl ReferenceSyntax {
         }
         let (Some((target, references)), false) = (target, columns.is_empty()) else {
             let problem =
-                Problem::error(item.place, "a foreign key has columns and refers to others");
+                Problem::error(item.place, "a foreign key needs `columns` and `references`");
             problems.push(problem.help(HELP));
             return None;
         };
@@ -149,15 +148,15 @@ impl ReferenceSyntax {
 
     fn read_option(&mut self, item: &Item, option: &Item, problems: &mut Vec<Problem>) {
         let mut read_action = || {
-            let said = option.text(problems)?;
-            let value = action(&said, problems)?;
-            Some(Said { value, place: said.place })
+            let declared = option.text(problems)?;
+            let value = action(&declared, problems)?;
+            Some(Declared { value, place: declared.place })
         };
         match &*option.name {
             "on_delete" => self.on_delete = read_action(),
             "on_update" => self.on_update = read_action(),
             "name" => self.name = option.text(problems),
-            "database" => self.database = option.text(problems).map(|said| said.value),
+            "database" => self.database = option.text(problems).map(|declared| declared.value),
             _ => unknown_option(&item.name, option, &[], problems),
         }
     }
@@ -167,19 +166,19 @@ fn comma() -> TokenTree {
     TokenTree::Punct(proc_macro2::Punct::new(',', proc_macro2::Spacing::Alone))
 }
 
-/// `Dept.id`, `super::Dept.id`, `"dept"."id"`.
-fn column_of(module: ModuleId, piece: &[TokenTree]) -> Option<(Target, Said<String>)> {
+/// Parses `Dept.id`, `super::Dept.id` or `"dept"."id"`.
+fn column_of(module: ModuleId, piece: &[TokenTree]) -> Option<(Target, Declared<String>)> {
     let [table @ .., TokenTree::Punct(dot), column] = piece else { return None };
     (dot.as_char() == '.').then_some(())?;
     Some((target(module, table)?, name(module, column)?))
 }
 
-/// `Other(x, y)`, `"other"("x", "y")`.
+/// Parses `Other(x, y)` or `"other"("x", "y")`.
 fn table_of(
     module: ModuleId,
     mut tokens: Vec<TokenTree>,
     problems: &mut Vec<Problem>,
-) -> Option<(Target, Vec<Said<String>>)> {
+) -> Option<(Target, Vec<Declared<String>>)> {
     let Some(TokenTree::Group(group)) = tokens.pop() else { return None };
     let columns = column_names(module, group.stream(), problems);
     Some((target(module, &tokens)?, columns)).filter(|(_, columns)| !columns.is_empty())
@@ -189,26 +188,28 @@ fn column_names(
     module: ModuleId,
     tokens: TokenStream,
     problems: &mut Vec<Problem>,
-) -> Vec<Said<String>> {
+) -> Vec<Declared<String>> {
     let mut names = Vec::new();
     for piece in split(tokens) {
         let Some(part) = part(module, &piece, problems) else { continue };
         match part.key {
             KeySyntax::Name(value) if part.prefix.is_none() && !part.descending => {
-                names.push(Said { value, place: part.place });
+                names.push(Declared { value, place: part.place });
             }
-            _ => problems.push(Problem::error(part.place, "a foreign key has whole columns")),
+            _ => {
+                problems.push(Problem::error(part.place, "a foreign key takes plain column names"))
+            }
         }
     }
     names
 }
 
-/// The path of a struct, or a text.
+/// Parses a struct path or a quoted table name.
 fn target(module: ModuleId, tokens: &[TokenTree]) -> Option<Target> {
-    if let Some(said) = text(module, tokens) {
-        return Some(Target::Table(said));
+    if let Some(declared) = text(module, tokens) {
+        return Some(Target::Table(declared));
     }
-    let place = Place::new(module, tokens.first()?.span());
+    let place = SourceSpan::new(module, tokens.first()?.span());
     let mut path = Vec::new();
     for token in tokens {
         match token {
@@ -217,13 +218,13 @@ fn target(module: ModuleId, tokens: &[TokenTree]) -> Option<Target> {
             _ => return None,
         }
     }
-    Some(Target::Struct(Said { value: path, place: extent(module, tokens, place) }))
+    Some(Target::Struct(Declared { value: path, place: extent(module, tokens, place) }))
 }
 
-fn name(module: ModuleId, token: &TokenTree) -> Option<Said<String>> {
+fn name(module: ModuleId, token: &TokenTree) -> Option<Declared<String>> {
     match token {
         TokenTree::Ident(name) => {
-            Some(Said { value: ident_text(name), place: Place::new(module, name.span()) })
+            Some(Declared { value: ident_text(name), place: SourceSpan::new(module, name.span()) })
         }
         token => text(module, std::slice::from_ref(token)),
     }

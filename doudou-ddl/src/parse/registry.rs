@@ -7,7 +7,7 @@ use doudou_build::syntax::closest;
 use super::problem::Problem;
 use super::syntax::Item;
 
-/// What an attribute stands on.
+/// The kind of item that carries an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target {
     /// A struct.
@@ -29,17 +29,17 @@ impl Target {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct AttributeSpec {
-    /// Its name.
+    /// The attribute name.
     pub name: &'static str,
-    /// What it may stand on.
+    /// The items on which the attribute is allowed.
     pub targets: &'static [Target],
-    /// How it is written.
+    /// An example of the syntax.
     pub form: &'static str,
-    /// What it does.
+    /// The description shown in the documentation.
     pub doc: &'static str,
-    /// What may stand between its own brackets.
+    /// The options allowed in the attribute's parentheses.
     pub options: &'static [&'static str],
-    /// Whether it may be said more than once.
+    /// Whether the attribute may be repeated.
     pub repeats: bool,
 }
 
@@ -96,9 +96,9 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "rename_from",
         BOTH,
         "rename_from = \"persons\"",
-        "The name that the table or the column had before: it is renamed, and keeps its rows.",
+        "The previous name of the table or column, which is renamed with its data.",
     ),
-    spec("comment", BOTH, "comment = \"…\"", "The comment; without it the doc comment is."),
+    spec("comment", BOTH, "comment = \"…\"", "The SQL comment. Default: the doc comment."),
     spec("charset", BOTH, "charset = \"latin1\"", "The charset of the table or the column."),
     spec(
         "collation",
@@ -149,7 +149,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     ),
     list("unique", BOTH, "unique, with everything that `index` takes", "A unique index.", INDEX),
     list("fulltext", BOTH, "fulltext, fulltext(parser = \"ngram\")", "A full-text index.", INDEX),
-    list("spatial", BOTH, "spatial", "An index of places.", INDEX),
+    list("spatial", BOTH, "spatial", "A spatial index.", INDEX),
     list(
         "check",
         BOTH,
@@ -158,25 +158,20 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         &["name", "expr", "not_enforced"],
     ),
     spec("auto", FIELD, "auto", "`AUTO_INCREMENT`."),
-    spec("null", FIELD, "null", "The column takes `NULL` although the field is no `Option`."),
+    spec("null", FIELD, "null", "The column is nullable although the field is not an `Option`."),
     spec(
         "not_null",
         FIELD,
         "not_null",
-        "The column takes no `NULL` although the field is an `Option`.",
+        "The column is `NOT NULL` although the field is an `Option`.",
     ),
-    spec(
-        "unsigned",
-        FIELD,
-        "unsigned",
-        "The number is `UNSIGNED`, as those of Rust's `u…` are anyway.",
-    ),
+    spec("unsigned", FIELD, "unsigned", "The column is `UNSIGNED`. Implied by `u8` to `u64`."),
     spec("zerofill", FIELD, "zerofill", "The number is `ZEROFILL`."),
     spec(
         "type",
         FIELD,
         "type = \"varchar(64)\"",
-        "The type of the column, as SQL, instead of what follows from the field's.",
+        "The SQL type of the column. Default: derived from the field type.",
     ),
     spec(
         "default",
@@ -194,11 +189,11 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "extra",
         FIELD,
         "extra = \"ON UPDATE CURRENT_TIMESTAMP COMMENT 'x'\"",
-        "What stands behind the default of a column, as SQL.",
+        "Further column clauses, as SQL.",
     ),
     spec("invisible", FIELD, "invisible", "`SELECT *` leaves the column out."),
     spec("generated", FIELD, "generated = \"a + b\"", "The column is computed by this expression."),
-    spec("stored", FIELD, "stored", "What is computed is stored with the row."),
+    spec("stored", FIELD, "stored", "The generated value is stored with the row."),
     spec("srid", FIELD, "srid = 4326", "The spatial reference system of a geometry."),
     list(
         "references",
@@ -211,14 +206,14 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "fk",
         FIELD,
         "fk(table = \"dept\", column = \"id\", constraint = \"x\", on_delete = \"cascade\")",
-        "A foreign key, as go-doudou writes it; `column` is `id` when it isn't said.",
+        "A foreign key, as go-doudou writes it; `column` defaults to `id`.",
         &["table", "column", "constraint", "on_delete", "on_update", "database"],
     ),
     spec(
         "embed",
         FIELD,
         "embed",
-        "The fields of the struct stand here, as with `#[sqlx(flatten)]`.",
+        "Inserts the fields of another struct, as with `#[sqlx(flatten)]`.",
     ),
 ];
 
@@ -228,13 +223,13 @@ pub fn attributes_table() -> String {
     let mut text = String::from("| `#[dd(…)]` | on | what it does |\n|---|---|---|\n");
     for AttributeSpec { targets, form, doc, .. } in ATTRIBUTES {
         let on: Vec<_> = targets.iter().map(|target| target.noun()).collect();
-        // Writing to a text can't fail.
+        // Writing to a `String` can't fail.
         let _ = writeln!(text, "| `{}` | {} | {doc} |", form.replace('|', "\\|"), on.join(", "));
     }
     text
 }
 
-/// The spec of an item on this target, or a problem.
+/// Looks up an attribute. Reports it if it is unknown or not allowed on `target`.
 pub(super) fn lookup(
     item: &Item,
     target: Target,
@@ -256,7 +251,7 @@ pub(super) fn lookup(
     None
 }
 
-/// Says of an option that an item doesn't have it, or not here, where `elsewhere` aren't legal.
+/// Reports an unknown option. The options in `elsewhere` are invalid here and aren't suggested.
 pub(super) fn unknown_option(
     item: &str,
     option: &Item,

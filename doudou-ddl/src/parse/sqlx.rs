@@ -1,6 +1,6 @@
-//! What sqlx's attributes say, so that it finds the columns by the names that they have.
+//! Reads `#[sqlx(…)]` attributes, so that columns get the names that sqlx expects.
 //!
-//! What sqlx can't read, sqlx reports.
+//! Invalid attributes are ignored here because sqlx reports them.
 
 use proc_macro2::{Span, TokenTree};
 use syn::{Attribute, Lit, Meta};
@@ -8,14 +8,14 @@ use syn::{Attribute, Lit, Meta};
 use super::names::RenameRule;
 use super::syntax::{metas, split};
 
-/// What they say of a struct or an enum.
+/// The sqlx attributes of a struct or an enum.
 #[derive(Debug, Default)]
 pub(super) struct Container {
     pub(super) rename_all: Option<RenameRule>,
     pub(super) transparent: bool,
 }
 
-/// What they say of a field or a variant.
+/// The sqlx attributes of a field or a variant.
 #[derive(Default)]
 pub(super) struct Child {
     pub(super) rename: Option<(String, Span)>,
@@ -26,10 +26,9 @@ pub(super) struct Child {
     pub(super) try_from: Option<syn::Type>,
 }
 
-/// Reads those of a struct or an enum.
 pub(super) fn container(attributes: &[Attribute]) -> Container {
     let mut container = Container::default();
-    for (name, value, _) in said(attributes) {
+    for (name, value, _) in declared(attributes) {
         match &*name {
             "rename_all" => {
                 let rule =
@@ -43,10 +42,9 @@ pub(super) fn container(attributes: &[Attribute]) -> Container {
     container
 }
 
-/// Reads those of a field or a variant.
 pub(super) fn child(attributes: &[Attribute]) -> Child {
     let mut child = Child::default();
-    for (name, value, span) in said(attributes) {
+    for (name, value, span) in declared(attributes) {
         match &*name {
             "rename" => child.rename = value.map(|name| (name, span)),
             "flatten" => child.flatten = true,
@@ -59,9 +57,9 @@ pub(super) fn child(attributes: &[Attribute]) -> Child {
     child
 }
 
-/// The names inside of `#[sqlx(…)]`, each with the text behind it and the place of that.
-fn said(attributes: &[Attribute]) -> Vec<(String, Option<String>, Span)> {
-    let mut said = Vec::new();
+/// Returns the name, string value and value span of each item in `#[sqlx(…)]`.
+fn declared(attributes: &[Attribute]) -> Vec<(String, Option<String>, Span)> {
+    let mut declared = Vec::new();
     for meta in metas(attributes) {
         let Meta::List(list) = &*meta else { continue };
         if !list.path.is_ident("sqlx") {
@@ -78,8 +76,8 @@ fn said(attributes: &[Attribute]) -> Vec<(String, Option<String>, Span)> {
             };
             let (value, span) =
                 value.map_or((None, name.span()), |(text, span)| (Some(text), span));
-            said.push((name.to_string(), value, span));
+            declared.push((name.to_string(), value, span));
         }
     }
-    said
+    declared
 }

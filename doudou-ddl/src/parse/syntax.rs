@@ -1,6 +1,6 @@
-//! What stands between the brackets of an attribute.
+//! Parses the arguments of an attribute.
 //!
-//! Read token by token, so that one mistake hides no other.
+//! Parsing continues after an error, so that all errors are reported at once.
 
 use std::borrow::Cow;
 
@@ -8,21 +8,21 @@ use doudou_build::syntax::{ModuleId, ident_text};
 use proc_macro2::{Delimiter, Group, Spacing, TokenStream, TokenTree};
 use syn::{Attribute, Lit, Meta};
 
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 
-/// One thing between commas: `pk`, `name = "x"`, `index(…)`.
+/// One comma-separated argument: `pk`, `name = "x"`, `index(…)`.
 #[derive(Debug)]
 pub(super) struct Item {
     pub(super) name: String,
-    /// The name alone.
-    pub(super) place: Place,
+    /// The span of the name.
+    pub(super) place: SourceSpan,
     pub(super) value: Value,
 }
 
-/// What follows the name.
+/// The tokens after an argument's name.
 #[derive(Debug)]
 pub(super) enum Value {
-    /// Nothing.
+    /// No value: the argument is a flag.
     Nothing,
     /// `= …`
     Assigned(Vec<TokenTree>),
@@ -32,7 +32,7 @@ pub(super) enum Value {
     Other(Vec<TokenTree>),
 }
 
-/// The pieces between the commas, empty ones left out.
+/// Splits tokens at commas. Empty pieces are omitted.
 pub(super) fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut pieces = vec![Vec::new()];
     for token in tokens {
@@ -46,7 +46,7 @@ pub(super) fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     pieces
 }
 
-/// The items of a list; what has no name is a problem.
+/// Parses a list of arguments. An argument without a name is reported.
 pub(super) fn items(
     module: ModuleId,
     tokens: TokenStream,
@@ -65,14 +65,14 @@ pub(super) fn items(
     items
 }
 
-/// One item from the tokens between two commas, or the place that spoils it.
-pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, Place> {
+/// Parses one argument. The error is the span of the unexpected token.
+pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, SourceSpan> {
     let mut tokens = piece.into_iter();
-    let place = |token: &TokenTree| Place::new(module, token.span());
+    let place = |token: &TokenTree| SourceSpan::new(module, token.span());
     let name = match tokens.next() {
         Some(TokenTree::Ident(name)) => name,
         Some(other) => return Err(place(&other)),
-        None => return Err(Place::new(module, proc_macro2::Span::call_site())),
+        None => return Err(SourceSpan::new(module, proc_macro2::Span::call_site())),
     };
     let rest: Vec<TokenTree> = tokens.collect();
     let value = match &rest[..] {
@@ -88,16 +88,17 @@ pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, Plac
         }
         _ => Value::Other(rest),
     };
-    Ok(Item { place: Place::new(module, name.span()), name: ident_text(&name), value })
+    Ok(Item { place: SourceSpan::new(module, name.span()), name: ident_text(&name), value })
 }
 
-/// What a text in quotes says.
-pub(super) fn text(module: ModuleId, tokens: &[TokenTree]) -> Option<Said<String>> {
+/// Returns the value of a string literal.
+pub(super) fn text(module: ModuleId, tokens: &[TokenTree]) -> Option<Declared<String>> {
     match tokens {
         [TokenTree::Literal(literal)] => match Lit::new(literal.clone()) {
-            Lit::Str(text) => {
-                Some(Said { value: text.value(), place: Place::new(module, literal.span()) })
-            }
+            Lit::Str(text) => Some(Declared {
+                value: text.value(),
+                place: SourceSpan::new(module, literal.span()),
+            }),
             _ => None,
         },
         [TokenTree::Group(group)] if group.delimiter() == Delimiter::None => {
@@ -107,7 +108,7 @@ pub(super) fn text(module: ModuleId, tokens: &[TokenTree]) -> Option<Said<String
     }
 }
 
-/// What a whole number says.
+/// Returns the value of an integer literal.
 fn number(tokens: &[TokenTree]) -> Option<u32> {
     match tokens {
         [TokenTree::Literal(literal)] => match Lit::new(literal.clone()) {
@@ -118,39 +119,39 @@ fn number(tokens: &[TokenTree]) -> Option<u32> {
     }
 }
 
-/// The place of all of these tokens, or of another when there are none.
-pub(super) fn extent(module: ModuleId, tokens: &[TokenTree], otherwise: Place) -> Place {
+/// Returns the span of the tokens, or `otherwise` if there are none.
+pub(super) fn extent(module: ModuleId, tokens: &[TokenTree], otherwise: SourceSpan) -> SourceSpan {
     match tokens {
         [] => otherwise,
         [first, .., last] => {
             let span = first.span().join(last.span()).unwrap_or_else(|| first.span());
-            Place::new(module, span)
+            SourceSpan::new(module, span)
         }
-        [only] => Place::new(module, only.span()),
+        [only] => SourceSpan::new(module, only.span()),
     }
 }
 
 impl Item {
-    /// The place of what follows the name.
-    pub(super) fn value_place(&self) -> Place {
+    /// Returns the span of the value.
+    pub(super) fn value_place(&self) -> SourceSpan {
         match &self.value {
             Value::Nothing => self.place,
             Value::Assigned(tokens) | Value::Other(tokens) => {
                 extent(self.place.module, tokens, self.place)
             }
-            Value::List(group) => Place::new(self.place.module, group.span()),
+            Value::List(group) => SourceSpan::new(self.place.module, group.span()),
         }
     }
 
-    /// `name = "text"`.
-    pub(super) fn text(&self, problems: &mut Vec<Problem>) -> Option<Said<String>> {
+    /// Expects the form `name = "text"`.
+    pub(super) fn text(&self, problems: &mut Vec<Problem>) -> Option<Declared<String>> {
         let found = match &self.value {
             Value::Assigned(tokens) => text(self.place.module, tokens),
             _ => None,
         };
         if found.is_none() {
             self.refuse(
-                "takes a text in quotes",
+                "takes a string literal",
                 &format!("write `{} = \"…\"`", self.name),
                 problems,
             );
@@ -158,8 +159,8 @@ impl Item {
         found
     }
 
-    /// `name = 8`.
-    pub(super) fn number(&self, problems: &mut Vec<Problem>) -> Option<Said<u32>> {
+    /// Expects the form `name = 8`.
+    pub(super) fn number(&self, problems: &mut Vec<Problem>) -> Option<Declared<u32>> {
         let found = match &self.value {
             Value::Assigned(tokens) => number(tokens),
             _ => None,
@@ -167,11 +168,11 @@ impl Item {
         if found.is_none() {
             self.refuse("takes a whole number", &format!("write `{} = 1`", self.name), problems);
         }
-        found.map(|value| Said { value, place: self.value_place() })
+        found.map(|value| Declared { value, place: self.value_place() })
     }
 
-    /// `name` alone.
-    pub(super) fn flag(&self, problems: &mut Vec<Problem>) -> Option<Place> {
+    /// Expects a name without a value.
+    pub(super) fn flag(&self, problems: &mut Vec<Problem>) -> Option<SourceSpan> {
         if matches!(self.value, Value::Nothing) {
             return Some(self.place);
         }
@@ -179,14 +180,14 @@ impl Item {
         None
     }
 
-    /// Says that the value is of the wrong form.
+    /// Reports a value of the wrong form.
     pub(super) fn refuse(&self, what: &str, help: &str, problems: &mut Vec<Problem>) {
         let message = format!("`{}` {what}", self.name);
         problems.push(Problem::error(self.value_place(), message).help(help));
     }
 }
 
-/// The attributes, those inside of `cfg_attr` too: a condition that may hold is taken to hold.
+/// Returns the attributes, including those in `cfg_attr`, whose condition is assumed to be true.
 pub(super) fn metas(attributes: &[Attribute]) -> Vec<Cow<'_, Meta>> {
     let mut metas = Vec::with_capacity(attributes.len());
     for attribute in attributes {

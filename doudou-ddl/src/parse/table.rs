@@ -1,56 +1,56 @@
-//! From structs to tables.
+//! Assembles tables from parsed structs.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use doudou_build::syntax::{ItemId, closest};
 
-use super::field::{ColumnPlaces, Field, Member};
+use super::field::{ColumnSpans, Field, Member};
 use super::index::{IndexSyntax, KeySyntax, PartSyntax};
 use super::names::{foreign_key_name, index_name, snake_case, with_prefix};
-use super::problem::{Place, Problem, Said};
+use super::problem::{Declared, Problem, SourceSpan};
 use super::reader::{Reader, Struct};
 use super::reference::{ReferenceSyntax, Target};
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name};
 
-/// A table, with the places of everything in it.
+/// A table with the source locations of its parts.
 #[derive(Debug)]
 pub(super) struct Draft {
     pub(super) table: Table,
     /// The struct's name.
     pub(super) ident: String,
-    pub(super) place: Place,
-    /// Where the table's name follows from.
-    pub(super) name: Place,
-    pub(super) renamed_from: Option<Place>,
-    pub(super) comment: Place,
+    pub(super) place: SourceSpan,
+    /// The span that determines the table name.
+    pub(super) name: SourceSpan,
+    pub(super) renamed_from: Option<SourceSpan>,
+    pub(super) comment: SourceSpan,
     /// The identifiers of the fields, one for each column.
     pub(super) idents: Vec<String>,
-    pub(super) columns: Vec<ColumnPlaces>,
-    pub(super) primary_key: Option<IndexPlaces>,
-    pub(super) indexes: Vec<IndexPlaces>,
-    pub(super) foreign_keys: Vec<ForeignKeyPlaces>,
-    pub(super) checks: Vec<Place>,
+    pub(super) columns: Vec<ColumnSpans>,
+    pub(super) primary_key: Option<IndexSpans>,
+    pub(super) indexes: Vec<IndexSpans>,
+    pub(super) foreign_keys: Vec<ForeignKeySpans>,
+    pub(super) checks: Vec<SourceSpan>,
 }
 
-/// Where an index says what.
+/// Source locations of an index declaration.
 #[derive(Debug)]
-pub(super) struct IndexPlaces {
-    pub(super) whole: Place,
-    pub(super) name: Place,
-    pub(super) parts: Vec<Place>,
+pub(super) struct IndexSpans {
+    pub(super) whole: SourceSpan,
+    pub(super) name: SourceSpan,
+    pub(super) parts: Vec<SourceSpan>,
 }
 
-/// Where a foreign key says what.
+/// Source locations of a foreign key declaration.
 #[derive(Debug)]
-pub(super) struct ForeignKeyPlaces {
-    pub(super) name: Place,
-    pub(super) target: Place,
-    pub(super) on_delete: Option<Place>,
-    pub(super) on_update: Option<Place>,
+pub(super) struct ForeignKeySpans {
+    pub(super) name: SourceSpan,
+    pub(super) target: SourceSpan,
+    pub(super) on_delete: Option<SourceSpan>,
+    pub(super) on_update: Option<SourceSpan>,
 }
 
-/// A field of a table, its own or one of a struct that it embeds.
+/// A field, identified by its struct and its index there. The struct may be an embedded one.
 type FieldOf = (Rc<Struct>, usize);
 
 fn field_of((structure, at): &FieldOf) -> Option<&Field> {
@@ -60,7 +60,7 @@ fn field_of((structure, at): &FieldOf) -> Option<&Field> {
     }
 }
 
-/// Makes tables of structs.
+/// Builds a table for each struct.
 pub(super) fn assemble(
     reader: &mut Reader,
     structs: &[(ItemId, Rc<Struct>)],
@@ -77,23 +77,24 @@ pub(super) fn assemble(
         structs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect();
     for (at, ((_, structure), own)) in structs.iter().zip(&fields).enumerate() {
         for reference in &structure.settings.foreign_keys {
-            let said = Reference { reference, field: None, is_embedded: false };
-            add_foreign_key(reader, &mut drafts, &names, at, &said, prefix);
+            let declared = Reference { reference, field: None, is_embedded: false };
+            add_foreign_key(reader, &mut drafts, &names, at, &declared, prefix);
         }
         for of in own {
             let Some(field) = field_of(of) else { continue };
             let is_embedded = !Rc::ptr_eq(&of.0, structure);
             for reference in &field.references {
-                let said = Reference { reference, field: Some(&field.column.name), is_embedded };
-                add_foreign_key(reader, &mut drafts, &names, at, &said, prefix);
+                let declared =
+                    Reference { reference, field: Some(&field.column.name), is_embedded };
+                add_foreign_key(reader, &mut drafts, &names, at, &declared, prefix);
             }
         }
     }
     drafts
 }
 
-/// The fields of a struct, those that it embeds in their place. Its own fields win over embedded
-/// ones of the same column.
+/// Returns the fields of a struct with embedded structs expanded. A direct field overrides an
+/// embedded field of the same column.
 fn flatten(reader: &mut Reader, structure: &Rc<Struct>, around: &mut Vec<ItemId>) -> Vec<FieldOf> {
     let own: Vec<&str> = structure
         .members
@@ -134,7 +135,8 @@ fn draft(
 ) -> Draft {
     let settings = &structure.settings;
     let fields: Vec<&Field> = fields.iter().filter_map(field_of).collect();
-    let place_of = |said: &Option<Said<String>>| said.as_ref().map(|said| said.place);
+    let place_of =
+        |declared: &Option<Declared<String>>| declared.as_ref().map(|declared| declared.place);
     let name = match &settings.name {
         Some(name) => with_prefix(prefix, &name.value),
         None => format!("{prefix}{}", snake_case(&structure.ident)),
@@ -179,7 +181,7 @@ fn draft(
     draft
 }
 
-/// What fields say of an index, each with the column of its field.
+/// The field attributes that declare one index, each with its column name.
 type Group<'a> = Vec<(&'a IndexSyntax, &'a str)>;
 
 impl Draft {
@@ -228,16 +230,16 @@ impl Draft {
         }
     }
 
-    /// Adds an index from all that say something of it, each with the column of its field.
+    /// Merges the declarations of one index and adds it to the table.
     fn add_index(
         &mut self,
         first: &IndexSyntax,
-        said: &[(&IndexSyntax, &str)],
+        declared: &[(&IndexSyntax, &str)],
         problems: &mut Vec<Problem>,
     ) {
         let mut parts = Vec::new();
         let mut places = Vec::new();
-        for (index, column) in said {
+        for (index, column) in declared {
             for part in &index.parts {
                 if let Some(made) = self.part(part, column, problems) {
                     parts.push(made);
@@ -249,24 +251,24 @@ impl Draft {
             return;
         }
         let mut one = OneOf { problems };
-        let name = one.of(said.iter().map(|(index, _)| &index.name), same_text);
+        let name = one.of(declared.iter().map(|(index, _)| &index.name), same_text);
         let index = Index {
             name: String::new(),
             kind: first.kind,
             method: one
-                .of(said.iter().map(|(index, _)| &index.method), same_text)
+                .of(declared.iter().map(|(index, _)| &index.method), same_text)
                 .map(|method| method.value.to_ascii_uppercase()),
             parser: one
-                .of(said.iter().map(|(index, _)| &index.parser), same_text)
+                .of(declared.iter().map(|(index, _)| &index.parser), same_text)
                 .map(|it| it.value),
             key_block_size: one
-                .of(said.iter().map(|(index, _)| &index.key_block_size), |a, b| a == b)
+                .of(declared.iter().map(|(index, _)| &index.key_block_size), |a, b| a == b)
                 .map(|size| size.value),
             comment: one
-                .of(said.iter().map(|(index, _)| &index.comment), same_text)
+                .of(declared.iter().map(|(index, _)| &index.comment), same_text)
                 .map(|comment| comment.value)
                 .unwrap_or_default(),
-            invisible: said.iter().any(|(index, _)| index.invisible.is_some()),
+            invisible: declared.iter().any(|(index, _)| index.invisible.is_some()),
             parts,
         };
         let name_place = name.as_ref().map_or(first.place, |name| name.place);
@@ -277,7 +279,7 @@ impl Draft {
             (_, None) => index_name(columns),
         };
         let index = Index { name, ..index };
-        let places = IndexPlaces { whole: first.place, name: name_place, parts: places };
+        let places = IndexSpans { whole: first.place, name: name_place, parts: places };
         match first.kind {
             IndexKind::Primary => {
                 (self.table.primary_key, self.primary_key) = (Some(index), Some(places));
@@ -305,7 +307,7 @@ impl Draft {
         Some(IndexPart { key, prefix: part.prefix, descending: part.descending })
     }
 
-    /// The column that a name means: one of this name, or that of the field of this name.
+    /// Resolves a column name or a field name to a column name.
     pub(super) fn column_named(&self, name: &str) -> Option<&str> {
         if let Some(column) = self.table.column(name) {
             return Some(&column.name);
@@ -314,7 +316,12 @@ impl Draft {
         self.table.columns.get(at).map(|column| &*column.name)
     }
 
-    fn find_column(&self, name: &str, place: Place, problems: &mut Vec<Problem>) -> Option<&str> {
+    fn find_column(
+        &self,
+        name: &str,
+        place: SourceSpan,
+        problems: &mut Vec<Problem>,
+    ) -> Option<&str> {
         let found = self.column_named(name);
         if found.is_none() {
             let columns = self.table.columns.iter().map(|column| &*column.name);
@@ -331,7 +338,7 @@ fn same_text(one: &str, other: &str) -> bool {
     same_name(one, other)
 }
 
-/// Several fields can say one thing of their index, if they agree.
+/// Merges an index option that several fields may declare. Their values must agree.
 struct OneOf<'a> {
     problems: &'a mut Vec<Problem>,
 }
@@ -339,28 +346,28 @@ struct OneOf<'a> {
 impl OneOf<'_> {
     fn of<'s, T: Clone + std::borrow::Borrow<B> + 's, B: ?Sized>(
         &mut self,
-        said: impl Iterator<Item = &'s Option<Said<T>>>,
+        declared: impl Iterator<Item = &'s Option<Declared<T>>>,
         same: impl Fn(&B, &B) -> bool,
-    ) -> Option<Said<T>> {
-        let mut said = said.flatten();
-        let first = said.next()?;
-        for other in said.filter(|other| !same(other.value.borrow(), first.value.borrow())) {
+    ) -> Option<Declared<T>> {
+        let mut declared = declared.flatten();
+        let first = declared.next()?;
+        for other in declared.filter(|other| !same(other.value.borrow(), first.value.borrow())) {
             self.problems.push(
-                Problem::error(other.place, "the fields of an index say different things of it")
+                Problem::error(other.place, "the fields of this index give conflicting options")
                     .also(first.place, "the first")
-                    .help("say it on one of them"),
+                    .help("set the option on one field only"),
             );
         }
         Some(first.clone())
     }
 }
 
-/// A foreign key as it is written, and where.
+/// A foreign key declaration and the field that carries it.
 struct Reference<'a> {
     reference: &'a ReferenceSyntax,
-    /// The column of the field that it stands on.
+    /// The column of the field, if the attribute is on a field.
     field: Option<&'a str>,
-    /// Whether that is a field of an embedded struct.
+    /// Whether the field belongs to an embedded struct.
     is_embedded: bool,
 }
 
@@ -369,16 +376,17 @@ fn add_foreign_key(
     drafts: &mut [Draft],
     names: &BTreeMap<ItemId, usize>,
     at: usize,
-    said: &Reference<'_>,
+    declared: &Reference<'_>,
     prefix: &str,
 ) {
     let Some(own) = drafts.get(at) else { return };
-    let reference = said.reference;
+    let reference = declared.reference;
     let problems = &mut reader.problems;
-    let mut columns: Vec<String> = said.field.map(str::to_owned).into_iter().collect();
+    let mut columns: Vec<String> = declared.field.map(str::to_owned).into_iter().collect();
     let before = problems.len();
-    for said in &reference.columns {
-        columns.extend(own.find_column(&said.value, said.place, problems).map(str::to_owned));
+    for declared in &reference.columns {
+        columns
+            .extend(own.find_column(&declared.value, declared.place, problems).map(str::to_owned));
     }
     if problems.len() > before {
         return;
@@ -392,11 +400,12 @@ fn add_foreign_key(
     let found = found.and_then(|found| drafts.get(found));
     let problems = &mut reader.problems;
     let mut references = Vec::new();
-    for said in &reference.references {
+    for declared in &reference.references {
         match found {
-            Some(other) => references
-                .extend(other.find_column(&said.value, said.place, problems).map(str::to_owned)),
-            None => references.push(said.value.clone()),
+            Some(other) => references.extend(
+                other.find_column(&declared.value, declared.place, problems).map(str::to_owned),
+            ),
+            None => references.push(declared.value.clone()),
         }
     }
     if references.len() != reference.references.len() {
@@ -408,7 +417,7 @@ fn add_foreign_key(
     };
     if references.len() != columns.len() {
         let message = format!(
-            "{} to {}: the columns of a foreign key come in pairs",
+            "{} to {}: both sides of a foreign key need the same number of columns",
             columns.len(),
             references.len()
         );
@@ -417,8 +426,8 @@ fn add_foreign_key(
     }
     let name = match &reference.name {
         Some(name) => name.value.clone(),
-        // Several tables may embed the field, and a database has each name once.
-        None if said.is_embedded => {
+        // Several tables may embed the field, and foreign key names are unique per database.
+        None if declared.is_embedded => {
             let columns = [vec![own.table.name.clone()], columns.clone()].concat();
             foreign_key_name(&columns, &table, &references)
         }
@@ -430,14 +439,14 @@ fn add_foreign_key(
         database: reference.database.clone(),
         table,
         references,
-        on_delete: reference.on_delete.as_ref().map(|said| said.value),
-        on_update: reference.on_update.as_ref().map(|said| said.value),
+        on_delete: reference.on_delete.as_ref().map(|declared| declared.value),
+        on_update: reference.on_update.as_ref().map(|declared| declared.value),
     };
-    let places = ForeignKeyPlaces {
+    let places = ForeignKeySpans {
         name: reference.name.as_ref().map_or(reference.place, |name| name.place),
         target: target_place,
-        on_delete: reference.on_delete.as_ref().map(|said| said.place),
-        on_update: reference.on_update.as_ref().map(|said| said.place),
+        on_delete: reference.on_delete.as_ref().map(|declared| declared.place),
+        on_update: reference.on_update.as_ref().map(|declared| declared.place),
     };
     if let Some(own) = drafts.get_mut(at) {
         own.table.foreign_keys.push(key);
@@ -445,18 +454,18 @@ fn add_foreign_key(
     }
 }
 
-/// The table of a struct.
+/// Resolves a struct path to its table.
 fn struct_target(
     reader: &mut Reader,
     names: &BTreeMap<ItemId, usize>,
     drafts: &[Draft],
-    path: &Said<Vec<String>>,
+    path: &Declared<Vec<String>>,
 ) -> Option<(String, Option<usize>)> {
     let found = reader.named.resolve(&mut reader.modules, path.place.module, &path.value);
     if let Some(at) = found.and_then(|id| names.get(&id)) {
         return drafts.get(*at).map(|draft| (draft.table.name.clone(), Some(*at)));
     }
-    // The struct may stand in the file that couldn't be read.
+    // The struct may be in a file that couldn't be read.
     if reader.modules.broken {
         return None;
     }
@@ -464,19 +473,19 @@ fn struct_target(
     let last = path.value.last().map_or("", |last| &**last);
     let meant = closest(last, drafts.iter().map(|draft| &*draft.ident)).filter(|it| *it != last);
     let message = match found {
-        Some(_) => format!("`{name}` is no table: it doesn't derive `Table`"),
-        None => format!("no struct `{name}` is a table"),
+        Some(_) => format!("`{name}` is not a table: it doesn't derive `Table`"),
+        None => format!("unknown table struct `{name}`"),
     };
     let help = "derive `Table` for it, or name the table in quotes: `references(\"dept\".\"id\")`";
     reader.problems.push(Problem::error(path.place, message).meant(meant, help));
     None
 }
 
-/// A table by its name, which must be one of these unless it is written with `=`.
+/// Resolves a table name. The table must be in the domain unless the name begins with `=`.
 fn table_target(
     reader: &mut Reader,
     drafts: &[Draft],
-    name: &Said<String>,
+    name: &Declared<String>,
     prefix: &str,
 ) -> Option<(String, Option<usize>)> {
     let table = with_prefix(prefix, &name.value);
@@ -491,7 +500,8 @@ fn table_target(
         name.value
     );
     reader.problems.push(
-        Problem::error(name.place, format!("no struct is the table `{table}`")).meant(meant, &help),
+        Problem::error(name.place, format!("no struct declares the table `{table}`"))
+            .meant(meant, &help),
     );
     None
 }

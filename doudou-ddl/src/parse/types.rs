@@ -1,4 +1,4 @@
-//! The column that a Rust type is.
+//! Maps Rust types to column types.
 
 use std::collections::BTreeMap;
 
@@ -9,21 +9,21 @@ use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
 use syn::{GenericArgument, Item, ItemEnum, ItemStruct, Meta, PathArguments, Type};
 
-use super::problem::{Place, Problem};
+use super::problem::{Problem, SourceSpan};
 use super::sqlx;
 use super::syntax::{metas, split};
 use crate::model::{ColumnType, IntegerKind};
 
-/// What a type is to a column.
+/// The column type and nullability of a Rust type.
 #[derive(Debug)]
 pub(super) struct RustType {
-    /// Whether it is an `Option`.
+    /// Whether the type is an `Option`.
     pub(super) nullable: bool,
     /// The column's type, or why there is none.
     pub(super) column: Result<ColumnType, Box<Problem>>,
 }
 
-/// The types of other crates that a name can be meant for.
+/// Supported type names, used for suggestions.
 const KNOWN: &[&str] = &[
     "bool",
     "i8",
@@ -57,7 +57,7 @@ const KNOWN: &[&str] = &[
     "Json",
 ];
 
-/// The items that types can lead to, by their last names.
+/// The domain's type definitions, by unqualified name.
 #[derive(Debug, Default)]
 pub(super) struct Named(BTreeMap<String, Vec<ItemId>>);
 
@@ -78,7 +78,7 @@ impl Named {
         Self(named)
     }
 
-    /// The item that a path leads to: as rustc has it, and otherwise the only one of that name.
+    /// Resolves a path as rustc does, falling back to the only item of that name.
     pub(super) fn resolve(
         &self,
         modules: &mut Modules,
@@ -94,21 +94,21 @@ impl Named {
         }
     }
 
-    /// The name that was probably meant.
+    /// Returns the most similar known name.
     pub(super) fn closest(&self, name: &str) -> Option<&str> {
         closest(name, KNOWN.iter().copied().chain(self.0.keys().map(|name| &**name)))
     }
 }
 
-/// Reads a type as it is written in a module.
+/// Maps a type, resolving its names in `module`.
 pub(super) fn read(modules: &mut Modules, named: &Named, module: ModuleId, ty: &Type) -> RustType {
     read_within(modules, named, module, ty, 0)
 }
 
-/// More types inside of types, and aliases of aliases, are none that a person wrote.
+/// Maximum nesting depth of types and aliases.
 const DEEPEST: usize = 32;
 
-/// `depth` ends aliases that go in a circle.
+/// Maps a nested type. `depth` stops cyclic aliases.
 fn read_within(
     modules: &mut Modules,
     named: &Named,
@@ -121,14 +121,14 @@ fn read_within(
         Type::Group(inner) => return read_within(modules, named, module, &inner.elem, depth),
         Type::Path(_) if depth > DEEPEST => {
             let place = place_of(module, ty);
-            return refused(place, "this type leads to itself", "name another type");
+            return refused(place, "this type is recursive", "name another type");
         }
         Type::Path(path) if path.qself.is_none() => &path.path,
         _ => {
             return refused(
                 place_of(module, ty),
-                "this type is no column",
-                "say what it is in the database: `#[dd(type = \"…\")]`",
+                "this type can't be a column",
+                "declare the column type: `#[dd(type = \"…\")]`",
             );
         }
     };
@@ -144,7 +144,7 @@ fn read_within(
             if inner.nullable {
                 return refused(
                     place_of(module, ty),
-                    "an `Option` in an `Option` is no column",
+                    "an `Option` in an `Option` can't be a column",
                     "write one `Option`",
                 );
             }
@@ -168,22 +168,21 @@ fn read_within(
     }
 }
 
-/// The place of a type. That of a plain path is found without writing its tokens anew, for there
-/// are many.
-pub(super) fn place_of(module: ModuleId, ty: &Type) -> Place {
+/// Returns the span of a type. Plain paths take a fast path that avoids printing their tokens.
+pub(super) fn place_of(module: ModuleId, ty: &Type) -> SourceSpan {
     let plain = match ty {
         Type::Path(path) if path.qself.is_none() => {
             path.path.segments.first().zip(path.path.segments.last())
         }
         _ => None,
     };
-    let Some((first, last)) = plain else { return Place::new(module, ty.span()) };
+    let Some((first, last)) = plain else { return SourceSpan::new(module, ty.span()) };
     let end = match &last.arguments {
         PathArguments::AngleBracketed(arguments) => arguments.gt_token.span,
         _ => last.ident.span(),
     };
     let start = first.ident.span();
-    Place::new(module, start.join(end).unwrap_or(start))
+    SourceSpan::new(module, start.join(end).unwrap_or(start))
 }
 
 const BLOB: ColumnType = ColumnType::Blob(crate::model::Size::Normal);
@@ -192,7 +191,7 @@ fn plain(column: ColumnType) -> RustType {
     RustType { nullable: false, column: Ok(column) }
 }
 
-fn refused(place: Place, message: impl Into<String>, help: impl Into<String>) -> RustType {
+fn refused(place: SourceSpan, message: impl Into<String>, help: impl Into<String>) -> RustType {
     RustType { nullable: false, column: Err(Box::new(Problem::error(place, message).help(help))) }
 }
 
@@ -211,7 +210,7 @@ fn is_named(ty: &Type, name: &str) -> bool {
     matches!(ty, Type::Path(path) if path.path.is_ident(name))
 }
 
-/// The types that need no `use`.
+/// Maps primitive and prelude types.
 fn primitive(name: &str) -> Option<ColumnType> {
     Some(match name {
         "bool" => ColumnType::BOOL,
@@ -227,7 +226,7 @@ fn primitive(name: &str) -> Option<ColumnType> {
     })
 }
 
-/// Rust's integers, which are the representations of enums too.
+/// Maps an integer type or an enum's `repr`.
 fn integer(name: &str) -> Option<ColumnType> {
     let kind = match name.get(1..)? {
         "8" => IntegerKind::Tiny,
@@ -243,8 +242,8 @@ fn integer(name: &str) -> Option<ColumnType> {
     }
 }
 
-/// The types of other crates, by their last names; `None` when it is none of these.
-fn foreign(full: &[String], argument: Option<&Type>, place: Place) -> Option<RustType> {
+/// Maps a supported type of another crate by its unqualified name.
+fn foreign(full: &[String], argument: Option<&Type>, place: SourceSpan) -> Option<RustType> {
     let name = full.last()?;
     Some(plain(match &**name {
         "String" => ColumnType::Varchar(255),
@@ -257,11 +256,11 @@ fn foreign(full: &[String], argument: Option<&Type>, place: Place) -> Option<Rus
         "OffsetDateTime" | "UtcDateTime" => ColumnType::Timestamp(0),
         "DateTime" => match argument {
             Some(zone) if !is_last(zone, "Utc") && !is_last(zone, "Local") => {
-                let message = "a `DateTime` of this zone is no column";
+                let message = "a `DateTime` of this zone can't be a column";
                 return Some(refused(
                     place,
                     message,
-                    "write `DateTime<Utc>`: the server keeps no zones",
+                    "write `DateTime<Utc>`: the server doesn't store time zones",
                 ));
             }
             _ => ColumnType::Timestamp(0),
@@ -269,12 +268,12 @@ fn foreign(full: &[String], argument: Option<&Type>, place: Place) -> Option<Rus
         "Uuid" => ColumnType::Binary(16),
         "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => ColumnType::Json,
         "BigDecimal" => {
-            let message = "how many digits a `BigDecimal` has isn't said";
+            let message = "a `BigDecimal` needs an explicit precision";
             return Some(refused(place, message, "say it: `#[dd(type = \"decimal(38,10)\")]`"));
         }
         "isize" | "usize" => {
             let fixed = if name == "isize" { "i64" } else { "u64" };
-            let message = format!("`{name}` isn't of one size everywhere");
+            let message = format!("`{name}` has a platform-dependent size");
             return Some(refused(place, message, format!("write `{fixed}`")));
         }
         _ => return None,
@@ -285,21 +284,23 @@ fn is_last(ty: &Type, name: &str) -> bool {
     matches!(ty, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == name))
 }
 
-fn unknown(named: &Named, segments: &[String], has_argument: bool, place: Place) -> RustType {
+fn unknown(named: &Named, segments: &[String], has_argument: bool, place: SourceSpan) -> RustType {
     let path = segments.join("::");
     let name = if has_argument { format!("{path}<…>") } else { path };
     let meant = segments.last().and_then(|last| named.closest(last).filter(|meant| meant != last));
-    let problem = Problem::error(place, format!("what `{name}` is in the database isn't known"))
-        .meant(meant, "say it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`");
+    let problem = Problem::error(place, format!("`{name}` has no known column type")).meant(
+        meant,
+        "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
+    );
     RustType { nullable: false, column: Err(Box::new(problem)) }
 }
 
-/// A type of the tree.
+/// Maps a type that the domain defines.
 fn read_item(
     modules: &mut Modules,
     named: &Named,
     id: ItemId,
-    place: Place,
+    place: SourceSpan,
     depth: usize,
 ) -> RustType {
     match &*modules.item(id) {
@@ -312,54 +313,60 @@ fn read_item(
             None => {
                 let name = &item.ident;
                 let help = format!(
-                    "take its fields in with `#[dd(embed)]`, refer to it with `{}_id: u64` and `#[dd(references({name}.id))]`, or keep it as JSON with `#[sqlx(json)]`",
+                    "embed its fields with `#[dd(embed)]`, refer to it with `{}_id: u64` and `#[dd(references({name}.id))]`, or keep it as JSON with `#[sqlx(json)]`",
                     super::names::snake_case(&ident_text(name)),
                 );
-                refused(place, format!("`{name}` is a struct: it is no column"), help)
+                refused(place, format!("`{name}` is a struct: it can't be a column"), help)
             }
         },
         _ => refused(
             place,
-            "this type is no column",
-            "say what it is in the database: `#[dd(type = \"…\")]`",
+            "this type can't be a column",
+            "declare the column type: `#[dd(type = \"…\")]`",
         ),
     }
 }
 
-/// The type inside of a struct that sqlx takes for it.
+/// Returns the inner type of a `#[sqlx(transparent)]` struct.
 fn transparent(item: &ItemStruct) -> Option<&Type> {
     let mut fields = item.fields.iter();
     let (only, None) = (fields.next()?, fields.next()) else { return None };
     sqlx::container(&item.attrs).transparent.then_some(&only.ty)
 }
 
-fn read_enum(item: &ItemEnum, place: Place) -> Result<ColumnType, Box<Problem>> {
+fn read_enum(item: &ItemEnum, place: SourceSpan) -> Result<ColumnType, Box<Problem>> {
     let refuse =
         |message: String, help: &str| Err(Box::new(Problem::error(place, message).help(help)));
     let name = &item.ident;
     if let Some(repr) = representation(item) {
         let help = "write one of `i8` to `i64`, or `u8` to `u64`";
         return integer(&repr)
-            .map_or_else(|| refuse(format!("an enum of `{repr}` is no column"), help), Ok);
+            .map_or_else(|| refuse(format!("an enum of `{repr}` can't be a column"), help), Ok);
     }
     let rule = sqlx::container(&item.attrs).rename_all;
     let mut members = Vec::new();
     for variant in item.variants.iter().filter(|variant| hold(&variant.attrs)) {
         if !variant.fields.is_empty() {
-            let help = "keep it as JSON with `#[sqlx(json)]`, or take the fields away";
-            return refuse(format!("`{name}` has variants with fields: it is no `ENUM`"), help);
+            let help = "keep it as JSON with `#[sqlx(json)]`, or remove the fields";
+            return refuse(
+                format!("`{name}` has variants with fields, so it can't be an `ENUM`"),
+                help,
+            );
         }
         let own = ident_text(&variant.ident);
         let renamed = sqlx::child(&variant.attrs).rename.map(|(name, _)| name);
         members.push(renamed.unwrap_or_else(|| rule.map_or(own.clone(), |rule| rule.apply(&own))));
     }
     match members.is_empty() {
-        true => refuse(format!("`{name}` has no variants: it is no `ENUM`"), "give it variants"),
+        true => refuse(
+            format!("`{name}` has no variants, so it can't be an `ENUM`"),
+            "give it variants",
+        ),
         false => Ok(ColumnType::Enum(members)),
     }
 }
 
-/// What `#[repr(…)]` says.
+/// Returns the type named in `#[repr(…)]`.
 fn representation(item: &ItemEnum) -> Option<String> {
     metas(&item.attrs).iter().find_map(|meta| match &**meta {
         Meta::List(list) if list.path.is_ident("repr") => first_name(list.tokens.clone()),

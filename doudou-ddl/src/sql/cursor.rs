@@ -1,9 +1,9 @@
-//! Going through the tokens of a text.
+//! A cursor for parsing SQL tokens.
 
 use super::SqlError;
 use super::lex::{Spanned, Token, brackets_around, tokens};
 
-/// A place among the tokens of a text.
+/// A position in a list of tokens.
 pub(super) struct Cursor<'a> {
     text: &'a str,
     tokens: Vec<Spanned<'a>>,
@@ -32,7 +32,7 @@ impl<'a> Cursor<'a> {
         self.at = 0;
     }
 
-    /// Forgets the brackets that hold everything, and goes to the beginning of what they held.
+    /// Drops the parentheses that enclose all tokens and rewinds.
     pub(super) fn unwrap_brackets(&mut self) {
         let around = brackets_around(&self.tokens);
         self.tokens.truncate(self.tokens.len() - around);
@@ -40,7 +40,7 @@ impl<'a> Cursor<'a> {
         self.at = 0;
     }
 
-    /// All that the tokens span, as written.
+    /// Returns the source text of all tokens.
     pub(super) fn all(&self) -> &'a str {
         match (self.tokens.first(), self.tokens.last()) {
             (Some(first), Some(last)) => self.text.get(first.start..last.end).unwrap_or_default(),
@@ -52,12 +52,12 @@ impl<'a> Cursor<'a> {
         self.at >= self.tokens.len()
     }
 
-    /// Whether this word comes next, in whatever capitals.
+    /// Whether the next token is `word`, ignoring case.
     pub(super) fn is_word(&self, word: &str) -> bool {
         matches!(self.peek(), Some(Token::Word(next)) if next.eq_ignore_ascii_case(word))
     }
 
-    /// Takes these words, all or none.
+    /// Consumes the words if all of them follow.
     pub(super) fn words(&mut self, words: &[&str]) -> bool {
         let said = words.iter().enumerate().all(|(index, word)| {
             matches!(self.ahead(index), Some(Token::Word(next)) if next.eq_ignore_ascii_case(word))
@@ -98,7 +98,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A name, in backticks or without.
+    /// Consumes an identifier, with or without backticks.
     pub(super) fn name(&mut self) -> Result<String, SqlError> {
         let name = match self.peek() {
             Some(Token::Name(name)) => name.clone().into_owned(),
@@ -118,7 +118,7 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// A whole number.
+    /// Consumes an integer.
     pub(super) fn number<N: std::str::FromStr>(&mut self) -> Result<N, SqlError> {
         let number = match self.peek() {
             Some(Token::Number(digits)) => digits.parse().ok(),
@@ -131,7 +131,7 @@ impl<'a> Cursor<'a> {
         Ok(number)
     }
 
-    /// `(n)`, when it comes next.
+    /// Consumes an optional `(n)`.
     pub(super) fn length<N: std::str::FromStr>(&mut self) -> Result<Option<N>, SqlError> {
         if !self.symbol("(") {
             return Ok(None);
@@ -141,7 +141,7 @@ impl<'a> Cursor<'a> {
         Ok(Some(length))
     }
 
-    /// What stands in the brackets that come next, as written.
+    /// Consumes a parenthesised group and returns the source text inside it.
     pub(super) fn brackets(&mut self) -> Result<&'a str, SqlError> {
         let from = self.offset() + 1;
         if !self.is_symbol("(") {
@@ -152,7 +152,7 @@ impl<'a> Cursor<'a> {
         Ok(self.text.get(from..to).unwrap_or_default().trim())
     }
 
-    /// Takes one token, or brackets with all inside of them.
+    /// Consumes one token or one parenthesised group.
     pub(super) fn skip_group(&mut self) -> Result<(), SqlError> {
         let opening = self.at;
         let mut depth = 0_usize;
@@ -173,23 +173,23 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Where the next token begins.
+    /// Returns the start offset of the next token.
     pub(super) fn offset(&self) -> usize {
         self.tokens.get(self.at).map_or(self.text.len(), |spanned| spanned.start)
     }
 
-    /// Where the token before ends.
+    /// Returns the end offset of the previous token.
     pub(super) fn end(&self) -> usize {
         let before = self.at.checked_sub(1).and_then(|at| self.tokens.get(at));
         before.map_or(0, |spanned| spanned.end)
     }
 
-    /// The text from an offset to the token before, as written.
+    /// Returns the source text from `offset` to the end of the previous token.
     pub(super) fn since(&self, offset: usize) -> &'a str {
         self.text.get(offset..self.end()).unwrap_or_default()
     }
 
-    /// What is left, as written but without comments between its tokens.
+    /// Consumes the remaining tokens and returns their source text without comments.
     pub(super) fn rest(&mut self) -> String {
         let mut rest = String::new();
         while let Some(spanned) = self.tokens.get(self.at) {
@@ -203,14 +203,14 @@ impl<'a> Cursor<'a> {
         rest
     }
 
-    /// That what comes next, of something, has no place in the model.
-    pub(super) fn unheld(&self, of: &str) -> SqlError {
+    /// Returns the error for a clause that the model can't represent.
+    pub(super) fn unsupported(&self, of: &str) -> SqlError {
         let what = match self.peek() {
             Some(Token::Word(word)) => word.to_uppercase(),
             Some(Token::Name(name)) => format!("`{name}`"),
             _ => "this".to_owned(),
         };
-        self.error(format!("{what} of {of} can't be held"))
+        self.error(format!("{what} of {of} is not supported"))
     }
 
     pub(super) fn error(&self, message: impl Into<String>) -> SqlError {

@@ -1,12 +1,12 @@
-/// Why a piece of SQL couldn't be read.
+/// An error while parsing SQL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message} at byte {offset}, before {text:?}")]
 pub struct SqlError {
-    /// What was expected or can't be held, and what to do.
+    /// A description of the invalid or unsupported syntax.
     pub message: String,
-    /// Where, in bytes from the beginning of the text.
+    /// Byte offset of the error.
     pub offset: usize,
-    /// The text from there on, its first 40 characters.
+    /// Up to 40 characters of the text at the offset.
     pub text: String,
 }
 

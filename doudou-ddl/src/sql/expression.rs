@@ -1,15 +1,15 @@
-//! One text for all spellings of an expression.
+//! The canonical form of SQL expressions.
 
 use super::lex::{Spanned, Token, brackets_around, tokens};
 use super::{identifier, string};
 
-/// One text for all spellings of an expression that differ in their tokens alone, still SQL of the
-/// same meaning; the canonical text of a canonical text is itself.
+/// Returns the canonical spelling of an expression. The result has the same meaning, and the
+/// function is idempotent.
 ///
-/// White space, capitals of keywords and functions, backticks, charset introducers, escapes and
-/// brackets around a sole value or around the whole don't count; `!=` is `<>`, `&&` is `and`, `||`
-/// is `or`. In a clause that begins with `PARTITION BY` the engines of the partitions don't count
-/// either. A text that is no SQL comes back trimmed.
+/// It normalises white space, the case of keywords and functions, backticks, charset introducers,
+/// escapes, and parentheses around a single value or the whole. `!=` becomes `<>`, `&&` becomes
+/// `and`, `||` becomes `or`. In a `PARTITION BY` clause, the engines of partitions are dropped.
+/// Invalid SQL is returned trimmed.
 #[must_use]
 pub fn canonical_expression(text: &str) -> String {
     let Ok(mut tokens) = tokens(text) else { return text.trim().to_owned() };
@@ -18,9 +18,9 @@ pub fn canonical_expression(text: &str) -> String {
     tokens.drain(..around);
     let tokens = without_needless_brackets(without_introducers(tokens));
     let first = |word: &str, at: usize| is_word(tokens.get(at), word);
-    let place =
-        if first("partition", 0) && first("by", 1) { Place::Partitions } else { Place::Operands };
-    let mut printer = Printer { text, places: vec![place], ..Printer::default() };
+    let scope =
+        if first("partition", 0) && first("by", 1) { Scope::Partitions } else { Scope::Operands };
+    let mut printer = Printer { text, scopes: vec![scope], ..Printer::default() };
     let mut at = 0;
     while at < tokens.len() {
         at += printer.print(&tokens, at);
@@ -28,8 +28,7 @@ pub fn canonical_expression(text: &str) -> String {
     printer.sql
 }
 
-/// Drops the words that name the charset of the text behind them. `_binary` stays: it changes how
-/// texts compare.
+/// Drops charset introducers, except `_binary`, which changes how strings compare.
 fn without_introducers(tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     let mut kept: Vec<Spanned<'_>> = Vec::with_capacity(tokens.len());
     let is_introducer = |spanned: &Spanned<'_>| match spanned.token {
@@ -45,7 +44,7 @@ fn without_introducers(tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     kept
 }
 
-/// Drops brackets inside of brackets, and those around a sole value.
+/// Drops doubled parentheses and those around a single value.
 fn without_needless_brackets(mut tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     loop {
         let needless = needless_brackets(&tokens);
@@ -57,10 +56,10 @@ fn without_needless_brackets(mut tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     }
 }
 
-/// For each token, whether it is a bracket that could go.
+/// Marks the tokens that are redundant parentheses.
 fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
     let mut needless = vec![false; tokens.len()];
-    // The open brackets, and whether a comma stands directly inside of them.
+    // The open parentheses, each with whether it directly contains a comma.
     let mut open: Vec<(usize, bool)> = Vec::new();
     for (at, spanned) in tokens.iter().enumerate() {
         match spanned.token {
@@ -75,7 +74,7 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
                 let before = opening.checked_sub(1).and_then(|it| tokens.get(it));
                 let behind = tokens.get(at + 1);
                 let doubled = is_symbol(before, "(") && is_symbol(behind, ")") && !comma;
-                // A call, a list and the bounds of a partition need theirs.
+                // Calls, lists and partition bounds need their parentheses.
                 let sole = at == opening + 2
                     && is_operator(before)
                     && !is_word(tokens.get(opening + 1), "maxvalue");
@@ -93,7 +92,7 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
     needless
 }
 
-/// Whether a name, a text or a bracket comes, which can't grow together with a sign before it.
+/// Whether the token is a name, string or parenthesis, which can't merge with a preceding operator.
 fn is_operand(next: Option<&Spanned<'_>>) -> bool {
     match next.map(|it| &it.token) {
         Some(Token::Name(_) | Token::Text(_) | Token::Symbol("(" | "-")) => true,
@@ -109,7 +108,7 @@ fn is_number(next: Option<&Spanned<'_>>) -> bool {
     )
 }
 
-/// Whether a value in brackets may follow without them.
+/// Whether a value may follow this token without parentheses.
 fn is_operator(before: Option<&Spanned<'_>>) -> bool {
     match before.map(|it| &it.token) {
         None => true,
@@ -129,10 +128,10 @@ fn is_symbol(spanned: Option<&Spanned<'_>>, symbol: &str) -> bool {
     matches!(spanned, Some(Spanned { token: Token::Symbol(it), .. }) if *it == symbol)
 }
 
-/// What words mean between two brackets.
+/// The meaning of unquoted words within a pair of parentheses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
-    /// Columns where a value is due, keywords elsewhere.
+enum Scope {
+    /// Column names where an operand is expected, otherwise keywords.
     Operands,
     /// The first argument is a unit of time.
     Unit,
@@ -144,24 +143,24 @@ enum Place {
     Partitions,
 }
 
-/// Writes tokens one behind the other.
+/// Prints tokens in canonical form.
 #[derive(Default)]
 struct Printer<'a> {
     text: &'a str,
     sql: String,
-    /// The place between the brackets that are open, the innermost last.
-    places: Vec<Place>,
-    /// Whether a value was read, so that no other can follow.
+    /// The scope of each open parenthesis, innermost last.
+    scopes: Vec<Scope>,
+    /// Whether the previous token ended an operand.
     after_value: bool,
-    /// Whether the next token joins the one before.
+    /// Whether the next token is printed without a leading space.
     tight: bool,
-    /// Whether the next word is no column.
+    /// Whether the next word is a keyword.
     keyword_next: bool,
-    /// What the next bracket holds.
-    inside: Option<Place>,
+    /// The scope that the next parenthesis opens.
+    inside: Option<Scope>,
 }
 
-/// Keywords that no column is named like without backticks, and whether a value is due behind them.
+/// For a reserved word, returns whether an operand follows it.
 fn reserved(word: &str) -> Option<bool> {
     Some(match word {
         "and" | "as" | "between" | "binary" | "both" | "by" | "case" | "collate" | "distinct"
@@ -183,7 +182,7 @@ fn is_unit(word: &str) -> bool {
 }
 
 impl Printer<'_> {
-    /// Writes the token at a place; how many tokens that took.
+    /// Prints the token at `at` and returns the number of tokens consumed.
     fn print(&mut self, tokens: &[Spanned<'_>], at: usize) -> usize {
         let Some(spanned) = tokens.get(at) else { return 1 };
         let next = tokens.get(at + 1);
@@ -195,7 +194,7 @@ impl Printer<'_> {
                 return count;
             }
             Token::Word(word) => return self.word(word, tokens, at),
-            Token::Name(name) if called && is_plain(name) && self.place() != Place::Partitions => {
+            Token::Name(name) if called && is_plain(name) && self.scope() != Scope::Partitions => {
                 self.call(&name.to_ascii_lowercase());
             }
             Token::Name(name) if self.keyword_next && is_plain(name) => {
@@ -211,24 +210,24 @@ impl Printer<'_> {
         1
     }
 
-    fn place(&self) -> Place {
-        self.places.last().copied().unwrap_or(Place::Operands)
+    fn scope(&self) -> Scope {
+        self.scopes.last().copied().unwrap_or(Scope::Operands)
     }
 
     fn word(&mut self, word: &str, tokens: &[Spanned<'_>], at: usize) -> usize {
         let next = tokens.get(at + 1);
         let lower = word.to_ascii_lowercase();
-        let place = self.place();
-        if place == Place::Partitions {
+        let scope = self.scope();
+        if scope == Scope::Partitions {
             return self.partition_word(&lower, word, tokens, at);
         }
         let called = is_symbol(next, "(");
         let joined = self.sql.ends_with('.');
         if let Some(value_due) = reserved(&lower).filter(|_| !joined) {
             self.reserved(&lower, value_due, called);
-        } else if called && (!self.after_value || place == Place::Words) {
+        } else if called && (!self.after_value || scope == Scope::Words) {
             self.call(&lower);
-        } else if place == Place::Words || place == Place::Unit || self.keyword_next {
+        } else if scope == Scope::Words || scope == Scope::Unit || self.keyword_next {
             self.keyword(&lower, false);
         } else if self.after_value {
             self.keyword(&lower, !is_unit(&lower));
@@ -250,17 +249,17 @@ impl Printer<'_> {
         self.keyword(word, value_due);
         self.keyword_next = of_type || word == "is" || word == "collate";
         if matches!(word, "as" | "using") {
-            self.set_place(Place::Words);
+            self.set_place(Scope::Words);
         }
     }
 
-    fn set_place(&mut self, place: Place) {
-        if let Some(innermost) = self.places.last_mut() {
-            *innermost = place;
+    fn set_place(&mut self, scope: Scope) {
+        if let Some(innermost) = self.scopes.last_mut() {
+            *innermost = scope;
         }
     }
 
-    /// A word of a clause that begins with `PARTITION BY`, outside of its expressions.
+    /// Prints a word of a `PARTITION BY` clause outside its expressions.
     fn partition_word(
         &mut self,
         lower: &str,
@@ -287,26 +286,26 @@ impl Printer<'_> {
     fn symbol(&mut self, symbol: &str, next: Option<&Spanned<'_>>) {
         match symbol {
             "(" => {
-                let place = match (self.inside.take(), self.place()) {
-                    (Some(place), _) => place,
-                    (None, Place::Partitions)
+                let scope = match (self.inside.take(), self.scope()) {
+                    (Some(scope), _) => scope,
+                    (None, Scope::Partitions)
                         if is_word(next, "partition") || is_word(next, "subpartition") =>
                     {
-                        Place::Partitions
+                        Scope::Partitions
                     }
-                    (None, Place::Words) => Place::Words,
-                    (None, _) => Place::Operands,
+                    (None, Scope::Words) => Scope::Words,
+                    (None, _) => Scope::Operands,
                 };
                 self.push("(");
-                self.places.push(place);
+                self.scopes.push(scope);
                 self.after_value = false;
                 self.tight = true;
             }
             ")" => {
                 self.tight = true;
                 self.push(")");
-                if self.places.len() > 1 {
-                    self.places.pop();
+                if self.scopes.len() > 1 {
+                    self.scopes.pop();
                 }
                 self.after_value = true;
             }
@@ -315,9 +314,9 @@ impl Printer<'_> {
                 self.push(",");
                 self.tight = true;
                 self.after_value = false;
-                match self.place() {
-                    Place::Conversion => self.set_place(Place::Words),
-                    Place::Unit => self.set_place(Place::Operands),
+                match self.scope() {
+                    Scope::Conversion => self.set_place(Scope::Words),
+                    Scope::Unit => self.set_place(Scope::Operands),
                     _ => {}
                 }
             }
@@ -334,14 +333,14 @@ impl Printer<'_> {
             "&&" => self.keyword("and", true),
             "||" => self.keyword("or", true),
             _ => {
-                // Signs side by side could be another sign, or begin a comment.
+                // Adjacent operators could merge into another operator or a comment.
                 self.tight &= self.sql.ends_with(['(', ',']);
                 self.keyword(symbol, true);
             }
         }
     }
 
-    /// Writes a sign without white space around it.
+    /// Prints an operator without surrounding spaces.
     fn join(&mut self, symbol: &str) {
         self.tight = true;
         self.push(symbol);
@@ -355,20 +354,20 @@ impl Printer<'_> {
     }
 
     fn keyword(&mut self, sql: &str, value_due: bool) {
-        if sql == "from" && self.place() == Place::Unit {
-            self.set_place(Place::Operands);
+        if sql == "from" && self.scope() == Scope::Unit {
+            self.set_place(Scope::Operands);
         }
         self.push(sql);
         self.after_value = !value_due;
     }
 
-    /// A word whose bracket comes next.
+    /// Prints the name of a called function.
     fn call(&mut self, function: &str) {
         self.push(function);
         self.tight = true;
         self.inside = match function {
-            "extract" | "timestampadd" | "timestampdiff" | "get_format" => Some(Place::Unit),
-            "convert" => Some(Place::Conversion),
+            "extract" | "timestampadd" | "timestampdiff" | "get_format" => Some(Scope::Unit),
+            "convert" => Some(Scope::Conversion),
             _ => None,
         };
     }
@@ -383,7 +382,7 @@ impl Printer<'_> {
     }
 }
 
-/// Whether a word says what the value behind it is: `date '2024-01-31'`, `_binary 'a'`.
+/// Whether a word is the prefix of a literal: `date '2024-01-31'`, `_binary 'a'`.
 fn is_prefix(word: &str, next: Option<&Spanned<'_>>) -> bool {
     match next.map(|it| &it.token) {
         Some(Token::Text(_)) => matches!(word, "date" | "time" | "timestamp" | "_binary"),
@@ -398,7 +397,7 @@ fn is_plain(name: &str) -> bool {
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
-/// Texts one behind the other are one: it, and how many they are.
+/// Concatenates adjacent string literals and returns the result with their count.
 fn texts(tokens: &[Spanned<'_>], at: usize) -> (String, usize) {
     let texts = tokens.get(at..).unwrap_or_default().iter().map_while(|it| match &it.token {
         Token::Text(text) => Some(&**text),

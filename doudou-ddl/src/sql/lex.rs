@@ -1,17 +1,17 @@
-//! The words of SQL.
+//! The SQL lexer.
 
 use std::borrow::Cow;
 
 use super::SqlError;
 
-/// A word, a value or a sign.
+/// An SQL token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Token<'a> {
     /// A word without quotes.
     Word(&'a str),
     /// A name in backticks, unescaped.
     Name(Cow<'a, str>),
-    /// A text in quotes, unescaped.
+    /// A string literal, unescaped.
     Text(Cow<'a, str>),
     /// A number, as written.
     Number(&'a str),
@@ -23,7 +23,7 @@ pub(super) enum Token<'a> {
     Symbol(&'a str),
 }
 
-/// A token and its place in the text.
+/// A token with its byte range.
 #[derive(Debug, Clone)]
 pub(super) struct Spanned<'a> {
     pub(super) token: Token<'a>,
@@ -35,8 +35,8 @@ pub(super) struct Spanned<'a> {
 const OPERATORS: [&str; 13] =
     ["<=>", "->>", "<=", ">=", "<>", "!=", "<<", ">>", "&&", "||", ":=", "->", "**"];
 
-/// The tokens of a text. What a versioned comment (`/*!80023 … */`) holds counts as said, other
-/// comments don't.
+/// Splits SQL into tokens. The content of a versioned comment (`/*!80023 … */`) is included; other
+/// comments are skipped.
 pub(super) fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
     let mut lexer = Lexer { text, at: 0, versioned: false };
     let mut tokens = Vec::with_capacity(text.len() / 6);
@@ -48,7 +48,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
     Ok(tokens)
 }
 
-/// How many pairs of brackets hold everything.
+/// Counts the pairs of parentheses that enclose all tokens.
 pub(super) fn brackets_around(tokens: &[Spanned<'_>]) -> usize {
     let leading = tokens.iter().take_while(|it| it.token == Token::Symbol("(")).count();
     let mut around = vec![false; leading];
@@ -169,7 +169,7 @@ impl<'a> Lexer<'a> {
         self.slice(start, self.at)
     }
 
-    /// A number; a word when letters follow its digits, as in the name `2fa`.
+    /// Reads a number, or a word if letters follow the digits, as in the name `2fa`.
     fn number(&mut self) -> Token<'a> {
         let start = self.at;
         let rest = self.rest();
@@ -197,13 +197,13 @@ impl<'a> Lexer<'a> {
         let length = self.slice(start, self.text.len()).bytes().take_while(|&b| digit(b)).count();
         let end = start + length;
         if self.text.as_bytes().get(end) != Some(&b'\'') {
-            return Err(self.error("a number in quotes has other than digits", self.at));
+            return Err(self.error("a quoted number contains an invalid digit", self.at));
         }
         self.at = end + 1;
         Ok(self.slice(start, end))
     }
 
-    /// What stands in quotes, unescaped; borrowed when nothing was escaped.
+    /// Reads and unescapes a quoted text. Borrows it if it has no escapes.
     fn quoted(&mut self, quote: u8) -> Result<Cow<'a, str>, SqlError> {
         let opening = self.at;
         let bytes = self.text.as_bytes();
@@ -264,7 +264,7 @@ fn digits_behind<'a>(text: &'a str, prefix: &str, digit: fn(u8) -> bool) -> Opti
     (!digits.is_empty() && digits.bytes().all(digit)).then_some(digits)
 }
 
-/// The bytes of `12`, `1.5`, `.5`, `1e-3`.
+/// Returns the length in bytes of a leading number such as `12`, `1.5`, `.5` or `1e-3`.
 fn number_length(bytes: &[u8]) -> usize {
     let digits = |from: usize| {
         bytes.get(from..).unwrap_or_default().iter().take_while(|b| b.is_ascii_digit()).count()

@@ -1,4 +1,4 @@
-//! The SQL of tables: read from what a server shows, written as a server takes it.
+//! Parses and writes table definitions in MySQL's dialect.
 
 mod cursor;
 mod error;

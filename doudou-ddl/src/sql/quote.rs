@@ -1,8 +1,8 @@
-//! Names and values inside of SQL.
+//! Quotes identifiers and strings.
 
 use sea_query::{DynIden, MysqlQueryBuilder, QuotedBuilder};
 
-/// A name in backticks, those inside of it doubled.
+/// Quotes an identifier with backticks, doubling the backticks in it.
 #[must_use]
 pub fn identifier(name: &str) -> String {
     let mut sql = String::with_capacity(name.len() + 2);
@@ -10,9 +10,9 @@ pub fn identifier(name: &str) -> String {
     sql
 }
 
-/// A text in single quotes, escaped as every mode but `NO_BACKSLASH_ESCAPES` reads it.
+/// Quotes a string literal for every SQL mode except `NO_BACKSLASH_ESCAPES`.
 ///
-/// Not sea-query's: it writes the byte 26 as `\z`, which MySQL reads as the letter.
+/// sea-query isn't used because it writes the byte 26 as `\z`, which MySQL reads as the letter z.
 #[must_use]
 pub fn string(text: &str) -> String {
     let mut sql = String::with_capacity(text.len() + 2);

@@ -1,4 +1,4 @@
-//! `SHOW CREATE TABLE` as a table.
+//! Parses the output of `SHOW CREATE TABLE`.
 
 use std::borrow::Cow;
 
@@ -12,14 +12,14 @@ use crate::model::{
     IndexPart, Size, Table, TableOptions, same_name,
 };
 
-/// Reads what `SHOW CREATE TABLE` shows, of MySQL 5.7 to 9 and MariaDB 10.3 to 12.
+/// Parses the output of `SHOW CREATE TABLE` of MySQL 5.7 to 9 and MariaDB 10.3 to 12.
 ///
-/// `AUTO_INCREMENT=n` is dropped, and MariaDB's way to say `json` is folded back.
+/// `AUTO_INCREMENT=n` is dropped, and MariaDB's expansion of `json` is read as `json`.
 ///
 /// # Errors
 ///
-/// The text is no `CREATE TABLE`, or it says something that a [`Table`] can't hold, such as
-/// `WITH SYSTEM VERSIONING`: the error names it.
+/// The text is not a `CREATE TABLE` statement, or it has a clause that [`Table`] can't represent,
+/// such as `WITH SYSTEM VERSIONING`. The error names the clause.
 pub fn read_table(create: &str) -> Result<Table, SqlError> {
     let create = with_doubled_backticks(create);
     let mut cursor = Cursor::new(&create)?;
@@ -70,7 +70,7 @@ fn foreign_key_line(line: &str) -> Option<String> {
     ))
 }
 
-/// A column, an index or a constraint.
+/// Parses a column, an index or a constraint.
 fn element(cursor: &mut Cursor<'_>, table: &mut Table) -> Result<(), SqlError> {
     if let Some(Token::Name(_)) = cursor.peek() {
         let (column, check) = column(cursor)?;
@@ -106,7 +106,7 @@ fn element(cursor: &mut Cursor<'_>, table: &mut Table) -> Result<(), SqlError> {
             table.foreign_keys.push(foreign_key(cursor, name)?);
             Ok(())
         }
-        _ => Err(cursor.unheld("the table")),
+        _ => Err(cursor.unsupported("the table")),
     }
 }
 
@@ -143,13 +143,13 @@ fn column(cursor: &mut Cursor<'_>) -> Result<(Column, Option<Check>), SqlError> 
             let column = Some(column.name.clone());
             check = Some(Check { name: None, expression, enforced: true, column });
         } else {
-            return Err(cursor.unheld(&format!("column `{}`", column.name)));
+            return Err(cursor.unsupported(&format!("column `{}`", column.name)));
         }
     }
     Ok((column, check))
 }
 
-/// The SQL behind `DEFAULT`, which MariaDB shows without brackets: up to what can follow it.
+/// Consumes a default value up to the next clause. MariaDB shows expressions without parentheses.
 fn default_text<'a>(cursor: &mut Cursor<'a>) -> Result<&'a str, SqlError> {
     const FOLLOWING: [&str; 11] = [
         "on",
@@ -185,7 +185,7 @@ fn on_update(cursor: &mut Cursor<'_>) -> Result<u8, SqlError> {
 
 fn generated(cursor: &mut Cursor<'_>) -> Result<Generated, SqlError> {
     if cursor.is_word("row") {
-        return Err(cursor.unheld("a system-versioned table"));
+        return Err(cursor.unsupported("a system-versioned table"));
     }
     let expression = without_brackets(cursor.brackets()?).to_owned();
     let stored = cursor.word("stored") || cursor.word("persistent");
@@ -222,7 +222,7 @@ fn index(cursor: &mut Cursor<'_>, kind: IndexKind) -> Result<Index, SqlError> {
         } else if cursor.words(&["with", "parser"]) {
             index.parser = Some(cursor.name()?);
         } else {
-            return Err(cursor.unheld(&format!("index `{}`", index.name)));
+            return Err(cursor.unsupported(&format!("index `{}`", index.name)));
         }
     }
     Ok(index)
@@ -294,7 +294,7 @@ fn action(cursor: &mut Cursor<'_>) -> Result<Action, SqlError> {
             return Ok(action);
         }
     }
-    Err(cursor.error("expected what the foreign key does"))
+    Err(cursor.error("expected a foreign key action"))
 }
 
 fn check(cursor: &mut Cursor<'_>, name: Option<String>) -> Result<Check, SqlError> {
@@ -307,7 +307,7 @@ fn options(cursor: &mut Cursor<'_>) -> Result<TableOptions, SqlError> {
     let mut options = TableOptions::default();
     while !cursor.is_done() && !cursor.is_word("partition") {
         if cursor.is_word("with") || cursor.is_word("sequence") {
-            return Err(cursor.unheld("the table"));
+            return Err(cursor.unsupported("the table"));
         }
         let (name, quoted) = option_name(cursor)?;
         cursor.symbol("=");
@@ -335,7 +335,7 @@ fn options(cursor: &mut Cursor<'_>) -> Result<TableOptions, SqlError> {
     Ok(options)
 }
 
-/// The name of an option in capitals, and whether it was in backticks: an engine's own.
+/// Returns an option name in upper case, and whether it was quoted, as engine-defined options are.
 fn option_name(cursor: &mut Cursor<'_>) -> Result<(String, bool), SqlError> {
     cursor.word("default");
     if cursor.words(&["character", "set"]) {
@@ -349,7 +349,7 @@ fn option_name(cursor: &mut Cursor<'_>) -> Result<(String, bool), SqlError> {
     Ok((name, quoted))
 }
 
-/// What `json` becomes on MariaDB is `json` again: text in `utf8mb4_bin` with a check of its own.
+/// Restores `json` columns, which MariaDB shows as `utf8mb4_bin` text with a `json_valid` check.
 fn fold_json(table: &mut Table) {
     let Table { columns, checks, options, .. } = table;
     checks.retain(|check| {

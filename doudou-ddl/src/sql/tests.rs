@@ -1,4 +1,4 @@
-//! What must hold for texts of any kind.
+//! Property tests of the SQL parser.
 
 mod read;
 
@@ -21,7 +21,7 @@ impl Random {
         all[self.below(all.len())]
     }
 
-    /// Some pieces, one behind the other.
+    /// Concatenates random pieces.
     fn text(&mut self, pieces: &[&str], most: usize) -> String {
         (0..self.below(most)).map(|_| self.pick(pieces)).collect()
     }

@@ -1,4 +1,4 @@
-//! The types of columns, read and written.
+//! Parses and writes column types.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,7 +11,7 @@ use crate::model::{ColumnType, IntegerKind, Size};
 impl FromStr for ColumnType {
     type Err = SqlError;
 
-    /// Reads a type alone: what else a column says isn't part of it.
+    /// Parses a type without any other column clauses.
     fn from_str(text: &str) -> Result<Self, SqlError> {
         let mut cursor = Cursor::new(text)?;
         let ty = column_type(&mut cursor)?;
@@ -22,7 +22,7 @@ impl FromStr for ColumnType {
     }
 }
 
-/// The type that comes next.
+/// Consumes a column type.
 pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlError> {
     let Some(Token::Word(word)) = cursor.peek() else {
         return Err(cursor.error("expected a type"));
@@ -52,7 +52,7 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
         "varbinary" => ColumnType::Varbinary(needed(cursor)?),
         "nchar" | "nvarchar" | "national" => {
             let message =
-                format!("`{word}` implies a charset: say char or varchar, and the charset");
+                format!("`{word}` implies a charset: write char or varchar and set the charset");
             return Err(cursor.error_at(message, offset));
         }
         "tinytext" => ColumnType::Text(Size::Tiny),
@@ -91,7 +91,7 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
     })
 }
 
-/// `SIGNED`, `UNSIGNED` and `ZEROFILL` in any order: whether unsigned, whether filled.
+/// Consumes `SIGNED`, `UNSIGNED` and `ZEROFILL` in any order. Returns `(unsigned, zerofill)`.
 fn sign(cursor: &mut Cursor<'_>) -> (bool, bool) {
     let (mut unsigned, mut zerofill) = (false, false);
     loop {
@@ -111,7 +111,7 @@ fn integer(cursor: &mut Cursor<'_>, kind: IntegerKind) -> Result<ColumnType, Sql
     Ok(ColumnType::Integer { kind, width, unsigned, zerofill })
 }
 
-/// `(a)` or `(a,b)`.
+/// Consumes an optional `(a)` or `(a,b)`.
 fn two_lengths(cursor: &mut Cursor<'_>) -> Result<Option<(u8, Option<u8>)>, SqlError> {
     if !cursor.symbol("(") {
         return Ok(None);
@@ -127,7 +127,7 @@ fn two_lengths(cursor: &mut Cursor<'_>) -> Result<Option<(u8, Option<u8>)>, SqlE
 
 fn decimal(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlError> {
     let (precision, scale) = two_lengths(cursor)?.unwrap_or((10, None));
-    // decimal(0) is the default one to the servers.
+    // Servers read decimal(0) as the default precision.
     let precision = if precision == 0 { 10 } else { precision };
     let (unsigned, zerofill) = sign(cursor);
     Ok(ColumnType::Decimal { precision, scale: scale.unwrap_or(0), unsigned, zerofill })
@@ -138,7 +138,7 @@ fn float(cursor: &mut Cursor<'_>, double: bool) -> Result<ColumnType, SqlError> 
     let (double, digits) = match lengths {
         Some((precision, Some(scale))) => (double, Some((precision, scale))),
         Some((_, None)) if double => return Err(cursor.error("`double` takes two lengths or none")),
-        // float(p) asks for so many bits.
+        // The p of float(p) is a precision in bits.
         Some((bits, None)) => (bits > 24, None),
         None => (double, None),
     };
@@ -187,7 +187,7 @@ fn members(cursor: &mut Cursor<'_>) -> Result<Vec<String>, SqlError> {
 }
 
 impl fmt::Display for ColumnType {
-    /// As `SHOW CREATE TABLE` spells it.
+    /// Writes the type as `SHOW CREATE TABLE` does.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Integer { kind, width, unsigned, zerofill } => {

@@ -1,19 +1,19 @@
-//! What stands behind `DEFAULT`.
+//! Parses default values.
 
 use super::SqlError;
 use super::cursor::Cursor;
 use super::lex::Token;
 use crate::model::DefaultValue;
 
-/// The value that a piece of SQL behind `DEFAULT` stands for; `None` for `NULL`.
+/// Parses the SQL after `DEFAULT`. Returns `None` for `NULL`.
 ///
-/// Brackets around it don't count: `('a')` is the literal `a`, `(now())` is
-/// `CURRENT_TIMESTAMP`. What is neither a value nor the time is an expression, a sole word too.
+/// Outer parentheses are ignored: `('a')` is the literal `a`, and `(now())` is `CURRENT_TIMESTAMP`.
+/// Anything that is neither a literal nor the current time is an expression.
 ///
 /// # Errors
 ///
-/// The text is empty, or no SQL: a quote or a bracket isn't closed, or there is a comma or a
-/// semicolon outside of brackets.
+/// The text is empty, has an unclosed quote or parenthesis, or has a comma or semicolon outside
+/// parentheses.
 pub fn default_value(text: &str) -> Result<Option<DefaultValue>, SqlError> {
     let mut cursor = Cursor::new(text)?;
     cursor.unwrap_brackets();
@@ -37,14 +37,14 @@ pub fn default_value(text: &str) -> Result<Option<DefaultValue>, SqlError> {
     Ok(Some(DefaultValue::Expression(cursor.all().to_owned())))
 }
 
-/// What stands inside of the brackets around an expression, all of them taken off.
+/// Strips all parentheses that enclose an expression.
 pub(super) fn without_brackets(text: &str) -> &str {
     let Ok(mut cursor) = Cursor::new(text) else { return text.trim() };
     cursor.unwrap_brackets();
     cursor.all()
 }
 
-/// A value that isn't computed, or the time.
+/// Consumes a literal or `CURRENT_TIMESTAMP`.
 fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
     let value = match cursor.peek() {
         Some(Token::Text(_)) => Some(DefaultValue::Literal(texts(cursor))),
@@ -78,7 +78,7 @@ fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
     Ok(value.filter(|_| cursor.is_done()))
 }
 
-/// Texts one behind the other are one.
+/// Consumes and concatenates adjacent string literals.
 fn texts(cursor: &mut Cursor<'_>) -> String {
     let mut all = String::new();
     while let Some(Token::Text(text)) = cursor.peek() {
@@ -105,7 +105,7 @@ fn number(cursor: &mut Cursor<'_>) -> Option<String> {
     (!bracket || cursor.symbol(")")).then_some(number)
 }
 
-/// The digits behind the second, when the word that was read and what follows is the time of now.
+/// Returns the precision if `word` is `CURRENT_TIMESTAMP` or a synonym.
 pub(super) fn clock(cursor: &mut Cursor<'_>, word: &str) -> Result<Option<u8>, SqlError> {
     let bare = ["current_timestamp", "localtime", "localtimestamp"].contains(&word);
     if !bare && word != "now" {

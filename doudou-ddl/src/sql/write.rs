@@ -1,4 +1,4 @@
-//! Tables as SQL.
+//! Writes table definitions as SQL.
 
 use std::fmt::Write;
 
@@ -8,8 +8,8 @@ use crate::model::{
     Server, Table, TableOptions,
 };
 
-/// The definition of a column, for `CREATE TABLE`, `ADD COLUMN` and `MODIFY COLUMN`, and behind
-/// the old name in `CHANGE COLUMN`. The check is one that MariaDB keeps with the column.
+/// Writes a column definition for `CREATE TABLE` or `ALTER TABLE`. `check` is a column-level check
+/// constraint of MariaDB.
 #[must_use]
 pub fn column(column: &Column, check: Option<&Check>, server: &Server) -> String {
     let mut sql = format!("{} {}", identifier(&column.name), column.ty);
@@ -43,7 +43,7 @@ pub fn column(column: &Column, check: Option<&Check>, server: &Server) -> String
     if !column.comment.is_empty() {
         push(&mut sql, &["COMMENT", &string(&column.comment)]);
     }
-    // MariaDB takes nothing behind it.
+    // MariaDB requires the check to be the last clause.
     if let Some(check) = check {
         push(&mut sql, &[&check_clause(check)]);
     }
@@ -57,10 +57,10 @@ fn push(sql: &mut String, words: &[&str]) {
     }
 }
 
-/// What is said of `NULL`: a timestamp takes none unless told.
+/// Returns the nullability clause. A nullable `timestamp` needs an explicit `NULL`.
 fn null(column: &Column, server: &Server) -> &'static str {
     if column.generated.is_some() && server.is_mariadb() {
-        // A syntax error there.
+        // MariaDB rejects the clause on generated columns.
         return "";
     }
     match (column.nullable, &column.ty) {
@@ -93,12 +93,13 @@ fn default_sql(default: &DefaultValue, ty: &ColumnType, server: &Server) -> Stri
     if bare { sql } else { format!("({sql})") }
 }
 
-/// Whether MySQL takes the time, to so many digits, as the column's default without brackets.
+/// Whether MySQL accepts `CURRENT_TIMESTAMP(digits)` without parentheses as the default of this
+/// type.
 fn has_clock(ty: &ColumnType, digits: u8) -> bool {
     matches!(ty, ColumnType::DateTime(own) | ColumnType::Timestamp(own) if *own == digits)
 }
 
-/// Whether MySQL wants brackets around every default.
+/// Whether MySQL requires parentheses around every default of this type.
 fn takes_expressions_only(ty: &ColumnType) -> bool {
     use ColumnType::{Blob, Geometry, Json, Text};
     matches!(ty, Text(_) | Blob(_) | Json | Geometry(_))
@@ -122,7 +123,7 @@ fn current_timestamp(digits: u8) -> String {
     }
 }
 
-/// The definition of an index, for `CREATE TABLE` and behind `ADD`.
+/// Writes an index definition for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn index(index: &Index, server: &Server) -> String {
     let mut sql = match index.kind {
@@ -166,7 +167,7 @@ fn index_part(part: &IndexPart) -> String {
     sql
 }
 
-/// The definition of a foreign key, for `CREATE TABLE` and behind `ADD`.
+/// Writes a foreign key definition for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn foreign_key(key: &ForeignKey) -> String {
     let database = key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
@@ -191,7 +192,7 @@ fn names(names: &[String]) -> String {
     names.join(", ")
 }
 
-/// The definition of a check of the table, for `CREATE TABLE` and behind `ADD`.
+/// Writes a table-level check constraint for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn check(check: &Check, server: &Server) -> String {
     let clause = check_clause(check);
@@ -206,7 +207,7 @@ fn check_clause(check: &Check) -> String {
     format!("CHECK ({})", check.expression)
 }
 
-/// What stands behind the closing bracket, as far as it was said; empty when nothing was.
+/// Writes the declared table options. The result is empty if there are none.
 #[must_use]
 pub fn options(options: &TableOptions) -> String {
     let said = [
@@ -233,7 +234,7 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
         let check = table.checks.iter().filter(of_column).find(own);
         let inherited = it.charset.is_none() && it.collation.is_some();
         match inherited && it.collation == table.options.collation {
-            // Said once more, it would be the column's own.
+            // Repeating the table's collation would make it explicit on the column.
             true => column(&Column { collation: None, ..it.clone() }, check, server),
             false => column(it, check, server),
         }

@@ -1,6 +1,6 @@
 //! Every case under `tests/emit/`: `before/` and `tables.sql` give `after/` and `changes.txt`.
 //!
-//! `DOUDOU_BLESS=1` writes what is found now; look at the difference before you commit it.
+//! `DOUDOU_BLESS=1` updates the expected files. Review the diff before you commit it.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ fn cases() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/emit")
 }
 
-/// The tables of a case as its server shows them: the first line names it.
+/// Reads the tables of a case. The first line of the file names the server.
 fn tables(case: &Path) -> (Schema, Server) {
     let text = std::fs::read_to_string(case.join("tables.sql")).unwrap();
     let (first, statements) = text.split_once('\n').unwrap();
@@ -35,7 +35,7 @@ fn names() -> Vec<String> {
     names
 }
 
-/// A copy of what stands before a case.
+/// Copies the `before/` folder of a case.
 fn before(case: &Path, name: &str) -> Scratch {
     let scratch = Scratch::new(name);
     for (file, text) in files(&case.join("before")) {
@@ -81,7 +81,7 @@ fn a_second_edit_changes_nothing_and_no_plan_is_left() {
         let once = files(&scratch.domain());
         let again = update(&scratch.domain(), "t_", &actual, &server, false).unwrap();
         assert!(again.iter().all(|edit| edit.before.as_ref() == Some(&edit.after)), "{name}");
-        // Structs without a table would make one.
+        // A struct without a table would add `CREATE TABLE` to the plan.
         let parsed = crate::parse(&scratch.domain(), "t_").unwrap();
         for table in parsed.schema.tables {
             if actual.table(&table.name).is_none() {

@@ -1,4 +1,4 @@
-//! What is written means what the tables are, and what is there stays.
+//! Tests that generated structs equal their tables and that existing code is preserved.
 
 mod golden;
 mod random;
@@ -11,7 +11,7 @@ use crate::diff::{Options, diff};
 use crate::model::{Schema, Server};
 use crate::parse::parse;
 
-/// A folder that is gone when the test ends.
+/// A temporary folder, removed on drop.
 pub(super) struct Scratch(PathBuf);
 
 impl Scratch {
@@ -32,12 +32,12 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // A folder that stays behind in the temporary one hurts nobody.
+        // A leftover temporary folder is harmless.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-/// What a plan from the structs to the tables would still do.
+/// Returns the differences that remain between the structs and the tables.
 fn left(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<String> {
     let parsed = parse(domain, prefix).unwrap();
     let told: Vec<_> =
@@ -50,7 +50,7 @@ fn left(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<St
     }
 }
 
-/// Whether rustfmt would leave the files of a folder as they are; what it would change.
+/// Returns the changes that rustfmt would make in a folder.
 fn unformatted(folder: &Path) -> String {
     let files = files(folder);
     let output = std::process::Command::new("rustfmt")
@@ -76,7 +76,7 @@ fn files(folder: &Path) -> Vec<(String, String)> {
     files
 }
 
-/// Updates a domain; what was done.
+/// Updates a domain and returns the list of changes.
 fn run(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<String> {
     let edits = update(domain, prefix, actual, server, false).unwrap();
     write(&edits).unwrap();
@@ -96,11 +96,11 @@ fn a_default_charset_of_narrow_characters_is_said() {
                   COLLATE=latin1_swedish_ci";
     let tables = vec![crate::sql::read_table(create).unwrap()];
     let schema = Schema { tables, views: Vec::new() };
-    let said = |charset: &str, collation: &str| {
+    let declared = |charset: &str, collation: &str| {
         let server = in_database(mariadb1011(), charset, collation);
         let files = super::emit("", &schema, &server);
         files.iter().any(|file| file.text.contains("charset = \"latin1\""))
     };
-    assert!(said("utf8mb4", "utf8mb4_general_ci"));
-    assert!(said("latin1", "latin1_swedish_ci"));
+    assert!(declared("utf8mb4", "utf8mb4_general_ci"));
+    assert!(declared("latin1", "latin1_swedish_ci"));
 }

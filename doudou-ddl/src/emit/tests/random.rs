@@ -1,5 +1,5 @@
-//! Random tables: what is written parses to the same, and an edit of the structs of one leads to
-//! the other.
+//! Property tests: generated structs parse to the same tables, and updating structs reaches any
+//! other schema.
 
 use super::{Scratch, files, left, run, unformatted};
 use crate::emit::update;
@@ -10,7 +10,7 @@ use crate::model::{
 use crate::normalise::servers;
 use crate::sql::{create_table, read_table};
 
-/// The same numbers for the same seed (splitmix64).
+/// A seeded random number generator (splitmix64).
 struct Random(u64);
 
 impl Random {
@@ -226,7 +226,7 @@ fn table(random: &mut Random, name: &str) -> Table {
     table
 }
 
-/// A schema as a server would show it: through the text of its statements.
+/// Generates a schema and passes it through SQL text, as a server would.
 fn schema(random: &mut Random, server: &Server) -> Schema {
     let mut tables = Vec::new();
     for name in ["t_user", "t_option", "t_group by", "t_用户", "t_oauth2"] {

@@ -1,4 +1,4 @@
-//! `#[dd(…)]` as it is written: read item by item, and written anew where an item changes.
+//! Reads and rewrites existing `#[dd(…)]` attributes.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::{Attribute, Meta};
@@ -52,20 +52,20 @@ pub(super) fn read<'a>(
     of_dd.map(|(attribute, tokens)| (attribute, items(source, tokens))).collect()
 }
 
-/// What is to become of the items of a struct or a field.
+/// Pending changes to the attributes of a struct or a field.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    /// What goes.
+    /// Items to remove.
     pub(super) remove: Vec<Item>,
-    /// What comes, into an attribute that is there.
+    /// Items to add to an existing attribute.
     pub(super) add: Vec<Item>,
-    /// What comes in an attribute of its own.
+    /// Items to add as separate attributes.
     pub(super) apart: Vec<Item>,
-    /// Whether attributes that hold lists alone are left to them, as on structs.
+    /// Whether attributes that contain only lists get no new items. Set for structs.
     pub(super) lists_apart: bool,
 }
 
-/// Writes the attributes anew that change; what has no attribute to stand in comes before `at`.
+/// Rewrites the changed attributes. New attributes are inserted at byte `at`.
 pub(super) fn rewrite(
     source: &mut Source,
     attributes: &[Attribute],
@@ -120,7 +120,7 @@ fn take(items: &mut Vec<Item>, name: &str) -> Option<Item> {
     Some(items.remove(at))
 }
 
-/// The comments inside of a text.
+/// Returns the comments in a source text.
 fn comments(text: &str) -> Vec<&str> {
     let mut comments = Vec::new();
     let mut rest = text;
@@ -144,7 +144,7 @@ fn comments(text: &str) -> Vec<&str> {
     comments
 }
 
-/// Where a text in quotes ends.
+/// Returns the end offset of a string literal.
 fn string_end(text: &str) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {

@@ -1,4 +1,4 @@
-//! What a struct says otherwise than its table, in the words of attributes.
+//! Finds the attributes in which a struct differs from its table.
 
 use std::collections::BTreeSet;
 
@@ -6,30 +6,30 @@ use crate::emit::attribute::Item;
 use crate::model::{Check, Column, ForeignKey, Index, IndexKind, Table, TableOptions, same_name};
 use crate::parse::{foreign_key_name, index_name};
 
-/// The words for what differs between two columns in canonical form.
-pub(super) fn of_columns(said: &Column, actual: &Column) -> BTreeSet<&'static str> {
+/// Returns the attributes that differ between two columns in canonical form.
+pub(super) fn of_columns(declared: &Column, actual: &Column) -> BTreeSet<&'static str> {
     let mut words = BTreeSet::new();
     let mut differ = |differs: bool, names: &[&'static str]| {
         if differs {
             words.extend(names);
         }
     };
-    differ(said.ty != actual.ty, &["type", "unsigned", "zerofill"]);
-    differ(said.nullable != actual.nullable, &["null", "not_null"]);
-    let charset = (&said.charset, &said.collation) != (&actual.charset, &actual.collation);
+    differ(declared.ty != actual.ty, &["type", "unsigned", "zerofill"]);
+    differ(declared.nullable != actual.nullable, &["null", "not_null"]);
+    let charset = (&declared.charset, &declared.collation) != (&actual.charset, &actual.collation);
     differ(charset, &["charset", "collation"]);
-    differ(said.default != actual.default, &["default"]);
-    differ(said.on_update != actual.on_update, &["on_update"]);
-    differ(said.auto_increment != actual.auto_increment, &["auto"]);
-    differ(said.generated != actual.generated, &["generated", "stored"]);
-    differ(said.comment != actual.comment, &["comment"]);
-    differ(said.invisible != actual.invisible, &["invisible"]);
-    differ(said.srid != actual.srid, &["srid"]);
+    differ(declared.default != actual.default, &["default"]);
+    differ(declared.on_update != actual.on_update, &["on_update"]);
+    differ(declared.auto_increment != actual.auto_increment, &["auto"]);
+    differ(declared.generated != actual.generated, &["generated", "stored"]);
+    differ(declared.comment != actual.comment, &["comment"]);
+    differ(declared.invisible != actual.invisible, &["invisible"]);
+    differ(declared.srid != actual.srid, &["srid"]);
     words
 }
 
-/// The words for what differs between the options of two tables in canonical form.
-pub(super) fn of_options(said: &Table, actual: &Table) -> BTreeSet<&'static str> {
+/// Returns the option attributes that differ between two tables in canonical form.
+pub(super) fn of_options(declared: &Table, actual: &Table) -> BTreeSet<&'static str> {
     let mut words = BTreeSet::new();
     let mut differ = |differs: bool, names: &[&'static str]| {
         if differs {
@@ -37,14 +37,15 @@ pub(super) fn of_options(said: &Table, actual: &Table) -> BTreeSet<&'static str>
         }
     };
     let charset = |options: &TableOptions| (options.charset.clone(), options.collation.clone());
-    let (one, other) = (&said.options, &actual.options);
+    let (one, other) = (&declared.options, &actual.options);
     differ(one.engine != other.engine, &["engine"]);
     differ(charset(one) != charset(other), &["charset", "collation"]);
     differ(one.row_format != other.row_format, &["row_format"]);
     differ(one.more != other.more, &["options"]);
     differ(one.comment != other.comment, &["comment"]);
-    // A struct that says nothing of partitions leaves them alone.
-    let partitions = said.partitioning.is_some() && said.partitioning != actual.partitioning;
+    // Partitions are only compared if the struct declares them.
+    let partitions =
+        declared.partitioning.is_some() && declared.partitioning != actual.partitioning;
     differ(partitions, &["partition_by"]);
     words
 }
@@ -52,40 +53,40 @@ pub(super) fn of_options(said: &Table, actual: &Table) -> BTreeSet<&'static str>
 /// Keys and checks that differ between two tables in canonical form.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
-    /// The names of indexes that the struct says wrongly, or that aren't there.
+    /// Names of declared indexes that differ from the table or don't exist.
     pub(super) wrong: Vec<String>,
-    /// The names of indexes that the struct should say.
+    /// Names of indexes to declare.
     pub(super) right: Vec<String>,
-    /// Foreign keys that the struct says wrongly, or that aren't there.
+    /// Declared foreign keys that differ from the table or don't exist.
     pub(super) wrong_references: Vec<ForeignKey>,
-    /// The names of foreign keys that the struct should say.
+    /// Names of foreign keys to declare.
     pub(super) right_references: Vec<String>,
-    /// Checks that aren't there.
+    /// Declared checks that don't exist.
     pub(super) wrong_checks: Vec<Check>,
-    /// Checks that the struct should say.
+    /// Checks to declare.
     pub(super) right_checks: Vec<Check>,
 }
 
 /// Compares the keys and checks of two tables in canonical form.
-pub(super) fn of_keys(said: &Table, actual: &Table) -> Keys {
+pub(super) fn of_keys(declared: &Table, actual: &Table) -> Keys {
     let mut keys = Keys::default();
-    let one: Vec<&Index> = said.primary_key.iter().chain(&said.indexes).collect();
+    let one: Vec<&Index> = declared.primary_key.iter().chain(&declared.indexes).collect();
     let other: Vec<&Index> = actual.primary_key.iter().chain(&actual.indexes).collect();
     keys.wrong.extend(missing(&one, &other, same_index).map(|index| index.name.clone()));
     keys.right.extend(missing(&other, &one, same_index).map(|index| index.name.clone()));
-    let one: Vec<&ForeignKey> = said.foreign_keys.iter().collect();
+    let one: Vec<&ForeignKey> = declared.foreign_keys.iter().collect();
     let other: Vec<&ForeignKey> = actual.foreign_keys.iter().collect();
     keys.wrong_references.extend(missing(&one, &other, |a, b| a == b).cloned());
     let right = missing(&other, &one, |a, b| a == b).map(|key| key.name.clone());
     keys.right_references.extend(right);
-    let one: Vec<&Check> = said.checks.iter().collect();
+    let one: Vec<&Check> = declared.checks.iter().collect();
     let other: Vec<&Check> = actual.checks.iter().collect();
     keys.wrong_checks.extend(missing(&one, &other, same_check).cloned());
     keys.right_checks.extend(missing(&other, &one, |a, b| same_check(b, a)).cloned());
     keys
 }
 
-/// Those of one list that the other has not.
+/// Returns the elements of `one` that are not in `other`.
 fn missing<'a, T>(
     one: &[&'a T],
     other: &[&T],
@@ -98,16 +99,16 @@ fn same_index(one: &Index, other: &Index) -> bool {
     same_name(&one.name, &other.name) && Index { name: other.name.clone(), ..one.clone() } == *other
 }
 
-/// Whether a check that a struct says is one of the table's, which has found a name for it.
-fn same_check(said: &Check, actual: &Check) -> bool {
-    let named = said.name.is_none() || said.name == actual.name;
+/// Whether a declared check equals an actual one, which the server may have named.
+fn same_check(declared: &Check, actual: &Check) -> bool {
+    let named = declared.name.is_none() || declared.name == actual.name;
     named
-        && said.expression == actual.expression
-        && said.enforced == actual.enforced
-        && said.column == actual.column
+        && declared.expression == actual.expression
+        && declared.enforced == actual.enforced
+        && declared.column == actual.column
 }
 
-/// The kind of index that an item says.
+/// Returns the kind of index that an item declares.
 fn kind(item: &Item) -> Option<IndexKind> {
     Some(match item.name() {
         "pk" => IndexKind::Primary,
@@ -119,12 +120,12 @@ fn kind(item: &Item) -> Option<IndexKind> {
     })
 }
 
-/// Whether an item says a key or a check.
+/// Whether an item declares a key or a check.
 pub(super) fn is_key(item: &Item) -> bool {
     kind(item).is_some() || matches!(item.name(), "references" | "fk" | "foreign_key" | "check")
 }
 
-/// The text behind `name =` in an item, or among its options.
+/// Returns the string value of `name =` in an item or its options.
 fn text(item: &Item, name: &str) -> Option<String> {
     match item {
         Item::Plain(text) => {
@@ -139,12 +140,12 @@ fn text(item: &Item, name: &str) -> Option<String> {
     }
 }
 
-/// Whether an item says an index of this name; `column` is that of the field that it stands on.
-pub(super) fn says_index(item: &Item, column: Option<&str>, name: &str) -> bool {
+/// Whether an item declares the index `name`. `column` is set for items on fields.
+pub(super) fn declares_index(item: &Item, column: Option<&str>, name: &str) -> bool {
     match kind(item) {
         None => false,
         Some(IndexKind::Primary) => name == "PRIMARY",
-        Some(_) => index_said(item, column).is_some_and(|said| same_name(&said, name)),
+        Some(_) => index_said(item, column).is_some_and(|declared| same_name(&declared, name)),
     }
 }
 
@@ -163,7 +164,7 @@ fn index_said(item: &Item, column: Option<&str>) -> Option<String> {
                 Item::List(name, columns) if name == "columns" => Some(columns),
                 _ => None,
             })?;
-            let names: Vec<String> = columns.iter().map(column_said).collect();
+            let names: Vec<String> = columns.iter().map(key_part_column).collect();
             Some(index_name(names.iter().map(String::as_str)))
         }
         (None, Item::Plain(_)) => None,
@@ -171,16 +172,15 @@ fn index_said(item: &Item, column: Option<&str>) -> Option<String> {
 }
 
 /// The column of a part: `a`, `a(10)`, `a desc`, `"group by"`.
-fn column_said(part: &Item) -> String {
+fn key_part_column(part: &Item) -> String {
     match syn::parse_str::<syn::LitStr>(&part.one_line()) {
         Ok(name) => name.value(),
         Err(_) => part.name().trim_start_matches("r#").to_owned(),
     }
 }
 
-/// Whether an item says one of these foreign keys; `column` is that of the field that it stands
-/// on.
-pub(super) fn says_reference(item: &Item, column: Option<&str>, keys: &[ForeignKey]) -> bool {
+/// Whether an item declares one of the foreign keys. `column` is set for items on fields.
+pub(super) fn declares_reference(item: &Item, column: Option<&str>, keys: &[ForeignKey]) -> bool {
     let option = match item.name() {
         "references" | "foreign_key" => "name",
         "fk" => "constraint",
@@ -197,8 +197,8 @@ pub(super) fn says_reference(item: &Item, column: Option<&str>, keys: &[ForeignK
     })
 }
 
-/// Whether an item says one of these checks; `column` is that of the field that it stands on.
-pub(super) fn says_check(item: &Item, column: Option<&str>, checks: &[Check]) -> bool {
+/// Whether an item declares one of the checks. `column` is set for items on fields.
+pub(super) fn declares_check(item: &Item, column: Option<&str>, checks: &[Check]) -> bool {
     if item.name() != "check" {
         return false;
     }

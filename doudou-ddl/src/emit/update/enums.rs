@@ -1,4 +1,4 @@
-//! Enums whose columns have other members now.
+//! Updates enums whose `ENUM` columns have changed.
 
 use syn::{Attribute, Item as SynItem, ItemEnum, Type};
 
@@ -8,20 +8,20 @@ use crate::emit::names::Names;
 use crate::emit::render;
 use crate::model::{Column, ColumnType};
 
-/// Adds the members that an enum lacks and marks those that are gone; tells whether its variants
-/// are the column's members now, one for one.
-pub(super) fn extend(source: &mut Source, ty: &Type, said: &Column, actual: &Column) -> bool {
-    let (ColumnType::Enum(said), ColumnType::Enum(actual)) = (&said.ty, &actual.ty) else {
+/// Adds missing variants and marks obsolete ones. Returns whether the variants now match the
+/// column's members exactly.
+pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: &Column) -> bool {
+    let (ColumnType::Enum(declared), ColumnType::Enum(actual)) = (&declared.ty, &actual.ty) else {
         return false;
     };
     let Some(item) = find(source, ty) else { return false };
-    let members = members(&item, said);
+    let members = members(&item, declared);
     let gone: Vec<_> =
         members.iter().zip(&item.variants).filter(|(member, _)| !actual.contains(member)).collect();
     let kept = members.iter().filter(|member| actual.contains(member));
     let order: Vec<_> = actual.iter().filter(|member| members.contains(member)).collect();
     let follows = gone.is_empty() && kept.eq(order);
-    // Several columns may hold it.
+    // Several columns may share the enum.
     if !source.extended.insert(item.ident.to_string()) {
         return follows;
     }
@@ -54,13 +54,13 @@ fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     })
 }
 
-/// The members that the variants stand for: what the column was said to hold, unless the field
-/// says it itself.
-fn members(item: &ItemEnum, said: &[String]) -> Vec<String> {
+/// Returns the `ENUM` member of each variant. These are the declared members, unless the field
+/// overrides its column type.
+fn members(item: &ItemEnum, declared: &[String]) -> Vec<String> {
     let renamed = |attributes: &[Attribute]| {
         let mut renamed = None;
         for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("sqlx")) {
-            // What can't be read is no name.
+            // An invalid attribute counts as no rename.
             let _ = attribute.parse_nested_meta(|meta| {
                 if meta.path.is_ident("rename") {
                     renamed = Some(meta.value()?.parse::<syn::LitStr>()?.value());
@@ -71,8 +71,8 @@ fn members(item: &ItemEnum, said: &[String]) -> Vec<String> {
         renamed
     };
     let has_rule = item.attrs.iter().any(|attribute| attribute.path().is_ident("sqlx"));
-    if has_rule && item.variants.len() == said.len() {
-        return said.to_vec();
+    if has_rule && item.variants.len() == declared.len() {
+        return declared.to_vec();
     }
     let member = |variant: &syn::Variant| {
         renamed(&variant.attrs)
@@ -82,7 +82,7 @@ fn members(item: &ItemEnum, said: &[String]) -> Vec<String> {
 }
 
 fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, member: &str) {
-    // Under a `rename_all` every name is said.
+    // With `rename_all`, every new variant needs an explicit name.
     let has_rule = item.attrs.iter().any(|attribute| attribute.path().is_ident("sqlx"));
     let shown = |indent: &str| match has_rule {
         true => render::renamed_variant(name, member, indent),
@@ -121,7 +121,7 @@ fn start(variant: &syn::Variant) -> usize {
     variant.attrs.first().map_or_else(|| bytes(&variant.ident).start, |first| bytes(first).start)
 }
 
-/// Says of a variant that its member is gone; once is enough.
+/// Marks a variant whose member no longer exists, unless it is already marked.
 fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, member: &str) {
     let start = start(variant);
     let indent = source.indent(start);
@@ -136,7 +136,7 @@ fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, member: &s
     ));
 }
 
-/// Writes an enum behind everything else.
+/// Appends an enum to the file.
 pub(super) fn append(source: &mut Source, described: &Enum) {
     let end = source.text.len();
     let gap = if source.text.ends_with('\n') { "\n" } else { "\n\n" };

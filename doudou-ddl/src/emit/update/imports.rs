@@ -9,18 +9,18 @@ use super::source::{Source, bytes};
 use crate::emit::types::RustType;
 use crate::emit::{module, render};
 
-/// What a name is to a file.
+/// The meaning of a name in a file.
 #[derive(Debug, PartialEq, Eq)]
 enum Meaning {
-    /// Imported from where it is needed.
+    /// Already imported from the required crate.
     Right,
-    /// Nothing.
+    /// Unused.
     Free,
-    /// Something else.
+    /// Bound to a different item.
     Other,
 }
 
-/// Imports what a type needs; the type as it is to be written.
+/// Adds the imports of a type and returns the type's spelling in this file.
 pub(super) fn add(source: &mut Source, ty: &RustType) -> String {
     let mut written = ty.name.clone();
     for (from, name) in ty.imports {
@@ -80,7 +80,7 @@ fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>
     }
 }
 
-/// Writes the imports that are needed: into one of the same crate, or in a line of their own.
+/// Writes the pending imports, extending a `use` of the same crate if there is one.
 pub(super) fn write(source: &mut Source) {
     for (from, mut names) in std::mem::take(&mut source.needed) {
         let uses: Vec<_> = source
@@ -120,7 +120,7 @@ pub(super) fn write(source: &mut Source) {
     }
 }
 
-/// The names of `use from::{A, B};`, when it is as simple as that.
+/// Returns the names of a `use` that has the plain form `use from::{A, B};`.
 fn simple(tree: &UseTree, from: &str) -> Option<BTreeSet<String>> {
     let UseTree::Path(path) = tree else { return None };
     if path.ident != from {
@@ -136,7 +136,7 @@ fn simple(tree: &UseTree, from: &str) -> Option<BTreeSet<String>> {
     }
 }
 
-/// Takes names away from simple imports that nothing uses any more.
+/// Removes names that are no longer used from plain imports.
 pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
     let mut used = BTreeSet::new();
     let uses = |item: &&Item| matches!(item, Item::Use(_));
@@ -163,11 +163,11 @@ pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
 
 /// The tokens of an item.
 fn tokens(source: &Source, item: &Item) -> TokenStream {
-    // It was parsed from there.
+    // This text was parsed before, so it can't fail.
     source.snippet(bytes(item)).parse().unwrap_or_default()
 }
 
-/// Every word of these tokens.
+/// Collects all identifiers of the tokens.
 fn words(tokens: TokenStream, found: &mut BTreeSet<String>) {
     for token in tokens {
         match token {

@@ -1,4 +1,4 @@
-//! The file that the modules of a domain begin with, and the lines in it for new modules.
+//! Declares new modules in the root module of a domain.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use syn::{Item, ItemMod, ItemUse, UseTree, Visibility};
 use super::source::{Source, bytes};
 use crate::emit::{module, render};
 
-/// The file that the module tree begins with, if there is one.
+/// Returns the root file of the module tree, if there is one.
 pub(super) fn file(domain: &Path) -> Option<PathBuf> {
     if domain.is_file() {
         return Some(domain.to_owned());
@@ -27,7 +27,7 @@ pub(super) fn folder(domain: &Path) -> PathBuf {
     }
 }
 
-/// Adds the lines of new modules, each with the types that it declares, as the others have them.
+/// Adds `mod` lines and re-exports in the style of the existing ones.
 pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
     let items = source.syntax.items.clone();
     let mods: Vec<&ItemMod> = items
@@ -44,7 +44,7 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
             _ => None,
         })
         .collect();
-    // Who shows the modules themselves shows no types of theirs.
+    // If all modules are public and nothing is re-exported, follow that style.
     let public = shown.is_empty()
         && !mods.is_empty()
         && mods.iter().all(|item| !matches!(item.vis, Visibility::Inherited));
@@ -87,7 +87,7 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
     }
 }
 
-/// Puts lines behind a place, or at the top when there is none.
+/// Inserts lines after offset `last`, or at the top of the file.
 fn insert_behind(
     source: &mut Source,
     last: Option<usize>,

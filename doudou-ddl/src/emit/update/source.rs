@@ -1,4 +1,4 @@
-//! A file that is edited by its places: what isn't named stays as it is, byte for byte.
+//! Edits a file by byte ranges, preserving all other bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,19 +9,19 @@ use syn::spanned::Spanned;
 
 use super::{EmitError, FileEdit, imports};
 
-/// A file, what it says, and what is to become of it.
+/// A parsed file with its pending edits.
 pub(super) struct Source {
     path: PathBuf,
-    /// What stands before the text: a byte order mark, or nothing.
+    /// The byte order mark, or an empty string.
     mark: &'static str,
     pub(super) text: String,
     pub(super) syntax: syn::File,
     edits: Vec<(Range<usize>, String)>,
-    /// What is done, in lines for people.
+    /// Descriptions of the changes, shown to the user.
     pub(super) changes: Vec<String>,
-    /// What has to be imported, by where it comes from.
+    /// Names to import, by crate.
     pub(super) needed: BTreeMap<&'static str, BTreeSet<&'static str>>,
-    /// Names that types lose which are written anew.
+    /// Names used by replaced types, whose imports may now be unused.
     pub(super) lost: BTreeSet<String>,
     /// The enums that were extended.
     pub(super) extended: BTreeSet<String>,
@@ -53,28 +53,24 @@ impl Source {
         })
     }
 
-    /// Says that a name has to be imported.
+    /// Records a required import.
     pub(super) fn need(&mut self, from: &'static str, name: &'static str) {
         self.needed.entry(from).or_default().insert(name);
     }
 
-    /// The text of a place.
     pub(super) fn snippet(&self, range: Range<usize>) -> &str {
         self.text.get(range).unwrap_or_default()
     }
 
-    /// Puts another text in a place.
     pub(super) fn replace(&mut self, range: Range<usize>, text: impl Into<String>) {
         self.edits.push((range, text.into()));
     }
 
-    /// Puts a text before a place.
     pub(super) fn insert(&mut self, at: usize, text: impl Into<String>) {
         self.replace(at..at, text);
     }
 
-    /// Takes a place away, with its line when nothing else stands on it: what follows takes its
-    /// place.
+    /// Removes a range, and its line if the line contains nothing else.
     pub(super) fn remove(&mut self, range: Range<usize>) {
         let begins_line = self.snippet(self.line_start(range.start)..range.start).trim().is_empty();
         let rest = self.snippet(range.end..self.text.len());
@@ -91,7 +87,7 @@ impl Source {
         self.snippet(0..at).rfind('\n').map_or(0, |newline| newline + 1)
     }
 
-    /// The white space that a line begins with; that of a field where other things come first.
+    /// Returns the indentation of the line at `at`, or a field's indentation if code precedes `at`.
     pub(super) fn indent(&self, at: usize) -> String {
         let before = self.snippet(self.line_start(at)..at);
         match before.trim().is_empty() {
@@ -100,7 +96,7 @@ impl Source {
         }
     }
 
-    /// The end of a line, when only a comment is left of it.
+    /// Returns the end of the line if only a comment follows `at`.
     pub(super) fn end_of_line(&self, at: usize) -> usize {
         let rest = self.snippet(at..self.text.len());
         let line = rest.lines().next().unwrap_or_default();
@@ -111,7 +107,7 @@ impl Source {
         }
     }
 
-    /// The file with its edits, without the imports that they leave unused.
+    /// Applies the edits and removes the imports that they leave unused.
     pub(super) fn finish(mut self) -> Result<FileEdit, EmitError> {
         imports::write(&mut self);
         let (path, lost) = (self.path.clone(), std::mem::take(&mut self.lost));
@@ -125,7 +121,7 @@ impl Source {
     }
 
     fn apply(mut self) -> FileEdit {
-        // Edits in one place keep their order.
+        // The sort is stable, so edits at one offset keep their order.
         self.edits.sort_by_key(|(range, _)| (range.start, range.end));
         let windows = self.text.contains("\r\n");
         let mut after = String::with_capacity(self.text.len() + 256);
@@ -149,12 +145,12 @@ impl Source {
     }
 }
 
-/// The bytes of a piece of syntax.
+/// Returns the byte range of a syntax node.
 pub(super) fn bytes(syntax: &impl Spanned) -> Range<usize> {
     syntax.span().byte_range()
 }
 
-/// The bytes from one place to another.
+/// Returns the byte range that covers both spans.
 pub(super) fn between(first: Span, last: Span) -> Range<usize> {
     first.byte_range().start..last.byte_range().end
 }

@@ -1,4 +1,4 @@
-//! One struct, edited until it says what its table is.
+//! Edits one struct to match its table.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use super::differences::{self, Keys};
 use super::source::{Source, bytes};
 use super::{enums, imports};
 use crate::emit::attribute::Item;
-use crate::emit::describe::{self, Field, Struct, Surroundings};
+use crate::emit::describe::{self, Field, NamingContext, Struct};
 use crate::emit::names::Names;
 use crate::emit::types::{self, RustType};
 use crate::emit::{keys, render};
@@ -21,34 +21,34 @@ use crate::parse::Site;
 /// A struct with its table.
 pub(super) struct Task<'a> {
     pub(super) site: &'a Site,
-    /// What it says, as the server understands it.
-    pub(super) said: &'a Table,
-    /// What is there.
+    /// The declared table, as the server renders it.
+    pub(super) declared: &'a Table,
+    /// The table in the database.
     pub(super) actual: &'a Table,
 }
 
-/// What the columns of a table are like: said, there, and as a field would say it.
+/// The declared, actual and regenerated forms of one column.
 struct Columns<'a> {
-    said: &'a Column,
-    actual: &'a Column,
-    /// As the struct has it, whatever a key or an expression makes of it.
     declared: &'a Column,
+    actual: &'a Column,
+    /// The column as written, before keys and expressions change its nullability.
+    written: &'a Column,
     raw: &'a Column,
     fresh: &'a Field,
 }
 
 /// Edits a struct.
-pub(super) fn edit(source: &mut Source, task: &Task<'_>, around: &mut Surroundings<'_>) {
+pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut NamingContext<'_>) {
     let Some(item) = find(&source.syntax.items, task.site).cloned() else { return };
-    let server = around.server;
+    let server = naming.server;
     let actual = canonical(task.actual, server);
-    let options = canonical(task.said, server);
-    // What columns and keys inherit is what the struct says from now on.
-    let heir = Table { options: task.actual.options.clone(), ..task.said.clone() };
-    let said = canonical(&heir, server);
-    let mut fresh = describe::without_keys(task.actual, around);
-    let keys = differences::of_keys(&said, &actual);
-    let mut placed = placed(&keys, task, around);
+    let options = canonical(task.declared, server);
+    // Columns and keys inherit from the table options that the struct will have after the edit.
+    let inherited = Table { options: task.actual.options.clone(), ..task.declared.clone() };
+    let declared = canonical(&inherited, server);
+    let mut fresh = describe::without_keys(task.actual, naming);
+    let keys = differences::of_keys(&declared, &actual);
+    let mut placed = placed(&keys, task, naming);
     edit_struct(
         source,
         &item,
@@ -63,12 +63,12 @@ pub(super) fn edit(source: &mut Source, task: &Task<'_>, around: &mut Surroundin
     named.named.iter().filter_map(|field| field.ident.as_ref()).for_each(|ident| {
         names.take(ident.to_string().trim_start_matches("r#"));
     });
-    // New fields come first: a mark in the same place belongs to the field behind it.
+    // New fields are inserted first, so that a marker at the same offset stays with its field.
     for at in 0..fresh.fields.len() {
         let column = fresh.fields.get(at).map(|field| field.column.clone()).unwrap_or_default();
         let known = |table: &Table| table.columns.iter().any(|it| it.name == column);
-        if known(&said) {
-            note_embedded(source, task, &said, &actual, &column);
+        if known(&declared) {
+            note_embedded(source, task, &declared, &actual, &column);
             continue;
         }
         let Some(field) = fresh.fields.get_mut(at) else { continue };
@@ -88,19 +88,19 @@ pub(super) fn edit(source: &mut Source, task: &Task<'_>, around: &mut Surroundin
             mark(source, field, &item, column);
             continue;
         };
-        let columns = exact(&said).and_then(|said_at| {
+        let columns = exact(&declared).and_then(|declared_at| {
             Some(Columns {
-                said: said.columns.get(said_at)?,
+                declared: declared.columns.get(declared_at)?,
                 actual: actual.columns.get(at)?,
-                declared: task.said.columns.get(said_at)?,
+                written: task.declared.columns.get(declared_at)?,
                 raw: task.actual.columns.get(at)?,
                 fresh: fresh.fields.get(at)?,
             })
         });
         let Some(columns) = columns else { continue };
-        edit_field(source, field, &columns, &keys, add, around);
+        edit_field(source, field, &columns, &keys, add, naming);
     }
-    note_lost_columns(source, task, &said, &actual);
+    note_lost_columns(source, task, &declared, &actual);
 }
 
 /// The struct of a site, in inline modules too.
@@ -116,15 +116,15 @@ fn find<'a>(items: &'a [SynItem], site: &Site) -> Option<&'a ItemStruct> {
     })
 }
 
-/// The column of a field of its own.
+/// Returns the column name of a field that is not embedded.
 fn column_of<'a>(field: &syn::Field, site: &'a Site) -> Option<&'a str> {
     let ident = field.ident.as_ref()?.to_string();
     let ident = ident.trim_start_matches("r#");
     site.fields.iter().find(|(name, _)| name == ident).map(|(_, column)| &**column)
 }
 
-/// The keys and checks that are to be said, placed on fields of the struct and on itself.
-fn placed(keys: &Keys, task: &Task<'_>, around: &Surroundings<'_>) -> keys::Placed {
+/// Returns the key and check attributes to add to the struct and its fields.
+fn placed(keys: &Keys, task: &Task<'_>, naming: &NamingContext<'_>) -> keys::Placed {
     let named =
         |names: &[String], name: &str| names.iter().any(|one| crate::model::same_name(one, name));
     let actual = task.actual;
@@ -151,23 +151,23 @@ fn placed(keys: &Keys, task: &Task<'_>, around: &Surroundings<'_>) -> keys::Plac
         checks: actual.checks.iter().filter(|check| right_check(check)).cloned().collect(),
         ..Table::default()
     };
-    keys::place(&some, around)
+    keys::place(&some, naming)
 }
 
 fn edit_struct(
     source: &mut Source,
     item: &ItemStruct,
-    said: &Table,
+    declared: &Table,
     actual: &Table,
     fresh: &Struct,
     keys: &Keys,
     apart: Vec<Item>,
 ) {
-    let mut words = differences::of_options(said, actual);
+    let mut words = differences::of_options(declared, actual);
     let differs = words.clone();
     let written: Vec<Item> =
         attributes::read(source, &item.attrs).into_iter().flat_map(|(_, items)| items).collect();
-    // What `options` says could be said twice.
+    // `options` may overlap with these attributes, so they are rewritten together.
     let of_options = ["engine", "charset", "collation", "row_format", "options"];
     if written.iter().any(|item| item.name() == "options")
         && of_options.iter().any(|word| words.contains(word))
@@ -185,23 +185,23 @@ fn edit_struct(
         .into_iter()
         .filter(|item| {
             words.contains(item.name()) && matches!(item, Item::Plain(_))
-                || keys.wrong.iter().any(|name| differences::says_index(item, None, name))
-                || differences::says_reference(item, None, &keys.wrong_references)
-                || differences::says_check(item, None, &keys.wrong_checks)
+                || keys.wrong.iter().any(|name| differences::declares_index(item, None, name))
+                || differences::declares_reference(item, None, &keys.wrong_references)
+                || differences::declares_check(item, None, &keys.wrong_checks)
         })
         .collect();
-    tell(source, &format!("struct `{}`", item.ident), &differs, &changes);
+    record_changes(source, &format!("struct `{}`", item.ident), &differs, &changes);
     attributes::rewrite(source, &item.attrs, at, changes);
 }
 
-/// The items of these words.
+/// Returns the items whose names are in `words`.
 fn chosen(items: &[Item], words: &BTreeSet<&str>) -> Vec<Item> {
     items.iter().filter(|item| words.contains(item.name())).cloned().collect()
 }
 
-/// Writes the doc comment anew when the comment differs.
+/// Rewrites the doc comment if the SQL comment differs.
 ///
-/// Long docs are a person's: then the comment is said apart from them.
+/// Long doc comments are preserved; a `comment` attribute is written instead.
 fn comment(
     source: &mut Source,
     attributes: &[Attribute],
@@ -236,26 +236,25 @@ fn edit_field(
     columns: &Columns<'_>,
     keys: &Keys,
     add: Vec<Item>,
-    around: &Surroundings<'_>,
+    naming: &NamingContext<'_>,
 ) {
-    let mut words = differences::of_columns(columns.said, columns.actual);
+    let mut words = differences::of_columns(columns.declared, columns.actual);
     let written: Vec<Item> =
         attributes::read(source, &field.attrs).into_iter().flat_map(|(_, items)| items).collect();
-    // Keys and expressions take a `NULL` away or bring it.
+    // Primary keys and generated expressions affect nullability.
     let key = keys.wrong.iter().chain(&keys.right).any(|name| name == "PRIMARY");
-    if (key || words.contains("generated")) && columns.declared.nullable != columns.actual.nullable
-    {
+    if (key || words.contains("generated")) && columns.written.nullable != columns.actual.nullable {
         words.extend(["null", "not_null"]);
     }
     let differs = words.clone();
-    // `extra` says several things at once.
+    // `extra` can contain any of these clauses.
     if !words.is_empty() && written.iter().any(|item| item.name() == "extra") {
         words.extend(["extra", "on_update", "comment", "charset", "collation", "default"]);
     }
     let mut changes = Changes { add, ..Changes::default() };
     if words.contains("type") || words.contains("null") {
         let optional = words.contains("null").then_some(columns.actual.nullable);
-        edit_type(source, field, columns, optional, &mut changes.add, around);
+        edit_type(source, field, columns, optional, &mut changes.add, naming);
     }
     let fresh: Vec<Item> = chosen(&columns.fresh.items, &words);
     changes.add.extend(fresh.into_iter().filter(|item| item.name() != "type"));
@@ -272,19 +271,19 @@ fn edit_field(
         .into_iter()
         .filter(|item| {
             words.contains(item.name())
-                || keys.wrong.iter().any(|name| differences::says_index(item, column, name))
-                || differences::says_reference(item, column, &keys.wrong_references)
-                || differences::says_check(item, column, &keys.wrong_checks)
+                || keys.wrong.iter().any(|name| differences::declares_index(item, column, name))
+                || differences::declares_reference(item, column, &keys.wrong_references)
+                || differences::declares_check(item, column, &keys.wrong_checks)
         })
         .collect();
     let name = field.ident.as_ref().map(ToString::to_string).unwrap_or_default();
-    tell(source, &format!("field `{name}`"), &differs, &changes);
+    record_changes(source, &format!("field `{name}`"), &differs, &changes);
     attributes::rewrite(source, &field.attrs, of_vis(field), changes);
 }
 
-/// Tells what changes about a struct or a field.
-fn tell(source: &mut Source, object: &str, differs: &BTreeSet<&str>, changes: &Changes) {
-    // They always come with others.
+/// Records a description of the changes to a struct or a field.
+fn record_changes(source: &mut Source, object: &str, differs: &BTreeSet<&str>, changes: &Changes) {
+    // These attributes only change together with others.
     let shown = |word: &&str| !["unsigned", "zerofill", "not_null", "stored"].contains(word);
     let items = changes.add.iter().chain(&changes.apart).chain(&changes.remove);
     let keys = items.filter(|item| differences::is_key(item)).map(Item::name);
@@ -295,32 +294,32 @@ fn tell(source: &mut Source, object: &str, differs: &BTreeSet<&str>, changes: &C
     }
 }
 
-/// Writes the type of a field anew, as far as it has to.
+/// Updates the type of a field if necessary.
 fn edit_type(
     source: &mut Source,
     field: &syn::Field,
     columns: &Columns<'_>,
     optional: Option<bool>,
     add: &mut Vec<Item>,
-    around: &Surroundings<'_>,
+    naming: &NamingContext<'_>,
 ) {
-    let server = around.server;
+    let server = naming.server;
     let (inner, is_option) = inner(&field.ty);
     let written = source.snippet(bytes(inner)).to_owned();
     let mut name = written.clone();
-    if columns.said.ty != columns.actual.ty {
+    if columns.declared.ty != columns.actual.ty {
         let fresh = &columns.fresh.ty;
-        let before = types::rust_type(&columns.said.ty, "");
+        let before = types::rust_type(&columns.declared.ty, "");
         let is_enum = |ty: &ColumnType| matches!(ty, ColumnType::Enum(_));
-        if is_enum(&columns.actual.ty) && is_enum(&columns.said.ty) {
-            let follows = enums::extend(source, inner, columns.said, columns.actual);
+        if is_enum(&columns.actual.ty) && is_enum(&columns.declared.ty) {
+            let follows = enums::extend(source, inner, columns.declared, columns.actual);
             add.extend((!follows).then(|| Item::text("type", &columns.raw.ty.to_string())));
         } else if base(&written) == base(&fresh.name) {
             add.extend(
                 types::stated(&columns.raw.ty, fresh, server).map(|ty| Item::text("type", &ty)),
             );
         } else if base(&before.name) == base(&fresh.name) {
-            // A type of the person's own still holds the values.
+            // Keep a user-defined type that can still hold the values.
             let own = RustType { column: None, ..fresh.clone() };
             add.extend(
                 types::stated(&columns.raw.ty, &own, server).map(|ty| Item::text("type", &ty)),
@@ -369,7 +368,8 @@ fn base(ty: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path).trim()
 }
 
-/// Marks a field whose column is gone: the code still compiles, and no sync brings it back.
+/// Marks a field whose column was dropped, so that the code compiles and `sync` doesn't add the
+/// column again.
 fn mark(source: &mut Source, field: &syn::Field, item: &ItemStruct, column: &str) {
     let docs = field.attrs.iter().take_while(|attribute| attribute.path().is_ident("doc")).count();
     let start = field.attrs.get(docs).map_or_else(|| of_vis(field), |next| bytes(next).start);
@@ -383,12 +383,12 @@ fn mark(source: &mut Source, field: &syn::Field, item: &ItemStruct, column: &str
     source.changes.push(format!("- field `{name}`: the table has no column `{column}`, marked"));
 }
 
-/// Where a field begins, its docs and attributes included.
+/// Returns the start offset of a field, including its docs and attributes.
 fn start(field: &syn::Field) -> usize {
     field.attrs.first().map_or_else(|| of_vis(field), |first| bytes(first).start)
 }
 
-/// Where a field begins behind its attributes.
+/// Returns the start offset of a field after its attributes.
 fn of_vis(field: &syn::Field) -> usize {
     match &field.vis {
         syn::Visibility::Inherited => field.ident.as_ref().map_or(0, |ident| bytes(ident).start),
@@ -396,7 +396,7 @@ fn of_vis(field: &syn::Field) -> usize {
     }
 }
 
-/// Whether sqlx reads the struct from rows: it would miss the column.
+/// Whether the struct derives `FromRow`, which fails on a missing column.
 fn derives_from_row(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| match &attribute.meta {
         Meta::List(list) if list.path.is_ident("derive") => {
@@ -438,7 +438,7 @@ fn has_default(ty: &Type) -> bool {
     path.path.segments.last().is_some_and(|last| KNOWN.iter().any(|known| last.ident == known))
 }
 
-/// Adds the field of a new column behind that of the column before it.
+/// Inserts the field of a new column after the field of the preceding column.
 fn add_field(source: &mut Source, item: &ItemStruct, task: &Task<'_>, fresh: &Struct, at: usize) {
     let Some(new) = fresh.fields.get(at) else { return };
     let Fields::Named(named) = &item.fields else { return };
@@ -473,21 +473,27 @@ fn add_field(source: &mut Source, item: &ItemStruct, task: &Task<'_>, fresh: &St
     }
 }
 
-/// Says of a column that comes from an embedded struct that it differs: that struct may be
-/// embedded elsewhere.
-fn note_embedded(source: &mut Source, task: &Task<'_>, said: &Table, actual: &Table, column: &str) {
+/// Adds a note for a changed column of an embedded struct. The struct isn't edited because other
+/// tables may embed it.
+fn note_embedded(
+    source: &mut Source,
+    task: &Task<'_>,
+    declared: &Table,
+    actual: &Table,
+    column: &str,
+) {
     let own = task.site.fields.iter().any(|(_, own)| own == column);
     let of = |table: &Table| table.columns.iter().find(|it| it.name == column).cloned();
-    if !own && of(said) != of(actual) {
+    if !own && of(declared) != of(actual) {
         source.changes.push(format!(
             "! column `{column}` differs, but its field is embedded: edit the embedded struct"
         ));
     }
 }
 
-/// Says of embedded columns that they are gone.
-fn note_lost_columns(source: &mut Source, task: &Task<'_>, said: &Table, actual: &Table) {
-    for column in &said.columns {
+/// Adds a note for each embedded field whose column was dropped.
+fn note_lost_columns(source: &mut Source, task: &Task<'_>, declared: &Table, actual: &Table) {
+    for column in &declared.columns {
         let own = task.site.fields.iter().any(|(_, own)| *own == column.name);
         if !own && !actual.columns.iter().any(|it| it.name == column.name) {
             source.changes.push(format!(

@@ -1,6 +1,6 @@
-//! Whether a default fits its column.
+//! Checks that a default value fits its column.
 
-use super::super::problem::{Place, Problem};
+use super::super::problem::{Problem, SourceSpan};
 use super::super::table::Draft;
 use super::columns::clock;
 use crate::model::{Column, ColumnType, DefaultValue, same_name};
@@ -9,8 +9,10 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
     for (column, places) in draft.table.columns.iter().zip(&draft.columns) {
         let Some(default) = &column.default else { continue };
         match default {
-            DefaultValue::CurrentTimestamp(said) => match column.ty {
-                ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) if digits != *said => {
+            DefaultValue::CurrentTimestamp(declared) => match column.ty {
+                ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)
+                    if digits != *declared =>
+                {
                     problems.push(clock(places.default, digits));
                 }
                 _ => {}
@@ -20,7 +22,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
                     places.default,
                     format!("`{word}` is neither a value nor a function"),
                 )
-                .help(format!("a text stands in quotes of its own: `default = \"'{word}'\"`")),
+                .help(format!("a string needs SQL quotes: `default = \"'{word}'\"`")),
             ),
             DefaultValue::Expression(_) => {}
             value => problems.extend(misfit(column, value, places.default)),
@@ -28,7 +30,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
     }
 }
 
-/// Whether an expression is a single word that means nothing to a server.
+/// Whether an expression is a single word that is neither a function nor a column.
 fn is_bare_word(expression: &str, draft: &Draft) -> bool {
     const CLOCKS: [&str; 6] =
         ["current_date", "current_time", "current_user", "utc_date", "utc_time", "utc_timestamp"];
@@ -42,7 +44,7 @@ fn is_bare_word(expression: &str, draft: &Draft) -> bool {
         && !expression.contains(' ')
 }
 
-fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Problem> {
+fn misfit(column: &Column, value: &DefaultValue, place: SourceSpan) -> Option<Problem> {
     let name = &column.name;
     let refuse = |what: String, help: &str| Some(Problem::error(place, what).help(help));
     let number = || match value {
@@ -58,7 +60,7 @@ fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Problem
             let (least, most) = kind.range(*unsigned || *zerofill);
             let fits = number.whole.is_some_and(|whole| (least..=most).contains(&whole));
             let message = format!("this default is out of the range of `{name}`");
-            if fits { None } else { refuse(message, &format!("it goes from {least} to {most}")) }
+            if fits { None } else { refuse(message, &format!("the range is {least} to {most}")) }
         }
         ColumnType::Decimal { precision, scale, unsigned, .. } => {
             let Some(number) = number() else {
@@ -97,16 +99,16 @@ fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Problem
         },
         ColumnType::Enum(members) => match value {
             DefaultValue::Literal(text) if !members.iter().any(|it| same_name(it, text)) => {
-                refuse(format!("`{text}` is no member of `{name}`"), &listed(members))
+                refuse(format!("`{text}` is not a member of `{name}`"), &listed(members))
             }
             _ => None,
         },
         ColumnType::Set(members) => match value {
             DefaultValue::Literal(text) => {
-                let mut said = text.split(',').filter(|it| !it.is_empty());
+                let mut declared = text.split(',').filter(|it| !it.is_empty());
                 let stranger =
-                    said.find(|it| !members.iter().any(|member| same_name(member, it)))?;
-                refuse(format!("`{stranger}` is no member of `{name}`"), &listed(members))
+                    declared.find(|it| !members.iter().any(|member| same_name(member, it)))?;
+                refuse(format!("`{stranger}` is not a member of `{name}`"), &listed(members))
             }
             _ => None,
         },
@@ -118,7 +120,7 @@ fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Problem
                     ColumnType::Year => "it goes from 1901 to 2155",
                     _ => "write it as `'2024-01-31 23:59:59'`",
                 };
-                refuse(format!("`{text}` is no `{ty}`"), help)
+                refuse(format!("`{text}` is not a valid `{ty}`"), help)
             }
             _ => None,
         },
@@ -130,13 +132,13 @@ fn listed(members: &[String]) -> String {
     format!("it has {}", members.join(", "))
 }
 
-fn not_a_number(name: &str, value: &DefaultValue, place: Place) -> Option<Problem> {
+fn not_a_number(name: &str, value: &DefaultValue, place: SourceSpan) -> Option<Problem> {
     let DefaultValue::Literal(text) = value else { return None };
-    let message = format!("`{text}` is no number, but `{name}` is");
+    let message = format!("`{text}` is not a number, but `{name}` is numeric");
     Some(Problem::error(place, message).help("write a number: `default = 0`"))
 }
 
-fn too_long(name: &str, length: usize, most: u32, place: Place) -> Option<Problem> {
+fn too_long(name: &str, length: usize, most: u32, place: SourceSpan) -> Option<Problem> {
     let fits = u32::try_from(length).is_ok_and(|length| length <= most);
     let message = format!("this default is longer than `{name}`: {length} of {most}");
     (!fits).then(|| {
@@ -144,12 +146,12 @@ fn too_long(name: &str, length: usize, most: u32, place: Place) -> Option<Proble
     })
 }
 
-/// A number as SQL writes it.
+/// A parsed SQL number literal.
 struct Number {
     negative: bool,
-    /// How many digits stand before the point, leading zeros left out.
+    /// Number of digits before the decimal point, without leading zeros.
     digits: usize,
-    /// Its value without what stands behind the point, when it is small enough to be any integer.
+    /// The integer part, if it fits an `i128`.
     whole: Option<i128>,
 }
 
@@ -189,7 +191,7 @@ impl Number {
     }
 }
 
-/// Whether a text is a date or a time of this type; `None` for other types.
+/// Whether the text is a valid value of a temporal type. Returns `None` for other types.
 fn is_time(ty: &ColumnType, text: &str) -> Option<bool> {
     match ty {
         ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {
@@ -201,7 +203,8 @@ fn is_time(ty: &ColumnType, text: &str) -> Option<bool> {
     }
 }
 
-/// `2024-01-31`, `2024-01-31 23:59:59.5`, `20240131`, `20240131235959`, in any punctuation.
+/// Accepts `2024-01-31`, `2024-01-31 23:59:59.5`, `20240131` and `20240131235959`, with any
+/// punctuation.
 fn is_date_time(text: &str) -> bool {
     let groups = groups(text);
     let [first, rest @ ..] = &groups[..] else { return false };
@@ -229,7 +232,8 @@ fn is_date_time(text: &str) -> bool {
     }
 }
 
-/// The runs of digits; anything but digits and punctuation makes it none.
+/// Splits the text into runs of digits. The result is empty if the text contains anything but
+/// digits and punctuation.
 fn groups(text: &str) -> Vec<&str> {
     let text = text.trim();
     let strange =
@@ -240,7 +244,7 @@ fn groups(text: &str) -> Vec<&str> {
     }
 }
 
-/// Whether there is such a day; zeros count, old tables have them for what isn't known.
+/// Whether the date exists. Zero parts are accepted because old tables use them for unknown dates.
 fn is_date(year: u32, month: u32, day: u32) -> bool {
     let leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
     let most = match month {
@@ -252,7 +256,7 @@ fn is_date(year: u32, month: u32, day: u32) -> bool {
     year <= 9999 && month <= 12 && day <= most
 }
 
-/// `[-]838:59:59.5`, `3 23:59:59`, `235959`.
+/// Accepts `[-]838:59:59.5`, `3 23:59:59` and `235959`.
 fn is_clock(text: &str) -> bool {
     let text = text.trim();
     let (text, _) = text

@@ -1,10 +1,10 @@
-//! Whether foreign keys refer to what they can refer to.
+//! Checks of foreign keys and their referenced columns.
 
 use std::collections::HashMap;
 
 use super::super::field::is_refused;
 use super::super::problem::Problem;
-use super::super::table::{Draft, ForeignKeyPlaces};
+use super::super::table::{Draft, ForeignKeySpans};
 use crate::model::{Action, ColumnType, ForeignKey, Table, same_name};
 
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
@@ -13,7 +13,7 @@ pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
     for draft in drafts {
         for (key, places) in draft.table.foreign_keys.iter().zip(&draft.foreign_keys) {
             set_null(draft, key, places, problems);
-            // Only the server knows the tables of others.
+            // Tables outside the domain can only be checked by the server.
             let other = tables.get(&*key.table);
             if let (Some(other), None) = (other, &key.database) {
                 compatible(draft, other, key, problems);
@@ -26,7 +26,7 @@ pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
 fn set_null(
     draft: &Draft,
     key: &ForeignKey,
-    places: &ForeignKeyPlaces,
+    places: &ForeignKeySpans,
     problems: &mut Vec<Problem>,
 ) {
     for (action, place) in [(key.on_delete, places.on_delete), (key.on_update, places.on_update)] {
@@ -36,7 +36,7 @@ fn set_null(
                 problems.push(
                     Problem::error(
                         place,
-                        format!("`{name}` takes no `NULL`: it can't be set to it"),
+                        format!("`{name}` is not nullable, so `set null` is impossible"),
                     )
                     .help("make the field an `Option`, or write another action"),
                 );
@@ -63,14 +63,15 @@ fn compatible(draft: &Draft, other: &Draft, key: &ForeignKey, problems: &mut Vec
             );
             problems.push(
                 Problem::error(own_place, message)
-                    .also(their_place, "what it refers to")
-                    .help("give both one type"),
+                    .also(their_place, "the referenced column")
+                    .help("give both columns the same type"),
             );
         }
     }
 }
 
-/// Whether InnoDB takes one type for the other: integers are of one size and sign, texts are texts.
+/// Whether InnoDB allows a foreign key between the types. Integers must agree in size and sign;
+/// string lengths may differ.
 fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
     let integer = |ty: &ColumnType| match ty {
         ColumnType::Integer { kind, unsigned, zerofill, .. } => {
@@ -96,8 +97,8 @@ fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
     }
 }
 
-/// The columns referred to must be the first ones of a key, in this order.
-fn is_key(table: &Table, key: &ForeignKey, places: &ForeignKeyPlaces, problems: &mut Vec<Problem>) {
+/// Checks that the referenced columns are the leftmost columns of an index, in the same order.
+fn is_key(table: &Table, key: &ForeignKey, places: &ForeignKeySpans, problems: &mut Vec<Problem>) {
     let found = table.primary_key.iter().chain(&table.indexes).any(|index| {
         let columns: Vec<&str> = index.columns().take(key.references.len()).collect();
         columns.len() == key.references.len()
@@ -106,7 +107,7 @@ fn is_key(table: &Table, key: &ForeignKey, places: &ForeignKeyPlaces, problems: 
     if !found {
         let columns = key.references.join("`, `");
         problems.push(
-            Problem::error(places.target, format!("`{columns}` of `{}` is no key", key.table))
+            Problem::error(places.target, format!("`{columns}` of `{}` is not a key", key.table))
                 .help("write `pk` or `unique` there: a foreign key refers to a key"),
         );
     }

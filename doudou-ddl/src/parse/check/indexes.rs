@@ -1,12 +1,12 @@
-//! Whether what an index covers can be indexed.
+//! Checks that the columns of an index can be indexed.
 
 use super::super::field::is_refused;
-use super::super::problem::{Place, Problem};
-use super::super::table::{Draft, IndexPlaces};
+use super::super::problem::{Problem, SourceSpan};
+use super::super::table::{Draft, IndexSpans};
 use super::sizes::{character_bytes, key_bytes};
 use crate::model::{Column, ColumnType, Index, IndexKey, IndexKind, IndexPart, same_name};
 
-/// The most bytes of an InnoDB index whose rows are dynamic.
+/// Maximum key length of InnoDB with the `DYNAMIC` row format, in bytes.
 const MOST_BYTES: u64 = 3072;
 
 pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
@@ -16,7 +16,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
     }
 }
 
-fn check_index(draft: &Draft, index: &Index, places: &IndexPlaces, problems: &mut Vec<Problem>) {
+fn check_index(draft: &Draft, index: &Index, places: &IndexSpans, problems: &mut Vec<Problem>) {
     let before = problems.len();
     let mut bytes = 0;
     for (at, (part, place)) in index.parts.iter().zip(&places.parts).enumerate() {
@@ -27,8 +27,8 @@ fn check_index(draft: &Draft, index: &Index, places: &IndexPlaces, problems: &mu
             IndexKey::Expression(_) => false,
         };
         if index.parts.iter().take(at).any(is_earlier) {
-            let message = format!("`{name}` stands twice in this index");
-            problems.push(Problem::error(*place, message).help("take one of them away"));
+            let message = format!("`{name}` appears twice in this index");
+            problems.push(Problem::error(*place, message).help("remove one of them"));
         }
         if is_refused(&column.ty) {
             return;
@@ -37,7 +37,7 @@ fn check_index(draft: &Draft, index: &Index, places: &IndexPlaces, problems: &mu
             problems.push(
                 Problem::error(
                     *place,
-                    format!("`{name}` takes `NULL`: it can't be in a primary key"),
+                    format!("`{name}` is nullable and can't be in a primary key"),
                 )
                 .help("write the type without `Option`"),
             );
@@ -55,29 +55,29 @@ fn check_index(draft: &Draft, index: &Index, places: &IndexPlaces, problems: &mu
     if let Some(parser) = &index.parser
         && index.kind != IndexKind::Fulltext
     {
-        let message = format!("the parser `{parser}` is for texts");
+        let message = format!("the parser `{parser}` needs a full-text index");
         problems.push(Problem::error(places.whole, message).help("write `fulltext(…)`"));
     }
     if bytes > MOST_BYTES && problems.len() == before {
         problems.push(
             Problem::error(places.whole, format!("this index has {bytes} bytes"))
-                .help(format!("InnoDB takes {MOST_BYTES}, a character of utf8mb4 being 4: index a prefix, or say another charset")),
+                .help(format!("InnoDB allows {MOST_BYTES} bytes, and a utf8mb4 character counts as 4: index a prefix, or use another charset")),
         );
     }
 }
 
-/// Whether hashes stand for the values, which then may have any length: MariaDB knows that.
+/// Whether this is a hash index, for which MariaDB has no key length limit.
 fn hashes(index: &Index) -> bool {
     let method = index.method.as_deref();
     index.kind == IndexKind::Unique && method.is_some_and(|name| name.eq_ignore_ascii_case("hash"))
 }
 
-/// Whether a part is as long as it can be.
+/// Checks the prefix length of a key part.
 fn part_length(
     draft: &Draft,
     column: &Column,
     part: &IndexPart,
-    place: Place,
+    place: SourceSpan,
     problems: &mut Vec<Problem>,
 ) {
     let name = &column.name;
@@ -89,7 +89,7 @@ fn part_length(
         ColumnType::Text(size) => size.max_bytes() / character_bytes(draft, column),
         ColumnType::Blob(size) => size.max_bytes(),
         ColumnType::Json => u64::from(u32::MAX),
-        // What these have no server agrees on.
+        // Servers disagree on the length of these types.
         ColumnType::Geometry(_) | ColumnType::Other(_) => return,
         _ => 0,
     };
@@ -97,27 +97,25 @@ fn part_length(
     match part.prefix {
         None if long => problems.push(
             Problem::error(place, format!("`{name}` is too long to be indexed whole")).help(
-                format!(
-                    "index its beginning: `prefix = 100` on the field, `{name}(100)` on the struct"
-                ),
+                format!("index a prefix: `prefix = 100` on the field, `{name}(100)` on the struct"),
             ),
         ),
         Some(_) if whole == 0 => problems.push(
-            Problem::error(place, format!("`{name}` has no beginning to be indexed"))
-                .help("only texts and bytes have a prefix: index the whole"),
+            Problem::error(place, format!("`{name}` can't have an index prefix"))
+                .help("only text and binary columns support a prefix: remove it"),
         ),
-        Some(0) => problems.push(Problem::error(place, "a prefix of nothing indexes nothing")),
+        Some(0) => problems.push(Problem::error(place, "an index prefix must be at least 1")),
         Some(prefix) if u64::from(prefix) > whole => problems.push(
             Problem::error(place, format!("this prefix is longer than `{name}`"))
-                .help(format!("`{name}` has {whole}: take the prefix away")),
+                .help(format!("`{name}` has length {whole}: remove the prefix")),
         ),
         _ => {}
     }
 }
 
-fn fulltext(column: &Column, place: Place, problems: &mut Vec<Problem>) {
+fn fulltext(column: &Column, place: SourceSpan, problems: &mut Vec<Problem>) {
     if !matches!(column.ty, ColumnType::Char(_) | ColumnType::Varchar(_) | ColumnType::Text(_)) {
-        let message = format!("`{}` is no text that could be searched", column.name);
+        let message = format!("`{}` is not a text column", column.name);
         problems.push(
             Problem::error(place, message)
                 .help("a full-text index takes `char`, `varchar` and `text`"),
@@ -125,16 +123,16 @@ fn fulltext(column: &Column, place: Place, problems: &mut Vec<Problem>) {
     }
 }
 
-fn spatial(column: &Column, place: Place, problems: &mut Vec<Problem>) {
+fn spatial(column: &Column, place: SourceSpan, problems: &mut Vec<Problem>) {
     let name = &column.name;
     if !matches!(column.ty, ColumnType::Geometry(_)) {
         problems.push(
-            Problem::error(place, format!("`{name}` is no geometry"))
-                .help("a spatial index takes `point` and its like"),
+            Problem::error(place, format!("`{name}` is not a geometry column"))
+                .help("a spatial index takes geometry types such as `point`"),
         );
     } else if column.nullable {
         problems.push(
-            Problem::error(place, format!("`{name}` takes `NULL`: it can't be in a spatial index"))
+            Problem::error(place, format!("`{name}` is nullable and can't be in a spatial index"))
                 .help("write the type without `Option`"),
         );
     }

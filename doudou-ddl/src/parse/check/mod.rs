@@ -1,4 +1,4 @@
-//! What is wrong with tables, as far as it shows before a server is asked.
+//! Checks of declared tables that need no server.
 
 mod columns;
 mod defaults;
@@ -10,7 +10,7 @@ mod sizes;
 use super::problem::Problem;
 use super::table::Draft;
 
-/// Checks the tables, each alone and all together.
+/// Checks each table and the relations between tables.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
     names::across(drafts, problems);
     for draft in drafts {

@@ -1,24 +1,24 @@
-//! Names: how long they are, and who shares one.
+//! Checks for invalid and duplicate names.
 
 use std::collections::HashMap;
 
-use super::super::problem::{Place, Problem};
+use super::super::problem::{Problem, SourceSpan};
 use super::super::table::Draft;
 use crate::model::same_name;
 
-/// The most characters of a name.
+/// Maximum length of an identifier, in characters.
 const LONGEST: usize = 64;
 
-/// Names that several tables share.
+/// Checks names that must be unique within the database.
 pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
     let mut tables: HashMap<&str, &Draft> = HashMap::new();
-    let mut renamed: HashMap<&str, Place> = HashMap::new();
-    let mut foreign_keys: HashMap<String, Place> = HashMap::new();
+    let mut renamed: HashMap<&str, SourceSpan> = HashMap::new();
+    let mut foreign_keys: HashMap<String, SourceSpan> = HashMap::new();
     for draft in drafts {
         let name = &*draft.table.name;
         match tables.get(name) {
             Some(first) => problems.push(
-                Problem::error(draft.name, format!("two structs are the table `{name}`"))
+                Problem::error(draft.name, format!("two structs declare the table `{name}`"))
                     .label("the second")
                     .also(first.name, "the first")
                     .help("rename one of them, or give it a table with `#[dd(name = \"…\")]`"),
@@ -31,7 +31,7 @@ pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
             && let Some(first) = renamed.insert(from, place)
         {
             problems.push(
-                Problem::error(place, format!("two tables can't both come from `{from}`"))
+                Problem::error(place, format!("two tables can't both be renamed from `{from}`"))
                     .also(first, "the first"),
             );
         }
@@ -40,7 +40,7 @@ pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
                 continue;
             };
             let help = format!(
-                "a database has each name once: give one of them another with `name = \"fk_{}_{}\"`",
+                "foreign key names are unique per database: rename one with `name = \"fk_{}_{}\"`",
                 draft.table.name,
                 key.columns.join("_")
             );
@@ -53,7 +53,7 @@ pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
     }
 }
 
-/// Names within a table.
+/// Checks names that must be unique within a table.
 pub(super) fn within(draft: &Draft, problems: &mut Vec<Problem>) {
     let table = &draft.table;
     legal("table", &table.name, draft.name, problems);
@@ -63,7 +63,7 @@ pub(super) fn within(draft: &Draft, problems: &mut Vec<Problem>) {
         problems.push(same_as_before(place, from));
     }
     columns(draft, problems);
-    let mut seen: Vec<(&str, Place)> = Vec::new();
+    let mut seen: Vec<(&str, SourceSpan)> = Vec::new();
     for (index, places) in table.indexes.iter().zip(&draft.indexes) {
         legal("index", &index.name, places.name, problems);
         if same_name(&index.name, "PRIMARY") || same_name(&index.name, "GEN_CLUST_INDEX") {
@@ -84,16 +84,19 @@ pub(super) fn within(draft: &Draft, problems: &mut Vec<Problem>) {
 }
 
 fn columns(draft: &Draft, problems: &mut Vec<Problem>) {
-    let mut seen: HashMap<String, Place> = HashMap::new();
-    let mut renamed: HashMap<String, Place> = HashMap::new();
+    let mut seen: HashMap<String, SourceSpan> = HashMap::new();
+    let mut renamed: HashMap<String, SourceSpan> = HashMap::new();
     for (column, places) in draft.table.columns.iter().zip(&draft.columns) {
         legal("column", &column.name, places.name, problems);
         if let Some(first) = seen.insert(column.name.to_lowercase(), places.name) {
             problems.push(
-                Problem::error(places.name, format!("two fields are the column `{}`", column.name))
-                    .label("the second")
-                    .also(first, "the first")
-                    .help("names of columns don't tell capitals: rename one of them"),
+                Problem::error(
+                    places.name,
+                    format!("two fields declare the column `{}`", column.name),
+                )
+                .label("the second")
+                .also(first, "the first")
+                .help("column names are case-insensitive: rename one of them"),
             );
         }
         let Some(from) = &column.renamed_from else { continue };
@@ -101,21 +104,22 @@ fn columns(draft: &Draft, problems: &mut Vec<Problem>) {
             problems.push(same_as_before(places.renamed_from, from));
         }
         if let Some(first) = renamed.insert(from.to_lowercase(), places.renamed_from) {
-            let message = format!("two columns can't both come from `{from}`");
+            let message = format!("two columns can't both be renamed from `{from}`");
             problems.push(Problem::error(places.renamed_from, message).also(first, "the first"));
         }
     }
 }
 
-fn same_as_before(place: Place, name: &str) -> Problem {
-    Problem::error(place, format!("`{name}` is its name already")).help("take `rename_from` away")
+fn same_as_before(place: SourceSpan, name: &str) -> Problem {
+    Problem::error(place, format!("`{name}` is already the current name"))
+        .help("remove `rename_from`")
 }
 
 fn once<'a>(
     what: &str,
     name: &'a str,
-    place: Place,
-    seen: &mut Vec<(&'a str, Place)>,
+    place: SourceSpan,
+    seen: &mut Vec<(&'a str, SourceSpan)>,
     problems: &mut Vec<Problem>,
 ) {
     if let Some((_, first)) = seen.iter().find(|(other, _)| same_name(other, name)) {
@@ -129,21 +133,21 @@ fn once<'a>(
     seen.push((name, place));
 }
 
-/// Whether the servers take a name at all.
-fn legal(what: &str, name: &str, place: Place, problems: &mut Vec<Problem>) {
+/// Checks that a name is a valid identifier.
+fn legal(what: &str, name: &str, place: SourceSpan, problems: &mut Vec<Problem>) {
     let length = name.chars().count();
     let (message, help) = if name.is_empty() {
         (format!("a {what} has no name"), "give it one".to_owned())
     } else if length > LONGEST {
         (
             format!("the name of this {what} has {length} characters"),
-            format!("`{name}` is too long: a name has {LONGEST} at most"),
+            format!("`{name}` is too long: the limit is {LONGEST} characters"),
         )
     } else if name.ends_with(' ') {
-        (format!("the name of this {what} ends in a space"), "take the space away".to_owned())
+        (format!("the name of this {what} ends in a space"), "remove the space".to_owned())
     } else if name.chars().any(|c| c == '\0' || c > '\u{ffff}') {
         (
-            format!("the name of this {what} has a character that no server takes"),
+            format!("the name of this {what} has an unsupported character"),
             "names have characters up to U+FFFF".to_owned(),
         )
     } else {

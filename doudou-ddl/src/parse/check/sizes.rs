@@ -1,14 +1,14 @@
-//! How many bytes rows and keys have, as the servers count them.
+//! Row and key sizes, computed as the server computes them.
 
 use super::super::field::is_refused;
 use super::super::problem::Problem;
 use super::super::table::Draft;
 use crate::model::{Column, ColumnType};
 
-/// The most bytes of a row, what is stored beside it left out.
+/// Maximum row size in bytes, excluding off-page `TEXT` and `BLOB` contents.
 const ROW: u64 = 65_535;
 
-/// The most columns of InnoDB, and of any engine.
+/// Maximum number of columns for InnoDB and for other engines.
 const INNODB_COLUMNS: usize = 1017;
 const COLUMNS: usize = 4096;
 
@@ -22,7 +22,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
                 draft.place,
                 format!("`{}` has {} columns", table.name, table.columns.len()),
             )
-            .help(format!("a table has {most} at most: make two of it")),
+            .help(format!("the limit is {most} columns: split the table")),
         );
     }
     let mut row = 0;
@@ -42,19 +42,19 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
             too_long = true;
             problems.push(
                 Problem::error(places.ty, format!("`{}` is too long for a row", column.name))
-                    .help(format!("it has {most} at most: write `text` or `blob`")),
+                    .help(format!("the maximum length is {most}: write `text` or `blob`")),
             );
         }
     }
     if row > ROW && !too_long {
         problems.push(
             Problem::error(draft.place, format!("a row of `{}` has {row} bytes", table.name))
-                .help(format!("a row has {ROW} at most, a character of utf8mb4 being 4: shorten columns, write `text` or `blob`, or say another charset")),
+                .help(format!("the limit is {ROW} bytes, and a utf8mb4 character counts as 4: shorten columns, write `text` or `blob`, or use another charset")),
         );
     }
 }
 
-/// The most bytes of a column within a row.
+/// Returns the maximum number of bytes that a column adds to the row size.
 fn row_bytes(draft: &Draft, column: &Column) -> u64 {
     let with_length = |bytes: u64| bytes + if bytes > 255 { 2 } else { 1 };
     match &column.ty {
@@ -70,7 +70,8 @@ fn row_bytes(draft: &Draft, column: &Column) -> u64 {
     }
 }
 
-/// The bytes of a column within an index, of its first `prefix` characters or bytes.
+/// Returns the size of a key part in bytes. `prefix` is in characters for text and in bytes
+/// otherwise.
 pub(super) fn key_bytes(draft: &Draft, column: &Column, prefix: Option<u32>) -> u64 {
     let fraction = |digits: u8| u64::from(digits).div_ceil(2);
     match &column.ty {
@@ -116,18 +117,18 @@ pub(super) fn key_bytes(draft: &Draft, column: &Column, prefix: Option<u32>) -> 
             bytes @ 0..=4 => bytes as u64,
             _ => 8,
         },
-        // Their lengths are the server's to know.
+        // Only the server knows the size of these types.
         ColumnType::Other(_) => 0,
     }
 }
 
-/// The most bytes of a character: 4 when nobody names a charset.
+/// Returns the maximum bytes per character, or 4 if no charset is declared.
 pub(super) fn character_bytes(draft: &Draft, column: &Column) -> u64 {
     let options = &draft.table.options;
-    let said = [&column.charset, &column.collation, &options.charset, &options.collation];
-    let Some(name) = said.into_iter().flatten().next() else { return 4 };
+    let declared = [&column.charset, &column.collation, &options.charset, &options.collation];
+    let Some(name) = declared.into_iter().flatten().next() else { return 4 };
     let name = name.to_ascii_lowercase();
-    // A collation begins with its charset.
+    // A collation name begins with the name of its charset.
     match name.split('_').next().unwrap_or_default() {
         "utf8" | "utf8mb3" | "ujis" | "eucjpms" => 3,
         "big5" | "cp932" | "euckr" | "gb2312" | "gbk" | "sjis" | "ucs2" => 2,

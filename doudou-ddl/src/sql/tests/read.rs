@@ -1,4 +1,4 @@
-//! What servers that differ show, read and written.
+//! Round trips of the `SHOW CREATE TABLE` output of different servers.
 
 use super::super::*;
 use crate::model::*;
@@ -29,7 +29,7 @@ fn read(create: &str) -> Table {
     read_table(create).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// What is written reads as the same table.
+/// Parses a table and asserts that writing and parsing it again gives the same table.
 #[track_caller]
 fn read_twice(create: &str, server: &Server) -> Table {
     let table = read(create);
@@ -64,7 +64,7 @@ PARTITIONS 2 */";
 #[test]
 fn mysql_5_7_is_read() {
     let error = read_table(MYSQL_5_7).unwrap_err();
-    assert!(error.to_string().starts_with("STORAGE of column `c` can't be held"), "{error}");
+    assert!(error.to_string().starts_with("STORAGE of column `c` is not supported"), "{error}");
 
     let table = read_twice(&MYSQL_5_7.replace(" /*!50606 STORAGE DISK */", ""), &mysql());
     assert_eq!(column_of(&table, "y").ty, ColumnType::Year);

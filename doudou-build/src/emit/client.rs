@@ -29,7 +29,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             {unused}client: ::doudou_rt::client::Client,
         }}
 
-        impl From<::doudou_rt::client::Client> for {client} {{
+        impl ::core::convert::From<::doudou_rt::client::Client> for {client} {{
             fn from(client: ::doudou_rt::client::Client) -> Self {{
                 Self {{ client }}
             }}
@@ -40,7 +40,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ///
             /// # Errors
             /// The address is no URL.
-            pub fn new(base_url: &str) -> Result<Self, ::doudou_rt::client::AddressError> {{
+            pub fn new(base_url: &str) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::new(base_url).map(Self::from)
             }}
 
@@ -49,7 +49,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ///
             /// # Errors
             /// The variable is missing, or something in it is no URL.
-            pub fn from_env() -> Result<Self, ::doudou_rt::client::AddressError> {{
+            pub fn from_env() -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::from_env({variable:?}).map(Self::from)
             }}
 
@@ -59,7 +59,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             /// The system lacks what a client needs.
             pub fn discover(
                 provider: impl ::doudou_rt::registry::Discover,
-            ) -> Result<Self, ::doudou_rt::client::AddressError> {{
+            ) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::discover({name:?}, provider).map(Self::from)
             }}",
         unused = if service.methods.is_empty() { "#[allow(dead_code)]\n" } else { "" },

@@ -129,7 +129,7 @@ fn push_signature(
         lines!(code, "{argument},");
     }
     let types = tuple(params.iter().map(|param| &*param.ty.rust));
-    lines!(code, ") -> Result<{types}, ::doudou_rt::codec::Failure> {{");
+    lines!(code, ") -> ::core::result::Result<{types}, ::doudou_rt::codec::Failure> {{");
 }
 
 fn push_end(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
@@ -216,7 +216,7 @@ fn push_pairs(params: &[&Param], names: &Names, code: &mut Code) {
         pairs.push_str(&format!(".chain(::doudou_rt::codec::form_pairs(&{bytes}))"));
     }
     for param in params {
-        let empty = if is_list(param) { "Vec::new()" } else { "None" };
+        let empty = if is_list(param) { "::std::vec::Vec::new()" } else { "None" };
         lines!(code, "let mut {} = {empty};", param.ident);
     }
     lines!(code, "for ({key}, {value}) in {pairs} {{");

@@ -84,7 +84,7 @@ fn push_constructors(service: &Service, document: &str, code: &mut Code) {
             ///
             /// # Errors
             /// See [`{mock}::with_seed`].
-            pub fn new() -> Result<Self, ::doudou_rt::mock::MockError> {{
+            pub fn new() -> ::core::result::Result<Self, ::doudou_rt::mock::MockError> {{
                 Self::with_seed(0)
             }}
 
@@ -92,10 +92,13 @@ fn push_constructors(service: &Service, document: &str, code: &mut Code) {
             ///
             /// # Errors
             /// The result type of a method can't be read from data that fits the document.
-            pub fn with_seed({seed}: u64) -> Result<Self, ::doudou_rt::mock::MockError> {{"
+            pub fn with_seed({seed}: u64) -> ::core::result::Result<Self, ::doudou_rt::mock::MockError> {{"
     );
     if !answers.is_empty() {
-        lines!(code, "let mock = ::doudou_rt::mock::Mock::new(include_str!({document:?}), seed)?;");
+        lines!(
+            code,
+            "let mock = ::doudou_rt::mock::Mock::new(::core::include_str!({document:?}), seed)?;"
+        );
     }
     code.push("Ok(Self {");
     for (field, _, made) in answers {

@@ -186,13 +186,13 @@ impl<'a> Server<'a> {
             code,
             "}}
 
-            impl<{generics}> From<{parts}> for {server}<{generics}> {{
+            impl<{generics}> ::core::convert::From<{parts}> for {server}<{generics}> {{
                 fn from({pattern}: {parts}) -> Self {{
                     Self {{ {fields} }}
                 }}
             }}
 
-            impl<{generics}> Clone for {server}<{generics}> {{
+            impl<{generics}> ::core::clone::Clone for {server}<{generics}> {{
                 fn clone(&self) -> Self {{
                     Self::from({clone})
                 }}
@@ -206,7 +206,7 @@ impl<'a> Server<'a> {
             code,
             "
             impl<{bounds}> ::doudou_rt::Service for {server}<{generics}> {{
-                fn descriptions() -> impl Iterator<Item = ::doudou_rt::Description> {{
+                fn descriptions() -> impl ::core::iter::Iterator<Item = ::doudou_rt::Description> {{
                     ::std::iter::once(::doudou_rt::Description {{
                         name: {name:?},
                         routes: ROUTES,
@@ -215,14 +215,14 @@ impl<'a> Server<'a> {
                     }})
                 }}
 
-                fn route(method: &::doudou_rt::http::Method, path: &str) -> Option<usize> {{
+                fn route(method: &::doudou_rt::http::Method, path: &str) -> ::core::option::Option<usize> {{
                     LOOKUP.route(method, path)
                 }}
 
                 fn call(
                     self,
                     request: ::doudou_rt::http::Request<::doudou_rt::Body>,
-                ) -> impl Future<Output = ::doudou_rt::Response> + Send {{
+                ) -> impl ::core::future::Future<Output = ::doudou_rt::Response> + ::core::marker::Send {{
                     // Taken apart out here, the request isn't stored twice in the future.
                     let (mut parts, mut body) = request.into_parts();
                     async move {{
@@ -235,12 +235,12 @@ impl<'a> Server<'a> {
             impl<{bounds}, B: ::doudou_rt::RequestBody> ::doudou_rt::tower::Service<::doudou_rt::http::Request<B>> for {server}<{generics}> {{
                 type Response = ::doudou_rt::Response;
                 type Error = ::std::convert::Infallible;
-                type Future = ::doudou_rt::tower::BoxFuture<Result<Self::Response, Self::Error>>;
+                type Future = ::doudou_rt::tower::BoxFuture<::core::result::Result<Self::Response, Self::Error>>;
 
                 fn poll_ready(
                     &mut self,
                     _: &mut ::std::task::Context<'_>,
-                ) -> ::std::task::Poll<Result<(), Self::Error>> {{
+                ) -> ::std::task::Poll<::core::result::Result<(), Self::Error>> {{
                     ::std::task::Poll::Ready(Ok(()))
                 }}
 
@@ -267,7 +267,7 @@ impl<'a> Server<'a> {
                 {unused}server: &{server}<{generics}>,
                 parts: &mut ::doudou_rt::http::request::Parts,
                 {unused}body: &mut ::doudou_rt::Body,
-            ) -> Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
         );
         let captures = if self.captures > 0 { "captures" } else { "_" };
         let operation = if empty { "_" } else { "operation" };
@@ -328,7 +328,11 @@ impl<'a> Server<'a> {
         lines!(code, "async fn serve_{number}<{bounds}>(\nservice: &S,");
         if self.secured {
             let used = methods.iter().any(knows_caller);
-            lines!(code, "{}caller: Option<A::Principal>,", if used { "" } else { "_" });
+            lines!(
+                code,
+                "{}caller: ::core::option::Option<A::Principal>,",
+                if used { "" } else { "_" }
+            );
         }
         code.push("operation: usize,");
         if most > 0 {
@@ -350,7 +354,7 @@ impl<'a> Server<'a> {
         let body = if reads || streams { "body" } else { "_body" };
         lines!(
             code,
-            "{body}: &mut ::doudou_rt::Body,\n) -> Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+            "{body}: &mut ::doudou_rt::Body,\n) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
         );
         if reads {
             code.push("let bytes = ::doudou_rt::codec::read(TAKES[operation], &parts.headers, body).await?;");
@@ -440,7 +444,7 @@ fn push_encoder(service: &Service, method: &Method, code: &mut Code) {
     push_deprecation(service, method, code);
     lines!(
         code,
-        "fn encode_{name}(reply: {rust}) -> Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+        "fn encode_{name}(reply: {rust}) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
     );
     match &reply.body {
         Some(body) => lines!(

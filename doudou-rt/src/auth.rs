@@ -1,4 +1,4 @@
-//! Who calls: the schemes by which callers say it, and the trait that believes them or not.
+//! Authentication schemes, credentials and the trait that verifies them.
 
 use crate::{Error, Peer, Route};
 use http::header::HeaderValue;
@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::net::SocketAddr;
 
-/// A way for callers to say who they are: `#[security(…)]`.
+/// An authentication scheme of `#[security(…)]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Scheme {
@@ -16,9 +16,9 @@ pub enum Scheme {
     Basic,
     /// A token in the header `authorization` (RFC 6750).
     Bearer,
-    /// A key of the service's own.
+    /// An API key issued by the service.
     ApiKey {
-        /// Where the key stands.
+        /// Location of the key in the request.
         place: KeyPlace,
         /// The name of the header, the parameter or the cookie.
         name: &'static str,
@@ -26,16 +26,16 @@ pub enum Scheme {
 }
 
 impl Scheme {
-    /// The value of `www-authenticate` that asks for this scheme (RFC 9110, section 11.6.1).
+    /// Returns the `www-authenticate` challenge of this scheme (RFC 9110, section 11.6.1).
     ///
-    /// No scheme for keys is registered; the challenge says where the key belongs.
+    /// API keys have no registered scheme, so their challenge names the location of the key.
     pub(crate) fn challenge(self) -> HeaderValue {
         match self {
             Self::Basic => HeaderValue::from_static("Basic realm=\"doudou\", charset=\"UTF-8\""),
             Self::Bearer => HeaderValue::from_static("Bearer realm=\"doudou\""),
             Self::ApiKey { place, name } => {
                 let text = format!("ApiKey realm=\"doudou\", in=\"{place}\", name=\"{name}\"");
-                // A name that isn't one of HTTP's can't be asked for by name.
+                // The name is omitted if it isn't valid in a header.
                 HeaderValue::try_from(text)
                     .unwrap_or(HeaderValue::from_static("ApiKey realm=\"doudou\""))
             }
@@ -43,7 +43,7 @@ impl Scheme {
     }
 }
 
-/// Where an API key stands.
+/// Location of an API key in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyPlace {
     /// In a header.
@@ -64,7 +64,7 @@ impl fmt::Display for KeyPlace {
     }
 }
 
-/// What a caller gave to say who they are. `Debug` shows no secret.
+/// Credentials sent by a caller. `Debug` omits secrets.
 #[non_exhaustive]
 pub enum Credentials<'a> {
     /// A user and a password.
@@ -92,7 +92,7 @@ impl fmt::Debug for Credentials<'_> {
     }
 }
 
-/// The request of a caller who isn't known yet.
+/// The head of a request that isn't authenticated yet.
 #[derive(Clone, Copy)]
 pub struct Caller<'a> {
     route: &'static Route,
@@ -104,7 +104,7 @@ impl<'a> Caller<'a> {
         Self { route, parts }
     }
 
-    /// The route that the request takes, with its roles and annotations.
+    /// The matched route, with its roles and annotations.
     pub fn route(&self) -> &'static Route {
         self.route
     }
@@ -119,8 +119,7 @@ impl<'a> Caller<'a> {
         &self.parts.uri
     }
 
-    /// The address that the request came from, if the service [asks for
-    /// it](crate::Description::peer).
+    /// The client address, if the service enables [`Description::peer`](crate::Description::peer).
     pub fn peer(&self) -> Option<SocketAddr> {
         peer(self.parts)
     }
@@ -139,9 +138,10 @@ pub(crate) fn peer(parts: &Parts) -> Option<SocketAddr> {
     parts.extensions.get().map(|&Peer(address)| address)
 }
 
-/// Tells who calls, and what they may do: a service with `#[security(…)]` needs one.
+/// Verifies credentials and roles. A service with `#[security(…)]` needs an implementation.
 ///
-/// It is asked before the body of a request is read.
+/// It runs before the request body is read. If a request has credentials for several schemes of its
+/// route, they are tried in the declared order until one is accepted.
 ///
 /// ```
 /// use doudou_rt::{Authenticate, Caller, Credentials, Error};
@@ -175,9 +175,9 @@ pub(crate) fn peer(parts: &Parts) -> Option<SocketAddr> {
 ///
 /// # Comparing secrets
 ///
-/// `==` on texts stops at the first difference, and how long it took tells a patient caller how
-/// much of a secret was right. Compare passwords through a password hash, and keys and tokens
-/// through their digests or in constant time (as the crate `subtle` does).
+/// `==` on strings stops at the first difference, so its timing reveals how much of a secret was
+/// right. Compare passwords through a password hash. Compare keys and tokens through their digests
+/// or in constant time, for example with the crate `subtle`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` can't tell who calls",
     label = "the service has `#[security(…)]`, so it needs a type that implements `Authenticate`",
@@ -187,33 +187,32 @@ pub(crate) fn peer(parts: &Parts) -> Option<SocketAddr> {
             `fn has_role(&self, principal: &Self::Principal, role: &str) -> bool`"
 )]
 pub trait Authenticate: Send + Sync + 'static {
-    /// What stands for a caller who is known. Methods get it through their
-    /// [`Context`](crate::Context).
+    /// The authenticated caller. Methods get it from their [`Context`](crate::Context).
     type Principal: Send + Sync + 'static;
 
-    /// Finds out who gives these credentials, which are well-formed and of one of the schemes of
-    /// the [route](Caller::route).
+    /// Verifies credentials and returns their owner. The credentials are well-formed and belong to
+    /// one of the schemes of the [route](Caller::route).
     ///
-    /// When the future is dropped, the request is over; what it began elsewhere goes on.
+    /// The future is dropped if the request is cancelled.
     ///
     /// # Errors
     ///
-    /// [`Error::unauthorized`] for credentials that aren't right; the caller is told which
-    /// schemes there are. Every other error is answered as a method's would be.
+    /// Return [`Error::unauthorized`] for invalid credentials; the response then lists the accepted
+    /// schemes. Any other error is sent like the error of a method, and no further scheme is tried.
     fn authenticate(
         &self,
         credentials: Credentials<'_>,
         caller: &Caller<'_>,
     ) -> impl Future<Output = Result<Self::Principal, Error>> + Send;
 
-    /// Whether a caller has a role that `#[roles(…)]` names. Nobody has any by default.
+    /// Returns whether the caller has a role named in `#[roles(…)]`. The default returns `false`.
     fn has_role(&self, principal: &Self::Principal, role: &str) -> bool {
         let _ = (principal, role);
         false
     }
 }
 
-/// What follows the name of a scheme in a header such as `authorization`, if it is that scheme.
+/// Returns the text after `scheme` in an `authorization` header, or `None` for another scheme.
 pub(crate) fn after_scheme<'h>(header: &'h HeaderValue, scheme: &str) -> Option<&'h [u8]> {
     let (found, rest) = header.as_bytes().split_at_checked(scheme.len())?;
     let is_scheme = found.eq_ignore_ascii_case(scheme.as_bytes());

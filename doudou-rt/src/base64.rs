@@ -1,4 +1,4 @@
-//! Bytes as base64 text, for JSON: a serde `with` module, and what it reads and writes.
+//! Bytes as base64 text in JSON: a serde `with` module and the [`Base64`] type.
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
@@ -30,7 +30,7 @@ use std::str::FromStr;
 ///
 /// # Errors
 ///
-/// Those of the serializer.
+/// Returns the error of the serializer.
 pub fn serialize<T: Octets, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
     value.write(serializer)
 }
@@ -39,12 +39,12 @@ pub fn serialize<T: Octets, S: Serializer>(value: &T, serializer: S) -> Result<S
 ///
 /// # Errors
 ///
-/// When it isn't a string, or not base64 with the standard alphabet and its padding.
+/// Fails unless the value is a padded base64 string in the standard alphabet.
 pub fn deserialize<'de, T: Octets, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     T::read(deserializer)
 }
 
-/// What the functions of this module read and write: `Bytes`, `Vec<u8>`, and an `Option` of them.
+/// Types that this module supports: `Bytes`, `Vec<u8>`, and an `Option` of either.
 pub trait Octets: sealed::Octets {}
 
 impl<T: sealed::Octets> Octets for T {}
@@ -137,7 +137,7 @@ impl fmt::Debug for Base64 {
     }
 }
 
-/// Why a text isn't base64.
+/// The error of parsing invalid base64.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("it isn't base64 with padding: {0}")]
 pub struct Base64Error(::base64::DecodeError);

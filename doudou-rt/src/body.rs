@@ -1,4 +1,4 @@
-//! The body of a request or of an answer.
+//! Request and response bodies.
 
 use crate::BoxError;
 use crate::server::Incoming;
@@ -10,11 +10,10 @@ use std::fmt;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-/// The body of a request or of an answer: bytes that are all there, what the server receives, or
-/// another stream.
+/// A request or response body: bytes in memory, a body received by the server, or any stream.
 ///
-/// Only another stream is boxed. A body of known length says so, which gives the answer its
-/// `content-length`.
+/// Only streams are boxed. A body of known length gives its response a `content-length`. `Debug`
+/// omits the content.
 ///
 /// ```
 /// use doudou_rt::Body;
@@ -32,12 +31,12 @@ enum Kind {
 }
 
 impl Body {
-    /// A body without bytes.
+    /// Creates an empty body.
     pub const fn empty() -> Self {
         Self(Kind::Full(Bytes::new()))
     }
 
-    /// A body of any type. What is one of these already, or comes from the server, isn't boxed.
+    /// Wraps a body of any type. A `Body` or a body received by the server isn't boxed.
     pub fn new<B>(body: B) -> Self
     where
         B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
@@ -55,7 +54,7 @@ impl Body {
 
     /// A body that is produced while it is sent.
     ///
-    /// An error of the stream aborts the answer; the status has been sent by then.
+    /// A stream error aborts the response, whose status has already been sent.
     pub fn stream<B>(body: B) -> Self
     where
         B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,

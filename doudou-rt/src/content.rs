@@ -1,4 +1,4 @@
-//! Bytes of any size that can be read from any place: in memory, or in a file.
+//! Random-access content of uploads and downloads, in memory or in a file.
 
 use crate::{Body, BoxError};
 use bytes::{Bytes, BytesMut};
@@ -13,17 +13,17 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::task::{JoinHandle, spawn_blocking};
 
-/// What is kept in memory before a file takes over, in bytes.
+/// Size in bytes above which content is moved to a temporary file.
 pub(crate) const MEMORY_LIMIT: usize = 256 * 1024;
 
-/// How much of a file is read at once, in bytes.
+/// Chunk size for reading files, in bytes.
 const READ_SIZE: usize = 64 * 1024;
 
 /// Bytes in memory or in a file. A clone shares them.
 #[derive(Debug, Clone)]
 pub(crate) enum Content {
     Memory(Bytes),
-    /// The file is only read at given places, so that its readers don't get in each other's way.
+    /// Read only with positional reads, so concurrent readers share no cursor.
     File {
         file: Arc<File>,
         size: u64,
@@ -38,7 +38,7 @@ impl Content {
         }
     }
 
-    /// All bytes.
+    /// Reads all bytes into memory.
     pub(crate) async fn bytes(&self) -> io::Result<Bytes> {
         match self {
             Self::Memory(bytes) => Ok(bytes.clone()),
@@ -62,11 +62,11 @@ impl Content {
         self.part(0, self.size())
     }
 
-    /// The bytes of [`part`](Self::part) as a body that threads can share.
+    /// Like [`part`](Self::part), but the result is `Sync` and `Clone`.
     pub(crate) fn stretch(&self, start: u64, length: u64) -> Stretch {
         match self {
             Self::Memory(bytes) => {
-                // What lies within bytes in memory fits into a `usize`.
+                // Offsets into memory fit in a `usize`.
                 let (start, length) = (start as usize, length as usize);
                 Stretch::Memory(bytes.slice(start..start + length))
             }
@@ -77,7 +77,7 @@ impl Content {
         }
     }
 
-    /// Writes all bytes into a file, in place of what was in it.
+    /// Writes all bytes to a file, replacing its content.
     pub(crate) async fn save_as(&self, path: &Path) -> io::Result<()> {
         let (content, path) = (self.clone(), path.to_owned());
         blocking(move || match content {
@@ -93,14 +93,14 @@ impl Content {
     }
 }
 
-/// A stretch of a content. A clone begins where it is now.
+/// A byte range of a [`Content`]. A clone starts at the current read position.
 #[derive(Debug, Clone)]
 pub(crate) enum Stretch {
     Memory(Bytes),
     File(FileBody),
 }
 
-/// A file that is there, with what its system says about it.
+/// Opens a regular file and returns it with its metadata.
 pub(crate) async fn open(path: &Path) -> io::Result<(Content, std::fs::Metadata)> {
     let path = path.to_owned();
     blocking(move || {
@@ -114,11 +114,11 @@ pub(crate) async fn open(path: &Path) -> io::Result<(Content, std::fs::Metadata)
     .await
 }
 
-/// Takes bytes in their order, and needs no more memory than [`MEMORY_LIMIT`] for them.
+/// Collects bytes, spilling to a temporary file above [`MEMORY_LIMIT`].
 #[derive(Debug, Default)]
 pub(crate) struct Spool {
     buffer: BytesMut,
-    /// A file without a name: it is gone when nobody has it open, even after a crash.
+    /// An anonymous file, which the system deletes when it is closed, even after a crash.
     file: Option<Arc<File>>,
     written: u64,
 }
@@ -166,7 +166,7 @@ impl Spool {
     }
 }
 
-/// Reads a stretch of a file.
+/// Reads a byte range of a file.
 #[derive(Debug, Clone)]
 struct Reader {
     file: Arc<File>,
@@ -182,7 +182,7 @@ impl Reader {
         Ok(bytes.into())
     }
 
-    /// The next bytes; an error when the file ends before the stretch does.
+    /// Reads the next chunk. Fails if the file ends before the range does.
     fn next(mut self) -> io::Result<(Bytes, Self)> {
         let mut bytes =
             vec![0; READ_SIZE.min(usize::try_from(self.remaining).unwrap_or(READ_SIZE))];
@@ -224,7 +224,7 @@ fn shorter() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the file has become shorter")
 }
 
-/// A stretch of a file as a body. A reading that is under way when it is dropped ends unheard.
+/// A byte range of a file as a body. Dropping it discards the result of a pending read.
 #[derive(Debug)]
 pub(crate) struct FileBody {
     reader: Reader,
@@ -233,13 +233,13 @@ pub(crate) struct FileBody {
 
 impl Clone for FileBody {
     fn clone(&self) -> Self {
-        // What is being read isn't behind the reader yet.
+        // A pending read hasn't advanced `reader` yet, so the clone repeats it.
         Self { reader: self.reader.clone(), read: None }
     }
 }
 
 impl FileBody {
-    /// How many bytes are still to come.
+    /// Returns the number of unread bytes.
     pub(crate) fn remaining(&self) -> u64 {
         self.reader.remaining
     }
@@ -277,12 +277,12 @@ impl http_body::Body for FileBody {
     }
 }
 
-/// The pieces of a body, with an error that `?` takes.
+/// Converts a body to a stream of chunks with I/O errors.
 pub(crate) fn pieces(body: Body) -> impl Stream<Item = io::Result<Bytes>> + Send + Unpin + 'static {
     BodyDataStream::new(body).map(|piece| piece.map_err(io_error))
 }
 
-/// All bytes of a body, in the same way.
+/// Reads a whole body into memory.
 pub(crate) async fn collect(body: Body) -> io::Result<Bytes> {
     Ok(body.collect().await.map_err(io_error)?.to_bytes())
 }
@@ -291,7 +291,7 @@ fn io_error(error: BoxError) -> io::Error {
     error.downcast().map_or_else(io::Error::other, |error| *error)
 }
 
-/// Runs what would block a worker of the runtime. It runs to its end even when it isn't waited for.
+/// Runs blocking work on tokio's blocking pool. It completes even if the future is dropped.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {

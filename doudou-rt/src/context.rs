@@ -1,4 +1,4 @@
-//! The circumstances of a call.
+//! Request metadata for service methods.
 
 use crate::layer::{Current, Forwarded, TraceContext, X_REQUEST_ID};
 use crate::{Route, auth};
@@ -8,7 +8,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::time::Instant;
 
-/// The circumstances of a call: what a method asks for with a first parameter `context`.
+/// Request metadata. A method receives it by declaring a first parameter `context`.
 ///
 /// `P` is the [`Principal`](crate::Authenticate::Principal) of a service with `#[security(…)]`.
 pub struct Context<P = ()> {
@@ -23,8 +23,8 @@ pub struct Context<P = ()> {
 }
 
 impl<P> Context<P> {
-    /// The context of the request with these parts. It takes their headers, so whatever else
-    /// reads them comes before.
+    /// Creates the context of a request. Moves the headers out of `parts`, so decode header
+    /// parameters first.
     pub fn new(route: &'static Route, parts: &mut Parts, principal: P) -> Self {
         Self {
             route,
@@ -38,12 +38,12 @@ impl<P> Context<P> {
         }
     }
 
-    /// The route that the request took, with its roles and annotations.
+    /// The matched route, with its roles and annotations.
     pub fn route(&self) -> &'static Route {
         self.route
     }
 
-    /// The HTTP method: HEAD for a GET without the body.
+    /// The HTTP method. It can be HEAD on a GET route.
     pub fn method(&self) -> &Method {
         &self.method
     }
@@ -58,14 +58,14 @@ impl<P> Context<P> {
         &self.headers
     }
 
-    /// The address that the request came from: of the client, or of the nearest proxy that isn't
-    /// one of `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy didn't tell it. `None` when
-    /// the service was called by neither a [`Server`](crate::Server) nor the client of a test.
+    /// The address of the client, or of the nearest proxy outside `GDD_TRUSTED_PROXIES`. The port
+    /// is 0 if a trusted proxy omitted it. `None` if the request has no [`Peer`](crate::Peer);
+    /// [`Server`](crate::Server) and the test client always add one.
     pub fn peer(&self) -> Option<SocketAddr> {
         self.peer
     }
 
-    /// What a proxy of `GDD_TRUSTED_PROXIES` says about the request as its client sent it.
+    /// The original request as reported by a proxy in `GDD_TRUSTED_PROXIES`.
     pub fn forwarded(&self) -> Option<&Forwarded> {
         self.forwarded.as_ref()
     }
@@ -76,24 +76,23 @@ impl<P> Context<P> {
         self.headers.get(X_REQUEST_ID)?.to_str().ok()
     }
 
-    /// The trace that the request is part of, if it says so in valid headers.
+    /// The trace context, if the request has a valid `traceparent` header.
     pub fn trace(&self) -> Option<TraceContext> {
         TraceContext::from_headers(&self.headers)
     }
 
-    /// When the caller gives up, if it has said so in a header `x-request-timeout`: what comes
-    /// later is of no use to it. What the method calls ends by then; the method itself isn't
-    /// stopped.
+    /// The caller's deadline, from the header `x-request-timeout`. Outgoing calls of the method
+    /// fail at this time. The method itself isn't cancelled.
     pub fn deadline(&self) -> Option<Instant> {
         self.deadline
     }
 
-    /// Who calls.
+    /// The authenticated caller.
     pub fn principal(&self) -> &P {
         &self.principal
     }
 
-    /// Who calls, without the rest.
+    /// Consumes the context and returns the authenticated caller.
     pub fn into_principal(self) -> P {
         self.principal
     }

@@ -35,9 +35,9 @@ pub mod mock;
 pub mod registry;
 pub mod server;
 mod service;
-mod several;
 #[cfg(feature = "client")]
 pub mod testing;
+mod tuple;
 mod upload;
 
 pub use auth::{Authenticate, Caller, Credentials, KeyPlace, Scheme};

@@ -1,4 +1,4 @@
-//! What a service is to the server: a description, a way from a path to a route, and an answer.
+//! The interface between the server and a service: description, routing and request handling.
 
 use crate::{Body, BoxError, Scheme};
 use bytes::Bytes;
@@ -6,13 +6,13 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::pin::Pin;
 
-/// An answer of a service.
+/// The HTTP response of a service.
 pub type Response = http::Response<Body>;
 
 /// The future of a service that is called through tower, where the type must have a name.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// Calls a service as a tower service is called.
+/// Adapts [`Service::call`] to the signature of a tower service.
 pub fn call<S: Service, B: RequestBody>(
     service: S,
     request: http::Request<B>,
@@ -21,7 +21,7 @@ pub fn call<S: Service, B: RequestBody>(
     Box::pin(async move { Ok(answer.await) })
 }
 
-/// A method and a path that a service answers, with what `svc.rs` says about them.
+/// An HTTP method and path of a service, with its attributes from `svc.rs`.
 ///
 /// ```
 /// use doudou_rt::{Route, Scheme};
@@ -40,24 +40,24 @@ pub struct Route {
     pub method: &'static str,
     /// The path with its parameters in braces, such as `/users/{id}/posts`.
     pub path: &'static str,
-    /// The ways to say who calls, any of which will do: `#[security(…)]`. Without one, everybody
-    /// may call.
+    /// Accepted authentication schemes, from `#[security(…)]`. Any one is enough. Empty for a
+    /// public route.
     pub security: &'static [Scheme],
-    /// The roles of which the caller must have one: `#[roles(…)]`. Without one, every caller who
-    /// is known may call.
+    /// Required roles, from `#[roles(…)]`. Any one is enough. If empty, every authenticated caller
+    /// is allowed.
     pub roles: &'static [&'static str],
-    /// What `#[annotation(key = "…")]` says, for layers.
+    /// Key-value pairs from `#[annotation(key = "…")]`, for use by layers.
     pub annotations: &'static [(&'static str, &'static str)],
 }
 
 impl Route {
-    /// A route that is open to everybody.
+    /// Creates a public route.
     pub const fn new(name: &'static str, method: &'static str, path: &'static str) -> Self {
         Self { name, method, path, security: &[], roles: &[], annotations: &[] }
     }
 
-    /// Opens the route only to callers who are known by one of the schemes, and have one of the
-    /// roles if there are any.
+    /// Requires authentication by one of the schemes and, unless `roles` is empty, one of the
+    /// roles.
     #[must_use]
     pub const fn secured(
         self,
@@ -67,7 +67,7 @@ impl Route {
         Self { security, roles, ..self }
     }
 
-    /// Adds what layers may want to know.
+    /// Sets the annotations.
     #[must_use]
     pub const fn annotated(self, annotations: &'static [(&'static str, &'static str)]) -> Self {
         Self { annotations, ..self }
@@ -79,7 +79,7 @@ impl Route {
     }
 }
 
-/// What a service says about itself.
+/// The name, routes and OpenAPI document of a service.
 #[derive(Debug, Clone, Copy)]
 pub struct Description {
     /// The name of the service, such as `Usersvc`.
@@ -88,22 +88,22 @@ pub struct Description {
     pub routes: &'static [Route],
     /// The OpenAPI document as JSON, if there is one.
     pub openapi: Option<&'static str>,
-    /// Whether a method looks at more of a request than its parameters. Only then the server adds
-    /// the [`Peer`] to its requests, which costs an allocation each, and, also when there are
-    /// layers, the header `x-request-id` to those that came without.
+    /// Whether a method reads request metadata besides its parameters. If so, the server adds the
+    /// [`Peer`] extension (one allocation) and any missing `x-request-id` header to each request.
+    /// With layers, the header is always added.
     pub peer: bool,
 }
 
-/// The address that a request came from, of the client or of the nearest proxy: an extension of
-/// the request, if [`Description::peer`] asks for it.
+/// A request extension with the address of the client or the nearest untrusted proxy. The server
+/// adds it if [`Description::peer`] is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Peer(pub SocketAddr);
 
 /// A body that can be sent to a service: any [`http_body::Body`] of [`Bytes`] whose errors can be
 /// boxed.
 ///
-/// The code that reads it finds a [`BodyError`](crate::codec::BodyError) in the boxed error and
-/// answers 413 or 408; every other error is a 400.
+/// A [`BodyError`](crate::codec::BodyError) while reading gives a 413 or 408. Any other error gives
+/// a 400.
 pub trait RequestBody:
     http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static
 {
@@ -116,8 +116,9 @@ impl<B> RequestBody for B where
 
 /// A service that answers HTTP requests. The generated `…Server` types implement it.
 ///
-/// A tuple of services is a service too: `Server::new((users, posts))` serves both. Of two that
-/// could answer a request, the first does; a path that they share takes the methods of all.
+/// A tuple of services is a service too: `Server::new((users, posts))` serves both. The first
+/// service with a matching route handles a request. A shared path allows the methods of all
+/// services.
 ///
 /// A clone is another handle to the same service and is cheap.
 #[diagnostic::on_unimplemented(
@@ -127,14 +128,14 @@ impl<B> RequestBody for B where
             `UsersvcServer::new(service)`; several servers go into a tuple"
 )]
 pub trait Service: Clone + Send + Sync + 'static {
-    /// The name, the routes and the document of the service; of several, those of each.
+    /// Returns one description per contained service.
     fn descriptions() -> impl Iterator<Item = Description>;
 
-    /// The index of the route that a request takes among the [routes](Description::routes) of
-    /// all descriptions, or `None` when its answer is a 404, a 405 or the answer to OPTIONS.
+    /// Returns the index of the matching route among the [routes](Description::routes) of all
+    /// descriptions. Returns `None` for a 404, a 405 or an OPTIONS request.
     fn route(method: &http::Method, path: &str) -> Option<usize>;
 
-    /// The route that a request takes. Layers read its roles and annotations.
+    /// Returns the matching route, so that layers can read its roles and annotations.
     ///
     /// It costs a look-up, as [`route`](Self::route) does.
     fn find(method: &http::Method, path: &str) -> Option<&'static Route> {
@@ -142,9 +143,9 @@ pub trait Service: Clone + Send + Sync + 'static {
         Self::descriptions().flat_map(|description| description.routes).nth(index)
     }
 
-    /// Answers a request. Every failure is an answer too.
+    /// Handles a request. Errors are returned as responses.
     ///
-    /// It takes the handle itself, so that the future borrows nothing and needs no other future
-    /// around it. Dropping it stops the work at its next await point.
+    /// Takes `self` by value so that the future borrows nothing. Dropping the future cancels the
+    /// work at its current await point.
     fn call(self, request: http::Request<Body>) -> impl Future<Output = Response> + Send;
 }

@@ -1,9 +1,8 @@
 //! Calls a service in memory, for tests: no socket, no port, no server to stop.
 //!
-//! A generated client is made from the [`Client`] of [`client`], and calls the generated server
-//! in the same process. Between the two stands all that stands between them over HTTP:
-//! parameters are written and read, bodies encoded and decoded, callers told apart, errors turned
-//! into problem details and back.
+//! Wrap the [`Client`] returned by [`client`] in a generated client to call the generated server in
+//! the same process. Encoding, decoding, authentication and error conversion run as they do over
+//! HTTP.
 //!
 //! ```
 //! use doudou_rt::client::{Client, ClientError};
@@ -52,20 +51,18 @@ use crate::client::Client;
 use crate::layer::Current;
 use crate::{Body, Peer, Response, Service};
 
-/// Where in-memory calls seem to come from, for methods that ask.
+/// The client address of in-memory calls.
 const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 /// A client that calls `service` directly; several services are called as a tuple.
 ///
-/// What a [`Server`](crate::Server) does around a service isn't there: layers, limits and
-/// timeouts, the root path and `/go-doudou/`. A panic of the service isn't a 500 but goes on to
-/// the caller, so that the test fails with its message. A redirect isn't followed; it is the
-/// answer.
+/// The features of [`Server`](crate::Server) don't apply: layers, limits, timeouts, the root path
+/// and `/go-doudou/`. A panic in the service propagates to the caller, so the test fails with its
+/// message. Redirects aren't followed.
 ///
 /// # Cancel safety
 ///
-/// A call that is dropped drops the service's work with it, as the reset of a stream does over
-/// HTTP/2.
+/// Dropping a call cancels the handler, like a stream reset in HTTP/2.
 #[must_use]
 pub fn client<S: Service>(service: S) -> Client {
     let ask_for_peer = S::descriptions().any(|description| description.peer);
@@ -90,8 +87,8 @@ pub fn client<S: Service>(service: S) -> Client {
     })
 }
 
-/// Makes a request what it is when it comes out of a connection: its host is a header, its URI a
-/// path, and its length is said.
+/// Gives a request the form that it has on a server: a `host` header, a relative URI and a
+/// `content-length`.
 fn receive(request: &mut Request<Body>) {
     let uri = std::mem::take(request.uri_mut());
     let host = uri.authority().and_then(|host| HeaderValue::try_from(host.as_str()).ok());
@@ -123,7 +120,7 @@ mod tests {
     use crate::{Description, Error, Problem, Route};
     use http::StatusCode;
 
-    /// Answers with what it was asked.
+    /// Echoes properties of the request.
     #[derive(Clone)]
     struct Mirror<const PEER: bool>;
 

@@ -8,9 +8,9 @@ use std::path::Path;
 
 /// A file that is sent to a service, as a part of a `multipart/form-data` body.
 ///
-/// When it reaches the service, all of it is there: up to 256 KiB in memory, more than that in a
-/// file without a name in the system's directory for temporary files, which is gone with the last
-/// clone of the upload. A clone shares the bytes and is cheap.
+/// An upload is fully received before the method runs. Up to 256 KiB stay in memory. A larger
+/// upload is stored in an anonymous file in the system's temporary directory, which is deleted when
+/// the last clone is dropped. Clones are cheap and share the content.
 ///
 /// ```
 /// use doudou_rt::Upload;
@@ -67,17 +67,18 @@ impl Upload {
         Self { file_name, content_type, content }
     }
 
-    /// Says what the bytes are, such as `image/png`.
+    /// Sets the content type, such as `image/png`.
     #[must_use]
     pub fn with_content_type(mut self, content_type: impl Into<String>) -> Self {
         self.content_type = Some(content_type.into());
         self
     }
 
-    /// The name that the file had where it came from.
+    /// The file name given by the sender.
     ///
-    /// What a client sent is reduced to its last component and never `.` or `..`, without control
-    /// characters. It is still the client's word: another file may have the same name.
+    /// A received name is sanitized. Directories, control characters, text direction marks, and
+    /// leading and trailing dots and spaces are removed. A name above 255 bytes is cut before its
+    /// extension. The result is `None` if nothing remains. Names aren't unique.
     pub fn file_name(&self) -> Option<&str> {
         self.file_name.as_deref()
     }
@@ -92,30 +93,29 @@ impl Upload {
         self.content.size()
     }
 
-    /// All bytes. It can be called again.
+    /// Reads all bytes into memory. Can be called repeatedly.
     ///
     /// # Errors
     ///
-    /// When the file that holds them can't be read.
+    /// Fails if the underlying file can't be read.
     pub async fn bytes(&self) -> io::Result<Bytes> {
         self.content.bytes().await
     }
 
-    /// The bytes in pieces, from the first one on, which needs little memory. Each call begins
-    /// anew.
+    /// Streams the content in chunks. Each call starts at the first byte.
     ///
-    /// An item is an error when the file that holds the bytes can't be read; nothing follows then.
+    /// The stream ends with an error if the underlying file can't be read.
     pub fn chunks(&self) -> impl Stream<Item = io::Result<Bytes>> + Send + Unpin + 'static {
         content::pieces(self.content.whole())
     }
 
-    /// Writes all bytes into a file, in place of what was in it.
+    /// Writes all bytes to a file, replacing its content.
     ///
     /// When the future is dropped the writing goes on in the background.
     ///
     /// # Errors
     ///
-    /// When the file can't be created or written; some of the bytes may be in it then.
+    /// Fails if the file can't be created or written. A partial file may remain.
     pub async fn save_as(&self, path: impl AsRef<Path>) -> io::Result<()> {
         self.content.save_as(path.as_ref()).await
     }

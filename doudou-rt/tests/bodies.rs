@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use doudou_rt::client::{Answer, Client, ClientError, reqwest};
-use doudou_rt::codec::{self, Failure, Miss, Part, PartKind, Place};
+use doudou_rt::codec::{self, Part, PartKind, Place, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{
     Base64, Body, Config, Description, Download, Error, EventStream, Problem, Response, ServeError,
@@ -99,7 +99,7 @@ impl Checksum {
 }
 
 impl Files {
-    async fn answer(self, request: Request<Body>) -> Result<Response, Failure> {
+    async fn answer(self, request: Request<Body>) -> Result<Response, Rejection> {
         let (parts, body) = request.into_parts();
         let (method, headers) = (&parts.method, &parts.headers);
         match parts.uri.path() {
@@ -151,7 +151,7 @@ impl Files {
                 codec::events(200, EventStream::new(events))
             }
             "/text" => {
-                let takes = codec::Takes::TEXT.at_most(10);
+                let takes = codec::BodyKind::TEXT.at_most(10);
                 let text = codec::from_text(codec::read(takes, headers, &mut { body }).await?)?;
                 let mut response = codec::reply(201, &text)?;
                 codec::header_out(&mut response, "x-length", &text.len())?;
@@ -160,10 +160,10 @@ impl Files {
                 Ok(response)
             }
             "/bytes" => {
-                let bytes = codec::read(codec::Takes::BYTES, headers, &mut { body }).await?;
+                let bytes = codec::read(codec::BodyKind::BYTES, headers, &mut { body }).await?;
                 codec::reply(200, &Base64::from(bytes))
             }
-            _ => Err(Miss::NotFound.into()),
+            _ => Err(RouteError::NotFound.into()),
         }
     }
 }
@@ -178,7 +178,7 @@ impl Service for Files {
     }
 
     async fn call(self, request: Request<Body>) -> Response {
-        self.answer(request).await.unwrap_or_else(Failure::into_response)
+        self.answer(request).await.unwrap_or_else(Rejection::into_response)
     }
 }
 

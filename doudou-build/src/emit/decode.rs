@@ -129,7 +129,7 @@ fn push_signature(
         lines!(code, "{argument},");
     }
     let types = tuple(params.iter().map(|param| &*param.ty.rust));
-    lines!(code, ") -> ::core::result::Result<{types}, ::doudou_rt::codec::Failure> {{");
+    lines!(code, ") -> ::core::result::Result<{types}, ::doudou_rt::codec::Rejection> {{");
 }
 
 fn push_end(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {

@@ -78,11 +78,11 @@ fn push_takes(service: &Service, code: &mut Code) {
     if service.methods.iter().any(takes_body) {
         lines!(
             code,
-            "\n/// What each method takes of the body.\nconst TAKES: [::doudou_rt::codec::Takes; {}] = [",
+            "\n/// What each method takes of the body.\nconst TAKES: [::doudou_rt::codec::BodyKind; {}] = [",
             service.methods.len()
         );
         for method in &service.methods {
-            lines!(code, "::doudou_rt::codec::Takes::{},", takes(method));
+            lines!(code, "::doudou_rt::codec::BodyKind::{},", takes(method));
         }
         code.push("];");
     }
@@ -227,7 +227,7 @@ impl<'a> Server<'a> {
                     let (mut parts, mut body) = request.into_parts();
                     async move {{
                         let answer = serve(&self, &mut parts, &mut body).await;
-                        answer.unwrap_or_else(::doudou_rt::codec::Failure::into_response)
+                        answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
                     }}
                 }}
             }}
@@ -267,7 +267,7 @@ impl<'a> Server<'a> {
                 {unused}server: &{server}<{generics}>,
                 parts: &mut ::doudou_rt::http::request::Parts,
                 {unused}body: &mut ::doudou_rt::Body,
-            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
         );
         let captures = if self.captures > 0 { "captures" } else { "_" };
         let operation = if empty { "_" } else { "operation" };
@@ -354,7 +354,7 @@ impl<'a> Server<'a> {
         let body = if reads || streams { "body" } else { "_body" };
         lines!(
             code,
-            "{body}: &mut ::doudou_rt::Body,\n) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+            "{body}: &mut ::doudou_rt::Body,\n) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
         );
         if reads {
             code.push("let bytes = ::doudou_rt::codec::read(TAKES[operation], &parts.headers, body).await?;");
@@ -444,7 +444,7 @@ fn push_encoder(service: &Service, method: &Method, code: &mut Code) {
     push_deprecation(service, method, code);
     lines!(
         code,
-        "fn encode_{name}(reply: {rust}) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Failure> {{"
+        "fn encode_{name}(reply: {rust}) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
     );
     match &reply.body {
         Some(body) => lines!(

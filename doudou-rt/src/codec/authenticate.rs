@@ -1,6 +1,6 @@
-//! Who calls, found out from the head of a request.
+//! Authentication and role checks, based on the request head.
 
-use super::{Failure, cookie, failed, pairs};
+use super::{Rejection, cookie, failed, pairs};
 use crate::auth::after_scheme;
 use crate::{
     Authenticate, Caller, Credentials, Error, KeyPlace, Problem, ProblemType, Route, Scheme,
@@ -11,23 +11,22 @@ use http::header::{AUTHORIZATION, HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use http::request::Parts;
 use std::borrow::Cow;
 
-/// Finds out who calls a route with `#[security(…)]`.
+/// Authenticates the caller of a route with `#[security(…)]`.
 ///
-/// Its schemes are alternatives: the first one whose credentials are in the request counts.
+/// The schemes are alternatives. The first credentials that are valid and have a required role win.
 ///
-/// When the future is dropped, so is that of the [`Authenticate`].
+/// Dropping the future cancels the call to [`Authenticate`].
 ///
 /// # Errors
 ///
-/// 401, with a challenge per scheme, when the request has no credentials, malformed ones, or ones
-/// that [`Authenticate`] refuses; its other errors as they are; 403 when the caller has none of
-/// the route's roles.
-#[allow(clippy::manual_async_fn)] // Declared `Send`, it needn't be found to be in every handler.
+/// 401, with a challenge per scheme, if the request has no valid credentials. 403 if no valid
+/// credentials have a role of the route. Other errors of [`Authenticate`] are passed on.
+#[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
 pub fn authenticate<A: Authenticate>(
     auth: &A,
     route: &'static Route,
     parts: &Parts,
-) -> impl Future<Output = Result<A::Principal, Failure>> + Send {
+) -> impl Future<Output = Result<A::Principal, Rejection>> + Send {
     async move {
         let given = credentials(route, parts)?;
         let is_bearer = matches!(given, Credentials::Bearer(_));
@@ -43,17 +42,17 @@ pub fn authenticate<A: Authenticate>(
     }
 }
 
-/// As [`authenticate`], for any route: `None` when everybody may call it.
+/// Like [`authenticate`], but returns `None` for a public route.
 ///
 /// # Errors
 ///
-/// Those of [`authenticate`].
-#[allow(clippy::manual_async_fn)] // Declared `Send`, it needn't be found to be in every handler.
+/// See [`authenticate`].
+#[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
 pub fn admit<A: Authenticate>(
     auth: &A,
     route: &'static Route,
     parts: &Parts,
-) -> impl Future<Output = Result<Option<A::Principal>, Failure>> + Send {
+) -> impl Future<Output = Result<Option<A::Principal>, Rejection>> + Send {
     async move {
         match route.security {
             [] => Ok(None),
@@ -62,17 +61,17 @@ pub fn admit<A: Authenticate>(
     }
 }
 
-/// The caller of a route that not everybody may call.
+/// Unwraps the principal of a secured route.
 ///
 /// # Errors
 ///
-/// 401 when nobody was asked who calls.
-pub fn known<P>(caller: Option<P>) -> Result<P, Failure> {
+/// 401 if the request wasn't authenticated.
+pub fn known<P>(caller: Option<P>) -> Result<P, Rejection> {
     caller.ok_or_else(|| Problem::new(401).with_detail("the request doesn't say who calls").into())
 }
 
 /// The credentials of the first scheme that the request has any of.
-fn credentials<'p>(route: &Route, parts: &'p Parts) -> Result<Credentials<'p>, Failure> {
+fn credentials<'p>(route: &Route, parts: &'p Parts) -> Result<Credentials<'p>, Rejection> {
     for scheme in route.security {
         match find(*scheme, parts) {
             Ok(Some(credentials)) => return Ok(credentials),
@@ -85,7 +84,7 @@ fn credentials<'p>(route: &Route, parts: &'p Parts) -> Result<Credentials<'p>, F
     Err(unauthorized(route, "the request doesn't say who calls"))
 }
 
-/// Credentials that aren't written as their scheme has them.
+/// Credentials that violate the syntax of their scheme.
 struct Malformed;
 
 fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malformed> {
@@ -115,7 +114,7 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
     }
 }
 
-/// What follows the scheme in the first `authorization` header that has it.
+/// Returns the credentials of the first `authorization` header with this scheme.
 fn authorization<'p>(parts: &'p Parts, scheme: &str) -> Option<&'p [u8]> {
     let mut lines = parts.headers.get_all(AUTHORIZATION).iter();
     lines.find_map(|line| after_scheme(line, scheme))
@@ -127,20 +126,19 @@ fn parameter<'p>(parts: &'p Parts, name: &str) -> Option<Cow<'p, str>> {
 
 /// The answer to credentials that weren't believed. A token that is there and wrong is told from
 /// one that is missing (RFC 6750, section 3.1).
-fn refuse(route: &Route, error: Error, is_bearer: bool) -> Failure {
+fn refuse(route: &Route, error: Error, is_bearer: bool) -> Rejection {
     if error.status() != 401 {
         return failed(error);
     }
     let wrong = is_bearer.then_some(Scheme::Bearer);
-    Failure::with_headers(error.to_problem(), challenges(route, wrong))
+    Rejection::with_headers(error.to_problem(), challenges(route, wrong))
 }
 
-fn unauthorized(route: &Route, detail: &str) -> Failure {
-    Failure::with_headers(Problem::new(401).with_detail(detail), challenges(route, None))
+fn unauthorized(route: &Route, detail: &str) -> Rejection {
+    Rejection::with_headers(Problem::new(401).with_detail(detail), challenges(route, None))
 }
 
-/// A challenge per scheme, each on a line of its own: clients that split one at its commas are
-/// easily confused.
+/// Returns one header line per scheme, because many clients misparse comma-separated challenges.
 fn challenges(route: &Route, wrong: Option<Scheme>) -> HeaderMap {
     const WRONG_TOKEN: HeaderValue =
         HeaderValue::from_static("Bearer realm=\"doudou\", error=\"invalid_token\"");
@@ -171,7 +169,7 @@ mod tests {
     static ADMIN: Route =
         Route::new("b", "GET", "/b").secured(&[Scheme::Bearer], &["OWNER", "ADMIN"]);
 
-    /// Knows everybody who doesn't say `wrong`, and notes what it was asked.
+    /// Accepts all credentials except `wrong` and `broken`, and records its calls.
     #[derive(Default)]
     struct Door(Mutex<Vec<String>>);
 
@@ -212,7 +210,7 @@ mod tests {
             request = request.header(*name, *value);
         }
         let (parts, ()) = request.body(()).unwrap().into_parts();
-        authenticate(&Door::default(), route, &parts).await.map_err(Failure::into_response)
+        authenticate(&Door::default(), route, &parts).await.map_err(Rejection::into_response)
     }
 
     fn challenges_of(response: &Response) -> Vec<&str> {
@@ -229,7 +227,7 @@ mod tests {
             ("/", vec![("x-api-key", "k1")], "k1"),
             ("/?a=1&key=k%202", vec![], "k 2"),
             ("/", vec![("cookie", "a=1; key=k%203")], "k 3"),
-            // The schemes have an order, which that of the headers doesn't change.
+            // The order of the schemes decides, not the order of the headers.
             ("/?key=q", vec![("x-api-key", "k"), ("authorization", "Bearer t")], "t"),
         ] {
             assert_eq!(ask(&ALL, uri, &headers).await.unwrap(), expected);

@@ -2,7 +2,7 @@
 
 use super::disposition::Disposition;
 use super::pointer::InBody;
-use super::{BodyError, Failure, strict};
+use super::{BodyError, Rejection, strict};
 use crate::{Body, BoxError, Problem};
 use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
@@ -15,12 +15,12 @@ use std::borrow::Cow;
 const FORM: &str = "application/x-www-form-urlencoded";
 const TEXT: &str = "text/plain";
 
-/// The most that is reserved on the word of a request about its own length.
+/// Maximum number of bytes reserved in advance based on `content-length`.
 const LARGEST_RESERVATION: usize = 64 * 1024;
 
-/// What a method takes of the body of a request.
+/// The kind and maximum size of the request body that a method accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Takes {
+pub struct BodyKind {
     content: Content,
     /// In bytes.
     limit: u64,
@@ -35,8 +35,8 @@ enum Content {
     Bytes,
 }
 
-impl Takes {
-    /// Nothing, or what is read part by part: [`multipart`](super::multipart).
+impl BodyKind {
+    /// No body, or one that [`multipart`](super::multipart) reads.
     pub const NOTHING: Self = Self::all_of(Content::Elsewhere);
     /// JSON, for [`from_json`].
     pub const JSON: Self = Self::all_of(Content::Json);
@@ -51,37 +51,36 @@ impl Takes {
         Self { content, limit: u64::MAX }
     }
 
-    /// At most so many bytes. The server's own limit stays in force.
+    /// Sets the maximum size in bytes. The server's limit applies too.
     #[must_use]
     pub const fn at_most(self, limit: u64) -> Self {
         Self { limit, ..self }
     }
 }
 
-/// Reads what a method takes of a body.
+/// Reads a request body of the given kind into memory.
 ///
 /// # Errors
 ///
-/// 415 when the content type is another or the content is encoded, 400 when the body breaks off, 413 when it is larger than
-/// what is taken, 413 or 408 when the server's limits say so. A form or a text without bytes needs
-/// no content type.
+/// 415 for a wrong content type or an encoded body, 400 for an incomplete body, 413 above a size
+/// limit, 408 after the server's read timeout. An empty form or text needs no content type.
 ///
-/// When the future is dropped, what has been read of the body is lost.
-#[allow(clippy::manual_async_fn)] // Declared `Send`, it needn't be found to be in every handler.
+/// Dropping the future discards the bytes read so far.
+#[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
 pub fn read(
-    takes: Takes,
+    kind: BodyKind,
     headers: &HeaderMap,
     body: &mut Body,
-) -> impl Future<Output = Result<Bytes, Failure>> + Send {
+) -> impl Future<Output = Result<Bytes, Rejection>> + Send {
     async move {
-        match takes.content {
+        match kind.content {
             Content::Elsewhere => return Ok(Bytes::new()),
             Content::Json => check_json(headers, body.is_end_stream())?,
             Content::Bytes | Content::Form | Content::Text => {}
         }
         check_encoding(headers)?;
-        let bytes = collect(body, takes.limit).await?;
-        match takes.content {
+        let bytes = collect(body, kind.limit).await?;
+        match kind.content {
             Content::Form if !is_form(headers) && !bytes.is_empty() => {
                 Err(unsupported(headers, FORM))
             }
@@ -97,8 +96,8 @@ pub fn read(
 ///
 /// # Errors
 ///
-/// 400 when there is none or it isn't a `T`, with the place.
-pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
+/// 400, with a JSON pointer, if the body is empty or isn't a `T`.
+pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     strict::read(bytes).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
 
@@ -107,7 +106,7 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
 /// # Errors
 ///
 /// 400 when it isn't UTF-8.
-pub fn from_text(bytes: Bytes) -> Result<String, Failure> {
+pub fn from_text(bytes: Bytes) -> Result<String, Rejection> {
     String::from_utf8(bytes.into()).map_err(|error| {
         let at = error.utf8_error().valid_up_to();
         let detail = format_args!("body: it isn't UTF-8 from byte {at} on");
@@ -135,8 +134,8 @@ fn is_text(headers: &HeaderMap) -> bool {
     value.kind == TEXT && value.charset.as_deref().is_none_or(is_utf8)
 }
 
-fn check_json(headers: &HeaderMap, is_empty: bool) -> Result<(), Failure> {
-    // What nearly all clients send needn't be taken apart.
+fn check_json(headers: &HeaderMap, is_empty: bool) -> Result<(), Rejection> {
+    // Fast path for the most common value.
     if headers.get(CONTENT_TYPE).is_some_and(|value| value == "application/json") {
         return Ok(());
     }
@@ -159,7 +158,7 @@ pub(super) fn content_type(headers: &HeaderMap) -> Option<&str> {
     value.split(';').next().map(str::trim)
 }
 
-pub(super) fn unsupported(headers: &HeaderMap, wanted: &str) -> Failure {
+pub(super) fn unsupported(headers: &HeaderMap, wanted: &str) -> Rejection {
     let found = headers.get(CONTENT_TYPE).map(|value| String::from_utf8_lossy(value.as_bytes()));
     let detail = match found {
         Some(found) => format!("the content type is `{found}`, send `content-type: {wanted}`"),
@@ -168,16 +167,16 @@ pub(super) fn unsupported(headers: &HeaderMap, wanted: &str) -> Failure {
     Problem::new(415).with_detail(detail).into()
 }
 
-/// Refuses content that is encoded, which would be read as something else. A layer that decodes it
-/// takes the header away (RFC 9110, section 8.4).
-pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
+/// Rejects an encoded body. The decompression layer removes the header from the bodies that it
+/// decodes (RFC 9110, section 8.4).
+pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), Rejection> {
     const IDENTITY: &str = "identity";
     match headers.get(CONTENT_ENCODING) {
         Some(found) if !found.as_bytes().eq_ignore_ascii_case(IDENTITY.as_bytes()) => {
             let found = String::from_utf8_lossy(found.as_bytes());
             let detail = format_args!("the content encoding is `{found}`, send none");
             let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(IDENTITY))];
-            Err(Failure::with_headers(
+            Err(Rejection::with_headers(
                 Problem::new(415).with_detail(detail),
                 headers.into_iter().collect(),
             ))
@@ -186,11 +185,11 @@ pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
     }
 }
 
-fn expected_json() -> Failure {
+fn expected_json() -> Rejection {
     Problem::new(400).with_detail("the body is empty, a JSON body is expected").into()
 }
 
-fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Failure {
+fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection {
     if bytes.is_empty() {
         return expected_json();
     }
@@ -200,13 +199,13 @@ fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Failure {
 }
 
 /// Reads a body to its end. A body that arrives in one frame isn't copied.
-async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Failure> {
+async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Rejection> {
     let mut first = Bytes::new();
     let mut buffer = BytesMut::new();
     let too_large = || Problem::from(&BodyError::TooLarge { limit });
     let mut remaining = limit;
     loop {
-        // What announces to be too large needn't be waited for.
+        // Reject an announced oversized body without waiting for it.
         if body.size_hint().lower() > remaining {
             return Err(too_large().into());
         }
@@ -230,7 +229,7 @@ async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Failure> {
     Ok(if buffer.is_empty() { first } else { buffer.freeze() })
 }
 
-pub(super) fn unreadable(error: &BoxError) -> Failure {
+pub(super) fn unreadable(error: &BoxError) -> Rejection {
     match error.downcast_ref::<BodyError>() {
         Some(error) => Problem::from(error).into(),
         None => {
@@ -285,16 +284,16 @@ mod tests {
         HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(content_type))])
     }
 
-    async fn json(headers: &HeaderMap, body: impl Into<Body>) -> Result<Query, Failure> {
-        from_json(&read(Takes::JSON, headers, &mut body.into()).await?)
+    async fn json(headers: &HeaderMap, body: impl Into<Body>) -> Result<Query, Rejection> {
+        from_json(&read(BodyKind::JSON, headers, &mut body.into()).await?)
     }
 
-    async fn form(headers: &HeaderMap, body: impl Into<Body>) -> Result<Bytes, Failure> {
-        read(Takes::FORM, headers, &mut body.into()).await
+    async fn form(headers: &HeaderMap, body: impl Into<Body>) -> Result<Bytes, Rejection> {
+        read(BodyKind::FORM, headers, &mut body.into()).await
     }
 
-    async fn text(headers: &HeaderMap, body: impl Into<Body>) -> Result<String, Failure> {
-        from_text(read(Takes::TEXT, headers, &mut body.into()).await?)
+    async fn text(headers: &HeaderMap, body: impl Into<Body>) -> Result<String, Rejection> {
+        from_text(read(BodyKind::TEXT, headers, &mut body.into()).await?)
     }
 
     async fn refused(headers: &HeaderMap, body: impl Into<Body>) -> Problem {
@@ -303,16 +302,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_body_over_its_limit_is_a_413_whether_it_says_its_size_or_not() {
-        let takes = Takes::BYTES.at_most(3);
+        let kind = BodyKind::BYTES.at_most(3);
         for body in [Body::from("abcd"), frames([Ok("ab"), Ok("cd")])] {
-            let failure = read(takes, &HeaderMap::new(), &mut { body }).await.unwrap_err();
+            let failure = read(kind, &HeaderMap::new(), &mut { body }).await.unwrap_err();
             let problem = failure.problem().unwrap();
             assert_eq!(problem.status, 413);
             let detail = problem.detail.as_deref();
             assert_eq!(detail, Some("the body is larger than the limit of 3 bytes"));
         }
         let body = &mut frames([Ok("ab"), Ok("c")]);
-        assert_eq!(read(takes, &HeaderMap::new(), body).await.unwrap(), "abc");
+        assert_eq!(read(kind, &HeaderMap::new(), body).await.unwrap(), "abc");
     }
 
     #[tokio::test]
@@ -456,6 +455,6 @@ mod tests {
     #[tokio::test]
     async fn bytes_need_no_content_type() {
         let body = &mut frames([Ok("a"), Ok("b")]);
-        assert_eq!(read(Takes::BYTES, &HeaderMap::new(), body).await.unwrap(), "ab");
+        assert_eq!(read(BodyKind::BYTES, &HeaderMap::new(), body).await.unwrap(), "ab");
     }
 }

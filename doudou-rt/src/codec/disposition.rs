@@ -1,9 +1,9 @@
-//! The header `content-disposition` (RFC 6266), in answers and in the parts of a form (RFC 7578),
-//! and what is written like it.
+//! The `content-disposition` header of responses (RFC 6266) and form parts (RFC 7578). The parser
+//! also reads `content-type`, which has the same syntax.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// What RFC 8187 wants encoded: everything but its `attr-char`.
+/// Characters that RFC 8187 encodes: all except `attr-char`.
 const NOT_ATTR_CHAR: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'!')
     .remove(b'#')
@@ -18,23 +18,24 @@ const NOT_ATTR_CHAR: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'|')
     .remove(b'~');
 
-/// A header that was taken apart.
+/// A parsed header value.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Disposition {
-    /// `attachment`, `inline` or `form-data`, in small letters.
+    /// `attachment`, `inline` or `form-data`, in lower case.
     pub(crate) kind: String,
     /// The name of the field, in a form.
     pub(crate) name: Option<String>,
     /// The name of the file, as it was sent.
     pub(crate) file_name: Option<String>,
-    /// What separates the parts, when the header is the content type of a form.
+    /// The `boundary` parameter of a multipart content type.
     pub(crate) boundary: Option<String>,
     /// The charset of a text, when the header is its content type.
     pub(crate) charset: Option<String>,
 }
 
 impl Disposition {
-    /// Reads what it can. The first parameter of a name wins, `filename*` over `filename`.
+    /// Parses leniently. The first of repeated parameters wins, and `filename*` overrides
+    /// `filename`.
     pub(crate) fn parse(header: &str) -> Self {
         let (kind, mut rest) = header.split_once(';').unwrap_or((header, ""));
         let mut found = Self { kind: kind.trim().to_ascii_lowercase(), ..Self::default() };
@@ -60,7 +61,7 @@ impl Disposition {
         found
     }
 
-    /// The name of the file without the directories before it; `None` when nothing is left.
+    /// Returns the [sanitized](file_name::sanitize) file name.
     pub(crate) fn last_component(&self) -> Option<String> {
         let name = self.file_name.as_deref()?.rsplit(['/', '\\']).next()?;
         let name: String = name.chars().filter(|letter| !letter.is_control()).collect();
@@ -68,7 +69,7 @@ impl Disposition {
     }
 }
 
-/// The value of a parameter, and what follows its semicolon.
+/// Splits off a parameter value. Also returns the text after its semicolon.
 fn value(text: &str) -> (String, &str) {
     let Some(quoted) = text.strip_prefix('"') else {
         let (token, rest) = text.split_once(';').unwrap_or((text, ""));
@@ -83,7 +84,7 @@ fn value(text: &str) -> (String, &str) {
                 end = at + 1;
                 break;
             }
-            // Some clients send the path of a file with its backslashes as they are.
+            // Some clients send Windows paths without escaping the backslashes.
             '\\' => {
                 let escaped = letters.next_if(|(_, next)| matches!(next, '"' | '\\'));
                 value.push(escaped.map_or(letter, |(_, next)| next));
@@ -105,8 +106,8 @@ fn decode_extended(value: &str) -> Option<String> {
     percent_decode_str(encoded).decode_utf8().ok().map(Into::into)
 }
 
-/// The header of an answer: the file name as it is where ASCII allows it, otherwise with
-/// underscores for those who don't know `filename*`.
+/// Formats the response header. A name with special characters is sent as `filename*`, with an
+/// ASCII fallback in `filename`.
 pub(crate) fn of_answer(kind: &str, file_name: Option<&str>) -> String {
     let Some(file_name) = file_name else { return kind.to_owned() };
     let is_plain =
@@ -120,8 +121,7 @@ pub(crate) fn of_answer(kind: &str, file_name: Option<&str>) -> String {
     format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{encoded}")
 }
 
-/// The header of a part of a form. `None` when a name has control characters, for which there is
-/// no way to send them.
+/// Formats the header of a form part. Returns `None` if a name contains control characters.
 #[cfg(any(feature = "client", test))]
 pub(crate) fn of_part(name: &str, file_name: Option<&str>) -> Option<String> {
     let mut header = String::from("form-data");

@@ -1,6 +1,6 @@
-//! The answers that are streams of events.
+//! Responses with server-sent events.
 
-use super::Failure;
+use super::Rejection;
 use super::reply::with_status;
 use crate::{Body, BoxError, EventStream, Problem, Response, StreamError};
 use bytes::Bytes;
@@ -14,26 +14,25 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep};
 
-/// How long nothing may be sent before a comment shows that the connection stands.
-const SILENCE: Duration = Duration::from_secs(15);
+/// Idle time after which a keep-alive comment is sent.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
-/// An answer that is a stream of server-sent events: each value is the JSON of one.
+/// Builds a response that sends each value as a server-sent event with JSON data.
 ///
-/// An error, also of a value that doesn't serialise, is the last event: `event: error` with
-/// problem details as its data.
+/// A stream or serialisation error ends the response with `event: error` and problem details.
 ///
 /// # Errors
 ///
-/// A number that isn't a status is a 500.
+/// 500 for an invalid status code.
 pub fn events<T: Serialize + 'static>(
     status: u16,
     events: EventStream<T>,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     let texts = events.map(|value| {
         let text = value.and_then(|value| Ok(serde_json::to_string(&value)?));
         text.map_err(StreamError::into_problem)
     });
-    let body = Events { texts, ended: false, silence: None };
+    let body = Events { texts, ended: false, keep_alive: None };
     let mut response = with_status(status, Body::stream(body))?;
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
@@ -46,8 +45,8 @@ pin_project! {
         #[pin]
         texts: S,
         ended: bool,
-        // Set as soon as there is something to wait for.
-        silence: Option<Pin<Box<Sleep>>>,
+        // Keep-alive timer, created when the stream is first pending.
+        keep_alive: Option<Pin<Box<Sleep>>>,
     }
 }
 
@@ -73,13 +72,13 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
             }
             Poll::Ready(None) => return Poll::Ready(None),
             Poll::Pending => {
-                let silence = this.silence.get_or_insert_with(|| Box::pin(sleep(SILENCE)));
-                ready!(silence.as_mut().poll(context));
+                let keep_alive = this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE)));
+                ready!(keep_alive.as_mut().poll(context));
                 ":\n\n".to_owned()
             }
         };
-        if let Some(silence) = this.silence {
-            silence.as_mut().reset(Instant::now() + SILENCE);
+        if let Some(keep_alive) = this.keep_alive {
+            keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
         }
         Poll::Ready(Some(Ok(Frame::data(text.into()))))
     }

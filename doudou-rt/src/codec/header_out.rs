@@ -1,22 +1,22 @@
-//! Headers of answers and requests.
+//! Serialises values as request and response headers.
 
-use super::{Failure, text};
+use super::{Rejection, text};
 use crate::{Problem, Response};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 use serde::Serialize;
 use std::io;
 
-/// Adds a header to an answer, in place of what has its name; a list becomes several lines of it,
-/// and `None` adds nothing.
+/// Sets a response header, replacing earlier values. A list becomes several lines. `None` changes
+/// nothing.
 ///
 /// # Errors
 ///
-/// A value that can't be a header is a 500; the log has the reason.
+/// An invalid header value is a 500. The reason is logged.
 pub fn header_out<T: Serialize + ?Sized>(
     response: &mut Response,
     name: &'static str,
     value: &T,
-) -> Result<(), Failure> {
+) -> Result<(), Rejection> {
     let mut result = Ok(());
     let mut headers = HeaderMap::new();
     let written = text::write(value, &mut |text, in_list| {
@@ -32,7 +32,7 @@ pub fn header_out<T: Serialize + ?Sized>(
     Ok(())
 }
 
-/// Adds a line; the error says why the text can't be one.
+/// Appends a header line. The error omits the value, which may be a secret.
 pub(crate) fn append(
     headers: &mut HeaderMap,
     name: &str,

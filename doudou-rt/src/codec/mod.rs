@@ -1,22 +1,22 @@
-//! What generated code calls to read requests and to write answers.
+//! Request decoding and response encoding. Generated code calls the functions of this module, which
+//! are hidden from the documentation.
 //!
-//! Whatever is wrong with a request becomes a [`Failure`] that says so: 400 with the name of the
-//! parameter or the place in the body, 404, 405, 408, 413 or 415, always as problem details. The
-//! member `errors` of such a 400 lists what is wrong: `{"parameter": "id", "in": "query",
-//! "detail": …}` for a parameter, `{"pointer": "/page/size", "detail": …}` for a JSON body. Those of the rules of `#[garde(…)]`
-//! come all at once, and name the rule: `"rule": "length"`.
+//! An invalid request becomes a [`Rejection`]: problem details with status 400, 404, 405, 408, 413
+//! or 415. The member `errors` of a 400 lists the findings: `{"parameter": "id", "in": "query",
+//! "detail": …}` for a parameter and `{"pointer": "/page/size", "detail": …}` for a JSON body.
+//! Violations of `#[garde(…)]` are reported together, and each names its rule: `"rule": "length"`.
 
 mod authenticate;
 mod body;
 pub(crate) mod disposition;
 mod download;
 mod events;
-mod failure;
 pub(crate) mod header_out;
 mod lookup;
 mod multipart;
 mod parameter;
 mod pointer;
+mod rejection;
 mod reply;
 mod route;
 mod strict;
@@ -24,18 +24,43 @@ pub(crate) mod text;
 #[cfg(feature = "garde")]
 mod valid;
 
+#[doc(hidden)]
 pub use ::bytes::Bytes;
+#[doc(hidden)]
 pub use authenticate::{admit, authenticate, known};
-pub use body::{Takes, form_pairs, from_json, from_text, read};
+#[doc(hidden)]
+pub use body::{BodyKind, form_pairs, from_json, from_text, read};
+#[doc(hidden)]
 pub use download::download;
+#[doc(hidden)]
 pub use events::events;
-pub(crate) use failure::other_methods;
-pub use failure::{BodyError, Failure, Miss, failed};
+#[doc(hidden)]
 pub use header_out::header_out;
+#[doc(hidden)]
 pub use lookup::Lookup;
+#[doc(hidden)]
 pub use multipart::{Multipart, Part, PartKind, multipart};
+#[doc(hidden)]
 pub use parameter::{Place, cookie, header, headers, list, optional, pairs, path, query, required};
+#[doc(hidden)]
+pub use rejection::failed;
+pub(crate) use rejection::other_methods;
+pub use rejection::{BodyError, Rejection, RouteError};
+#[doc(hidden)]
 pub use reply::{answer, answer_empty, empty, reply};
+#[doc(hidden)]
 pub use route::canonical;
 #[cfg(feature = "garde")]
+#[doc(hidden)]
 pub use valid::{Findings, Name, Names};
+
+/// The former name of [`Rejection`].
+#[deprecated(note = "renamed to `Rejection`")]
+pub type Failure = Rejection;
+
+/// The former name of `BodyKind`.
+#[deprecated(note = "renamed to `BodyKind`")]
+pub type Takes = BodyKind;
+
+/// The former name of [`RouteError`]. A type alias would break `use Miss::NotFound`.
+pub use rejection::RouteError as Miss;

@@ -1,7 +1,7 @@
-//! Parameters: what stands in the path, the query, a form, the headers and the cookies.
+//! Decodes path, query, form, header and cookie parameters.
 
 use super::text::{self, TextError};
-use super::{Failure, Miss};
+use super::{Rejection, RouteError};
 use crate::Problem;
 use http::HeaderMap;
 use http::header::COOKIE;
@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 use std::fmt;
 
-/// Where a parameter stands.
+/// Location of a parameter in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Place {
@@ -47,27 +47,27 @@ impl fmt::Display for Place {
 /// # Errors
 ///
 /// 404 for an empty segment, 400 for one that isn't a `T`.
-pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Failure> {
+pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejection> {
     required(Place::Path, name, Some(decode_segment(name, segment)?))
 }
 
-fn decode_segment<'a>(name: &str, segment: &'a str) -> Result<Cow<'a, str>, Failure> {
+fn decode_segment<'a>(name: &str, segment: &'a str) -> Result<Cow<'a, str>, Rejection> {
     if segment.is_empty() {
-        return Err(Miss::NotFound.into());
+        return Err(RouteError::NotFound.into());
     }
     percent_decode_str(segment).decode_utf8().map_err(|_| not_utf8(Place::Path, name))
 }
 
-/// Reads a parameter that must be there.
+/// Reads a required parameter.
 ///
 /// # Errors
 ///
-/// 400 when it isn't there or isn't a `T`.
+/// 400 if the parameter is missing or isn't a `T`.
 pub fn required<T: DeserializeOwned>(
     place: Place,
     name: &str,
     text: Option<Cow<'_, str>>,
-) -> Result<T, Failure> {
+) -> Result<T, Rejection> {
     let Some(text) = text else { return Err(missing(place, name)) };
     text::read(text).map_err(|error| invalid(place, name, &error.to_string()))
 }
@@ -81,7 +81,7 @@ pub fn optional<T: DeserializeOwned>(
     place: Place,
     name: &str,
     text: Option<Cow<'_, str>>,
-) -> Result<Option<T>, Failure> {
+) -> Result<Option<T>, Rejection> {
     text.map(|text| required(place, name, Some(text))).transpose()
 }
 
@@ -94,7 +94,7 @@ pub fn list<T: DeserializeOwned>(
     place: Place,
     name: &str,
     texts: Vec<Cow<'_, str>>,
-) -> Result<Vec<T>, Failure> {
+) -> Result<Vec<T>, Rejection> {
     texts.into_iter().map(|text| required(place, name, Some(text))).collect()
 }
 
@@ -105,13 +105,13 @@ pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_,
 
 /// Reads a query into a struct.
 ///
-/// A field that is a list takes all values of its name; every other field takes the last one.
-/// Names without a field are passed over.
+/// A list field gets all values of its name; any other field gets the last one. Unknown names are
+/// ignored.
 ///
 /// # Errors
 ///
 /// 400 when a field is missing or has a wrong value.
-pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Failure> {
+pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
     text::read_fields(pairs(query)).map_err(|error| match error {
         TextError::Missing(field) => missing(Place::Query, &field),
         TextError::Invalid { field: Some(field), detail } => invalid(Place::Query, &field, &detail),
@@ -126,17 +126,17 @@ pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Failure> {
 /// # Errors
 ///
 /// 400 when it isn't UTF-8.
-pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Failure> {
+pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
     let Some(value) = headers.get(name) else { return Ok(None) };
     utf8(value.as_bytes(), Place::Header, name).map(|text| Some(Cow::Borrowed(text)))
 }
 
-/// The values of a header that is a list: what stands between its commas, in all its lines.
+/// Returns the comma-separated elements of all lines of a header.
 ///
 /// # Errors
 ///
 /// 400 when one isn't UTF-8.
-pub fn headers<'h>(headers: &'h HeaderMap, name: &str) -> Result<Vec<Cow<'h, str>>, Failure> {
+pub fn headers<'h>(headers: &'h HeaderMap, name: &str) -> Result<Vec<Cow<'h, str>>, Rejection> {
     let mut values = Vec::new();
     for line in headers.get_all(name) {
         let line = utf8(line.as_bytes(), Place::Header, name)?;
@@ -151,7 +151,7 @@ pub fn headers<'h>(headers: &'h HeaderMap, name: &str) -> Result<Vec<Cow<'h, str
 /// # Errors
 ///
 /// 400 when it isn't UTF-8.
-pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Failure> {
+pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
     for line in headers.get_all(COOKIE) {
         for pair in line.as_bytes().split(|&byte| byte == b';') {
             let pair = pair.trim_ascii();
@@ -165,19 +165,19 @@ pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, s
     Ok(None)
 }
 
-fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Failure> {
+fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Rejection> {
     std::str::from_utf8(bytes).map_err(|_| not_utf8(place, name))
 }
 
-pub(super) fn not_utf8(place: Place, name: &str) -> Failure {
+pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
     invalid(place, name, "the value isn't UTF-8")
 }
 
-pub(super) fn missing(place: Place, name: &str) -> Failure {
+pub(super) fn missing(place: Place, name: &str) -> Rejection {
     refuse(400, place, name, "is missing", &format_args!("{place} `{name}` is missing"))
 }
 
-pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Failure {
+pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Rejection {
     refuse(400, place, name, detail, &format_args!("{place} `{name}`: {detail}"))
 }
 
@@ -187,7 +187,7 @@ pub(super) fn refuse(
     name: &str,
     detail: &str,
     sentence: &dyn fmt::Display,
-) -> Failure {
+) -> Rejection {
     let error = serde_json::json!({ "parameter": name, "in": place, "detail": detail });
     Problem::new(status).with_detail(sentence).with("errors", [error]).into()
 }
@@ -198,7 +198,7 @@ mod tests {
     use http::HeaderValue;
     use serde::Deserialize;
 
-    fn detail(failure: &Failure) -> String {
+    fn detail(failure: &Rejection) -> String {
         failure.problem().and_then(|problem| problem.detail.clone()).unwrap()
     }
 

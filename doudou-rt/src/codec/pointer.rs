@@ -1,8 +1,9 @@
-//! JSON pointers (RFC 6901): the places in a body.
+//! JSON pointers (RFC 6901) for error messages.
 
 use std::fmt;
 
-/// Appends a name or an index to a pointer.
+/// Appends a key or an index to a pointer. A long key is shortened, because every finding below it
+/// repeats it.
 pub(super) fn push(pointer: &mut String, segment: &str) {
     pointer.push('/');
     for letter in segment.chars() {
@@ -14,7 +15,7 @@ pub(super) fn push(pointer: &mut String, segment: &str) {
     }
 }
 
-/// A place in the body, as the detail of a problem begins with it.
+/// Formats a pointer as the prefix of a problem's `detail`.
 pub(super) struct InBody<'a>(pub(super) &'a str);
 
 impl fmt::Display for InBody<'_> {

@@ -1,16 +1,16 @@
-//! The answers of methods.
+//! Encodes the results of methods as responses.
 
-use super::{Failure, failed};
+use super::{Rejection, failed};
 use crate::{Body, Problem, ProblemType, Response};
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde::Serialize;
 
-/// Most answers fit without growing the buffer more than a few times.
+/// Initial capacity of a JSON response buffer, in bytes.
 const FIRST_CAPACITY: usize = 128;
 
-/// The answer of a method whose result is JSON. The headers of its request are needed no more:
-/// their memory becomes that of the answer's.
+/// Encodes the result of a method as JSON. The response reuses the allocation of the request's
+/// header map, which is left empty.
 ///
 /// # Errors
 ///
@@ -19,7 +19,7 @@ pub fn answer<T: Serialize, E: ProblemType>(
     status: u16,
     result: Result<T, E>,
     request: &mut HeaderMap,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     match result {
         Ok(value) => {
             let mut headers = std::mem::take(request);
@@ -30,27 +30,27 @@ pub fn answer<T: Serialize, E: ProblemType>(
     }
 }
 
-/// The answer of a method that returns nothing.
+/// Encodes the result of a method that returns `()`.
 ///
 /// # Errors
 ///
-/// The error of the method; a number that isn't a status is a 500.
+/// The error of the method, or 500 for an invalid status code.
 pub fn answer_empty<E: ProblemType>(
     status: u16,
     result: Result<(), E>,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     match result {
         Ok(()) => empty(status),
         Err(error) => Err(failed(error)),
     }
 }
 
-/// An answer with a JSON body.
+/// Builds a response with a JSON body.
 ///
 /// # Errors
 ///
 /// A value that doesn't serialise is a 500; the log has the reason.
-pub fn reply<T: Serialize + ?Sized>(status: u16, value: &T) -> Result<Response, Failure> {
+pub fn reply<T: Serialize + ?Sized>(status: u16, value: &T) -> Result<Response, Rejection> {
     reply_with(status, HeaderMap::new(), value)
 }
 
@@ -58,7 +58,7 @@ fn reply_with<T: Serialize + ?Sized>(
     status: u16,
     headers: HeaderMap,
     value: &T,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     let mut body = Vec::with_capacity(FIRST_CAPACITY);
     let written = serde_json::to_writer(&mut body, value);
     json(status, headers, body, written)
@@ -69,7 +69,7 @@ fn json(
     headers: HeaderMap,
     body: Vec<u8>,
     written: Result<(), serde_json::Error>,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     if let Err(error) = written {
         return Err(Problem::internal(&error).into());
     }
@@ -81,16 +81,16 @@ fn json(
     Ok(response)
 }
 
-/// An answer without a body.
+/// Builds a response without a body.
 ///
 /// # Errors
 ///
-/// A number that isn't a status is a 500.
-pub fn empty(status: u16) -> Result<Response, Failure> {
+/// 500 for an invalid status code.
+pub fn empty(status: u16) -> Result<Response, Rejection> {
     with_status(status, Body::empty())
 }
 
-pub(super) fn with_status(status: u16, body: Body) -> Result<Response, Failure> {
+pub(super) fn with_status(status: u16, body: Body) -> Result<Response, Rejection> {
     let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
     let mut response = Response::new(body);
     *response.status_mut() = status;

@@ -2,11 +2,10 @@
 
 use std::borrow::Cow;
 
-/// The canonical form of a path (RFC 3986, section 6.2.2): letters, digits and `-._~` stand for
-/// themselves, and every other encoded byte is in capitals. A path that has it isn't copied.
+/// Returns the canonical form of a path (RFC 3986, section 6.2.2): letters, digits and `-._~` are
+/// decoded, and other escapes are upper case. A canonical path isn't copied.
 ///
-/// Both forms name the same thing, so a route is looked up by the canonical one. A `%` that no
-/// encoded byte follows stands for itself, and is encoded.
+/// Routes are matched against this form. A `%` that starts no valid escape becomes `%25`.
 ///
 /// ```
 /// use doudou_rt::codec::canonical;
@@ -25,7 +24,7 @@ fn normalised(path: &str) -> Option<String> {
     if path.as_bytes().contains(&b'%') { encode(path) } else { None }
 }
 
-/// The canonical form of a path that isn't.
+/// Rewrites the escapes of a path. Returns `None` if nothing changes.
 #[cold]
 #[inline(never)]
 fn encode(path: &str) -> Option<String> {
@@ -58,7 +57,7 @@ fn encode(path: &str) -> Option<String> {
     Some(normal)
 }
 
-/// The byte that a text begins with, when it begins with an encoded one.
+/// Decodes the percent escape at the start of `text`, if there is one.
 fn encoded(text: &str) -> Option<u8> {
     let &[b'%', high, low, ..] = text.as_bytes() else { return None };
     let digit = |hex: u8| char::from(hex).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
@@ -82,7 +81,7 @@ mod tests {
             ("/é%61%", "/éa%25"),
             ("/%%61%2%zz%é%6", "/%25a%252%25zz%25é%256"),
             ("/%%36%31", "/%2561"),
-            // What is decoded isn't decoded again.
+            // Escapes are decoded only once.
             ("/%25%36%31", "/%2561"),
         ] {
             assert_eq!(normalised(path).as_deref(), Some(normal), "{path}");

@@ -1,7 +1,7 @@
 //! The rules of `#[garde(…)]`, held against parameters and bodies.
 
 use super::pointer::{self, InBody};
-use super::{Failure, Place};
+use super::{Place, Rejection};
 use crate::Problem;
 use garde::error::Kind;
 use garde::{Path, Report, Validate};
@@ -162,7 +162,7 @@ impl Findings {
     ///
     /// 400 when anything was found. The member `errors` lists the findings, up to a hundred, each
     /// with its place, the name of its rule (`custom` for one of the service's own) and a detail.
-    pub fn finish(self) -> Result<(), Failure> {
+    pub fn finish(self) -> Result<(), Rejection> {
         let Some(first) = self.listed.first() else { return Ok(()) };
         let mut detail = first.to_string();
         if self.count > 1 {

@@ -15,17 +15,16 @@ use std::io;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// A file that a service sends: bytes in memory, a file of the system or a stream.
+/// A file that a service sends, from memory, from disk or from a stream.
 ///
-/// Without a file name a browser shows it; with one it is saved under that name, unless
-/// [`inline`](Self::inline) says otherwise. The content type is `application/octet-stream` unless
-/// another one is given.
+/// A browser saves a download that has a file name, unless it is [`inline`](Self::inline), and
+/// displays any other. The default content type is `application/octet-stream`.
 ///
-/// Bytes and files can be asked for in ranges, so that a download that broke off can go on. What
-/// has an entity tag is only sent to those who don't have it yet.
+/// Bytes and files support range requests, so interrupted downloads can resume. With an entity tag,
+/// a client that has the current version gets a 304.
 ///
-/// A client gets one back when the head of the answer has arrived. Its bytes come while they are
-/// read; dropping it gives up the rest.
+/// A client receives a `Download` as soon as the response head arrives. The content is streamed on
+/// demand; dropping the download cancels the transfer.
 ///
 /// ```
 /// use doudou_rt::Download;
@@ -52,9 +51,9 @@ pub struct Download {
 
 #[derive(Debug)]
 pub(crate) enum Source {
-    /// What can be read from any place.
+    /// Content with random access.
     Content(Content),
-    /// What comes once, of a size that may be known.
+    /// A stream and its size in bytes, if known.
     Stream(Body, Option<u64>),
 }
 
@@ -66,8 +65,8 @@ impl Download {
 
     /// A download of a file, which is read while it is sent.
     ///
-    /// Its size and the time of its last change make its entity tag; that time is sent too. It has
-    /// no file name unless it is given one.
+    /// The entity tag is derived from the size and the modification time, which is also sent as
+    /// `last-modified`. No file name is set.
     ///
     /// # Errors
     ///
@@ -75,7 +74,7 @@ impl Download {
     pub async fn file(path: impl AsRef<Path>) -> io::Result<Self> {
         let (content, metadata) = content::open(path.as_ref()).await?;
         let mut download = Self::of(Source::Content(content));
-        // Not every system knows the time.
+        // Some platforms have no modification time.
         if let Ok(modified) = metadata.modified() {
             let since = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
             download.etag = Some(format!("\"{:x}-{:x}\"", since.as_nanos(), metadata.len()));
@@ -84,9 +83,9 @@ impl Download {
         Ok(download)
     }
 
-    /// A download of a stream. The size is sent if it is known; the stream must keep to it.
+    /// A download of a stream. If `size` is given, the stream must yield exactly that many bytes.
     ///
-    /// An error of the stream breaks the answer off; its status has been sent by then.
+    /// A stream error aborts the response, whose status has already been sent.
     pub fn stream<S, B, E>(stream: S, size: Option<u64>) -> Self
     where
         S: Stream<Item = Result<B, E>> + Send + 'static,
@@ -105,31 +104,31 @@ impl Download {
         Self { source, file_name, is_inline: false, content_type, etag, modified: None }
     }
 
-    /// Has the receiver save it under this name.
+    /// Sets the file name suggested to the receiver.
     #[must_use]
     pub fn with_file_name(mut self, file_name: impl Into<String>) -> Self {
         self.file_name = Some(file_name.into());
         self
     }
 
-    /// Has a browser show it, even though it has a file name.
+    /// Makes browsers display the download even if it has a file name.
     #[must_use]
     pub fn inline(mut self) -> Self {
         self.is_inline = true;
         self
     }
 
-    /// Says what the bytes are, such as `image/png`.
+    /// Sets the content type, such as `image/png`.
     #[must_use]
     pub fn with_content_type(mut self, content_type: impl Into<String>) -> Self {
         self.content_type = Some(content_type.into());
         self
     }
 
-    /// Names this version of the bytes, so that whoever has it isn't sent it again.
+    /// Sets the entity tag for conditional requests.
     ///
-    /// `v1` is sent as `"v1"`; a tag that has its quotes, such as `W/"v1"`, stays as it is. The
-    /// answer is a 500 when it can't be a tag: when it has spaces or more quotes.
+    /// `v1` is sent as `"v1"`; a quoted tag such as `W/"v1"` is sent unchanged. A tag with spaces
+    /// or inner quotes causes a 500.
     #[must_use]
     pub fn with_etag(mut self, etag: impl Into<String>) -> Self {
         let etag = etag.into();
@@ -137,12 +136,13 @@ impl Download {
         self
     }
 
-    /// The name to save it under. What a client receives is reduced to its last component.
+    /// The suggested file name. A received name is sanitized like [that of an
+    /// upload](crate::Upload::file_name).
     pub fn file_name(&self) -> Option<&str> {
         self.file_name.as_deref()
     }
 
-    /// What the bytes are.
+    /// The content type.
     pub fn content_type(&self) -> &str {
         self.content_type.as_deref().unwrap_or("application/octet-stream")
     }
@@ -152,12 +152,12 @@ impl Download {
         self.etag.as_deref()
     }
 
-    /// When the bytes were changed last.
+    /// The modification time, if known.
     pub fn modified(&self) -> Option<SystemTime> {
         self.modified
     }
 
-    /// The size in bytes, if it is known before the end.
+    /// The size in bytes, if known in advance.
     pub fn size(&self) -> Option<u64> {
         match &self.source {
             Source::Content(content) => Some(content.size()),
@@ -165,11 +165,11 @@ impl Download {
         }
     }
 
-    /// All bytes. When the future is dropped, so is what hasn't been read.
+    /// Reads all bytes into memory. Dropping the future cancels the transfer.
     ///
     /// # Errors
     ///
-    /// When the file can't be read, the stream fails or the connection breaks off.
+    /// Fails if the file, the stream or the connection fails.
     pub async fn bytes(self) -> io::Result<Bytes> {
         match self.source {
             Source::Content(content) => content.bytes().await,
@@ -177,7 +177,7 @@ impl Download {
         }
     }
 
-    /// The bytes in pieces, which needs little memory. After an error nothing follows.
+    /// Streams the content in chunks. The stream ends at the first error.
     pub fn chunks(self) -> impl Stream<Item = io::Result<Bytes>> + Send + Unpin + 'static {
         content::pieces(match self.source {
             Source::Content(content) => content.whole(),
@@ -189,7 +189,7 @@ impl Download {
         self.source
     }
 
-    /// The header `content-disposition`; a download without one is shown.
+    /// Returns the value of `content-disposition`, if the header is needed.
     pub(crate) fn disposition(&self) -> Option<String> {
         match (&self.file_name, self.is_inline) {
             (None, false) => None,

@@ -7,7 +7,7 @@ use http::HeaderMap;
 use http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 
 impl Download {
-    /// A download as an answer brings it.
+    /// Creates a download from a response.
     pub(crate) fn received(headers: &HeaderMap, body: Body) -> Self {
         let text = |name| headers.get(name).and_then(|value| str::from_utf8(value.as_bytes()).ok());
         let size = text(CONTENT_LENGTH).and_then(|size| size.parse().ok());

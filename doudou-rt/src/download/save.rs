@@ -1,4 +1,4 @@
-//! Downloads that become files.
+//! Saves downloads to disk.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -11,36 +11,35 @@ use super::Download;
 use crate::config;
 use crate::content::blocking;
 
-/// What a download without a name is called.
+/// File name of a download without a usable name.
 const UNNAMED: &str = "download";
 
 impl Download {
-    /// Saves the bytes as a new file in the folder of `GDD_OUTPUT`, or else in the working
-    /// directory, and gives its path: see [`save_in`](Self::save_in).
+    /// Calls [`save_in`](Self::save_in) with the folder `GDD_OUTPUT`, by default the working
+    /// directory.
     ///
     /// # Errors
     ///
-    /// As [`save_in`](Self::save_in).
+    /// See [`save_in`](Self::save_in).
     pub async fn save(self) -> io::Result<PathBuf> {
         self.save_in(config::var("GDD_OUTPUT").unwrap_or_default()).await
     }
 
-    /// Saves the bytes as a new file in a folder, which is made if it isn't there, and gives the
-    /// file's path.
+    /// Saves the download as a new file in `folder` and returns its path. Creates the folder if
+    /// needed.
     ///
-    /// The file is called as the download is; what is there already stays, and the new file gets
-    /// a number: `report.csv`, `report-2.csv`. It appears with its last byte: nobody sees half
-    /// of it, and when the future is dropped, nothing is left.
+    /// The name is sanitized like [that of an upload](crate::Upload::file_name). If it is taken, a
+    /// number is added: `report.csv`, `report-2.csv`. The file appears only when it is complete.
+    /// Dropping the future removes the partial file.
     ///
     /// # Errors
     ///
-    /// When the folder can't be written to, and as [`bytes`](Self::bytes).
+    /// Fails if the folder isn't writable or the download can't be read.
     pub async fn save_in(self, folder: impl AsRef<Path>) -> io::Result<PathBuf> {
         let folder = match folder.as_ref() {
             folder if folder.as_os_str().is_empty() => PathBuf::from("."),
             folder => folder.to_owned(),
         };
-        // Whoever made up the name doesn't choose the folder.
         let name = self.file_name().and_then(|name| Path::new(name).file_name());
         let name = PathBuf::from(name.unwrap_or(UNNAMED.as_ref()));
         let mut file = {
@@ -59,7 +58,7 @@ impl Download {
     }
 }
 
-/// A file without its name yet, with the permissions that every new file has.
+/// Creates a temporary file with the default permissions of ordinary files.
 fn new_file(folder: &Path) -> io::Result<NamedTempFile> {
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
@@ -71,7 +70,7 @@ async fn append(mut file: NamedTempFile, bytes: Bytes) -> io::Result<NamedTempFi
     blocking(move || file.write_all(&bytes).map(|()| file)).await
 }
 
-/// Gives the file the name, or the first one with a number that isn't taken.
+/// Renames the file to `name`, or to the first numbered name that is free.
 fn keep(mut file: NamedTempFile, folder: &Path, name: &Path) -> io::Result<PathBuf> {
     let text = |part: Option<&std::ffi::OsStr>| part.map(|it| it.to_string_lossy().into_owned());
     let stem = text(name.file_stem()).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The errors of services: problem details (RFC 9457) and what becomes one.
+//! Service errors and their conversion to problem details (RFC 9457).
 
 mod problem;
 
@@ -15,7 +15,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The error of a service's method that doesn't declare its own.
 ///
-/// Two kinds of errors meet here:
+/// It holds one of two kinds of errors:
 ///
 /// - Every [`std::error::Error`] becomes one with `?`. The caller sees a bare 500, the log gets
 ///   the message and its causes.
@@ -46,52 +46,52 @@ enum Kind {
 impl Error {
     /// An error with a status and a text for the caller.
     ///
-    /// A number that isn't a status (100 to 999) becomes 500.
+    /// A status outside 100 to 999 becomes 500.
     pub fn new(status: u16, detail: impl fmt::Display) -> Self {
         Self::shown(Problem::new(status).with_detail(detail))
     }
 
-    /// 400: the request makes no sense.
+    /// 400: the request is invalid.
     pub fn bad_request(detail: impl fmt::Display) -> Self {
         Self::new(400, detail)
     }
 
-    /// 401: the caller must say who they are.
+    /// 401: credentials are missing or invalid.
     pub fn unauthorized(detail: impl fmt::Display) -> Self {
         Self::new(401, detail)
     }
 
-    /// 403: the caller may not do this.
+    /// 403: the caller lacks permission.
     pub fn forbidden(detail: impl fmt::Display) -> Self {
         Self::new(403, detail)
     }
 
-    /// 404: there is no such thing.
+    /// 404: the resource doesn't exist.
     pub fn not_found(detail: impl fmt::Display) -> Self {
         Self::new(404, detail)
     }
 
-    /// 409: the request conflicts with the state of things.
+    /// 409: the request conflicts with the current state of the resource.
     pub fn conflict(detail: impl fmt::Display) -> Self {
         Self::new(409, detail)
     }
 
-    /// 422: the request is well-formed and can't be followed.
+    /// 422: the request is well-formed but can't be processed.
     pub fn unprocessable(detail: impl fmt::Display) -> Self {
         Self::new(422, detail)
     }
 
-    /// 429: the caller asks too often.
+    /// 429: the caller exceeded a rate limit.
     pub fn too_many_requests(detail: impl fmt::Display) -> Self {
         Self::new(429, detail)
     }
 
-    /// 503: the service can't answer now.
+    /// 503: the service is temporarily unavailable.
     pub fn unavailable(detail: impl fmt::Display) -> Self {
         Self::new(503, detail)
     }
 
-    /// The status of the answer.
+    /// The HTTP status of the response.
     pub fn status(&self) -> StatusCode {
         match &*self.0 {
             Kind::Shown(problem) => problem.status,
@@ -99,7 +99,7 @@ impl Error {
         }
     }
 
-    /// The error that this one was made from, if it is a `T`.
+    /// Returns the wrapped error if it is a `T`.
     pub fn downcast_ref<T: std::error::Error + 'static>(&self) -> Option<&T> {
         match &*self.0 {
             Kind::Shown(problem) => (problem as &(dyn std::error::Error + 'static)).downcast_ref(),

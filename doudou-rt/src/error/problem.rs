@@ -12,18 +12,17 @@ use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::fmt;
 
-/// The type of a problem that says no more than its status.
+/// The default problem type, which adds no meaning to the status.
 const BLANK: &str = "about:blank";
 
-/// The members that have a meaning of their own. A parameter of a problem that is named like one
-/// of them gets an underscore appended.
+/// Reserved member names. An extension with such a name gets an underscore appended.
 const RESERVED: [&str; 6] = ["type", "title", "status", "detail", "instance", "code"];
 
 /// An error as it is sent: problem details (RFC 9457), with the content type
 /// `application/problem+json`.
 ///
-/// Beside the members of the RFC a problem has any number of others. `code` is the name of the
-/// error among those of its service; the client finds the typed error by it.
+/// A problem can have any number of extension members. The extension `code` identifies the error
+/// within its service; clients use it to restore the typed error.
 ///
 /// ```
 /// use doudou_rt::Problem;
@@ -39,13 +38,13 @@ const RESERVED: [&str; 6] = ["type", "title", "status", "detail", "instance", "c
 /// without a status is a 500.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Problem {
-    /// The status of the answer.
+    /// The HTTP status of the response.
     pub status: StatusCode,
     /// A URI that names the type of the problem; `about:blank` by default.
     pub r#type: Cow<'static, str>,
-    /// The type in a few words; the reason phrase of the status by default.
+    /// A short summary of the type; the reason phrase of the status by default.
     pub title: Cow<'static, str>,
-    /// What happened this time.
+    /// An explanation of this occurrence.
     pub detail: Option<String>,
     /// A URI that names this occurrence.
     pub instance: Option<String>,
@@ -56,7 +55,7 @@ pub struct Problem {
 impl Problem {
     /// A problem with a status, and the status's reason phrase as its title.
     ///
-    /// A number that isn't a status (100 to 999) becomes 500.
+    /// A status outside 100 to 999 becomes 500.
     pub fn new(status: u16) -> Self {
         let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         Self {
@@ -69,7 +68,7 @@ impl Problem {
         }
     }
 
-    /// A 500 that logs the error with its causes and shows none of it.
+    /// Logs the error with its causes and returns a 500 that reveals none of them.
     pub fn internal(error: &dyn std::error::Error) -> Self {
         let request = Current::get();
         tracing::error!(
@@ -81,14 +80,14 @@ impl Problem {
         Self::new(500).with_detail("the service failed; its log has the cause")
     }
 
-    /// Says what happened this time.
+    /// Sets the explanation of this occurrence.
     #[must_use]
     pub fn with_detail(mut self, detail: impl fmt::Display) -> Self {
         self.detail = Some(detail.to_string());
         self
     }
 
-    /// Names the error among those of its service.
+    /// Sets the member `code`, which identifies the error within its service.
     #[must_use]
     pub fn with_code(mut self, code: &str) -> Self {
         self.insert("code".to_owned(), Value::from(code));
@@ -106,19 +105,19 @@ impl Problem {
         self
     }
 
-    /// The member that [`with`](Self::with) added, if it is a `T`. An absent member is read as
-    /// null, so that an `Option` finds itself `None`.
+    /// Returns an extension member if it is a `T`. An absent member is read as null, so an `Option`
+    /// becomes `None`.
     pub fn get<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         let value = self.extensions.as_ref().and_then(|members| members.get(&*member(name)));
         T::deserialize(value.unwrap_or(&Value::Null)).ok()
     }
 
-    /// The name of the error among those of its service: the member `code`.
+    /// Returns the member `code`, which identifies the error within its service.
     pub fn code(&self) -> Option<&str> {
         self.extensions.as_ref()?.get("code")?.as_str()
     }
 
-    /// The members beside those of the RFC.
+    /// Iterates over the extension members.
     pub fn extensions(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.extensions
             .iter()
@@ -126,7 +125,7 @@ impl Problem {
             .map(|(name, value)| (&**name, value))
     }
 
-    /// The answer that carries the problem.
+    /// Builds the `application/problem+json` response.
     pub fn into_response(self) -> Response {
         // A map of strings and values always serialises.
         let body = serde_json::to_vec(&self).unwrap_or_default();
@@ -209,8 +208,7 @@ impl<'de> Deserialize<'de> for Problem {
     }
 }
 
-/// An error that travels as a [`Problem`]: how a service sends it, and how a client finds it
-/// again.
+/// An error that converts to a [`Problem`] on the server and back on the client.
 ///
 /// The build script implements it for the error enums of `svc.rs`.
 #[diagnostic::on_unimplemented(
@@ -220,14 +218,14 @@ impl<'de> Deserialize<'de> for Problem {
             return `doudou_rt::Result<T>`"
 )]
 pub trait ProblemType: Sized {
-    /// The problem that is sent.
+    /// Converts the error to the problem that is sent.
     fn to_problem(&self) -> Problem;
 
-    /// The error that a problem was made from.
+    /// Restores the error from a received problem.
     ///
     /// # Errors
     ///
-    /// Gives the problem back when it isn't one of this type's.
+    /// Returns the problem if it doesn't represent an error of this type.
     fn from_problem(problem: Problem) -> Result<Self, Problem>;
 }
 

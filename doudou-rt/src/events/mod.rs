@@ -1,4 +1,4 @@
-//! Streams of events that a service sends one by one.
+//! Server-sent events.
 
 #[cfg(any(feature = "client", test))]
 mod parser;
@@ -13,13 +13,12 @@ use std::task::{Context, Poll};
 
 /// A stream of values that a service sends one by one, as server-sent events.
 ///
-/// A service makes one of a stream or of values that are there. Each value is sent as soon as it
-/// is ready; an error is sent as problem details, and the stream is over. It is dropped when the
-/// client has left, which is noticed when the next event, or a sign of life every 15 seconds, can't
-/// be sent.
+/// A service creates it from a stream or an iterator. Each value is sent as soon as it is ready. An
+/// error is sent as problem details and ends the stream. After the client disconnects, the stream
+/// is dropped when the next event or keep-alive comment (every 15 seconds) can't be sent.
 ///
-/// A client gets one back, and reads it as a [`Stream`] whose items are results. After an error
-/// nothing follows. Dropping it closes the connection.
+/// A client reads it as a [`Stream`] of results that ends at the first error. Dropping it closes
+/// the connection.
 ///
 /// ```
 /// use doudou_rt::{Error, EventStream};
@@ -44,24 +43,24 @@ pub struct EventStream<T> {
 
 type Items<T> = Pin<Box<dyn Stream<Item = Result<T, StreamError>> + Send>>;
 
-/// Why a stream of events ended before its time.
+/// The error that ended an event stream early.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StreamError {
-    /// The service ended it.
+    /// The service sent an error.
     #[error("the stream ended: {0}")]
     Problem(Problem),
-    /// The connection broke off, or brought what can't be an event.
+    /// The connection failed or delivered a malformed event.
     #[error("the stream broke off: {0}")]
     Broken(#[source] BoxError),
-    /// An event isn't what was expected.
+    /// The data of an event couldn't be decoded.
     #[error("an event isn't what was expected: {0}")]
     Decode(#[from] serde_json::Error),
 }
 
 impl StreamError {
-    /// What a service tells its caller when it passes on such a stream: its own problem, and of
-    /// everything else only that it happened.
+    /// Returns the problem to send to the caller. Transport and decoding errors are logged and
+    /// become a 500.
     pub(crate) fn into_problem(self) -> Problem {
         match self {
             Self::Problem(problem) => problem,
@@ -71,7 +70,7 @@ impl StreamError {
 }
 
 impl<T> EventStream<T> {
-    /// The events of a stream, up to its first error.
+    /// Wraps a stream. The events end at its first error.
     pub fn new(stream: impl Stream<Item = Result<T, Error>> + Send + 'static) -> Self {
         Self::of(stream.map(|item| item.map_err(|error| StreamError::Problem(error.to_problem()))))
     }
@@ -82,7 +81,7 @@ impl<T> EventStream<T> {
 }
 
 impl<T: Send + 'static> FromIterator<T> for EventStream<T> {
-    /// The events of values that are there.
+    /// Creates a stream with one event per value.
     fn from_iter<I: IntoIterator<Item = T>>(values: I) -> Self {
         let values: Vec<T> = values.into_iter().collect();
         Self::of(stream::iter(values.into_iter().map(Ok)))

@@ -1,9 +1,9 @@
-//! The text of server-sent events, as the WHATWG describes it (HTML §9.2.6).
+//! A parser for server-sent events (WHATWG HTML §9.2.6).
 
 use memchr::memchr2;
 use std::collections::VecDeque;
 
-/// The most that an event may have, in bytes.
+/// Maximum size of an event, in bytes.
 pub(super) const LARGEST_EVENT: usize = 16 * 1024 * 1024;
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
@@ -11,19 +11,19 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// An event.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Event {
-    /// Empty unless the event names its kind.
+    /// The `event` field, or an empty string.
     pub(super) kind: String,
     pub(super) data: String,
 }
 
-/// Makes events of text that comes in pieces.
+/// An incremental event parser.
 #[derive(Debug, Default)]
 pub(super) struct Parser {
     /// The events that are complete.
     pub(super) events: VecDeque<Event>,
     line: Vec<u8>,
     event: Event,
-    /// The line before ended with a carriage return, which a line feed may belong to.
+    /// The previous chunk ended with CR, so a leading LF belongs to the same line break.
     after_return: bool,
     /// The first line, which may begin with a byte order mark, has been read.
     begun: bool,
@@ -37,7 +37,7 @@ pub(super) struct TooLarge;
 impl Parser {
     pub(super) fn feed(&mut self, mut bytes: &[u8]) -> Result<(), TooLarge> {
         if std::mem::take(&mut self.after_return) {
-            // Nothing at all leaves the question open.
+            // After an empty chunk, the LF may still follow.
             self.after_return = bytes.is_empty();
             bytes = bytes.strip_prefix(b"\n").unwrap_or(bytes);
         }
@@ -71,7 +71,7 @@ impl Parser {
         let line = String::from_utf8_lossy(line);
         if line.is_empty() {
             let mut event = std::mem::take(&mut self.event);
-            // The last line end isn't part of the data; without any there is no event.
+            // Remove the trailing line break. An event without data isn't dispatched.
             if event.data.pop().is_some() {
                 self.events.push_back(event);
             }

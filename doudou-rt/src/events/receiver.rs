@@ -1,4 +1,4 @@
-//! The events of an answer.
+//! Decodes the events of a response.
 
 use super::parser::{Event, Parser};
 use super::{EventStream, StreamError};
@@ -13,14 +13,14 @@ struct Receiver {
 }
 
 impl Receiver {
-    /// The JSON of the next event. What stands behind the last complete one counts for nothing.
+    /// Returns the data of the next event. An incomplete last event is discarded.
     async fn next(&mut self) -> Result<Option<String>, StreamError> {
         loop {
             while let Some(Event { kind, data }) = self.parser.events.pop_front() {
                 match &*kind {
                     "" | "message" => return Ok(Some(data)),
                     "error" => return Err(error(&data)),
-                    // Another kind is for someone else.
+                    // Unknown event types are ignored.
                     _ => {}
                 }
             }
@@ -40,7 +40,7 @@ fn error(data: &str) -> StreamError {
 }
 
 impl<T: DeserializeOwned> EventStream<T> {
-    /// The events of a body that arrives.
+    /// Creates a stream from a response body.
     pub(crate) fn received(body: Body) -> Self {
         let receiver = Receiver { body, parser: Parser::default() };
         Self::of(stream::unfold(receiver, async |mut receiver| {

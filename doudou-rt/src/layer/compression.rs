@@ -1,4 +1,4 @@
-//! Responses are compressed.
+//! Response compression.
 
 use std::fmt;
 use std::pin::Pin;
@@ -15,27 +15,27 @@ use tower_service::Service;
 
 use crate::{Body, BoxError};
 
-/// The smallest body that is compressed, in bytes: smaller ones fit into one packet as they are.
+/// Minimum size of a compressed body, in bytes. Smaller bodies already fit in one packet.
 const SMALLEST: u64 = 1024;
 
-/// Compresses responses with zstd, brotli or gzip, whichever the client takes and likes most.
+/// Compresses responses with zstd, brotli or gzip, according to `accept-encoding`.
 ///
-/// Text is compressed: `text/*`, JSON, XML, JavaScript, WebAssembly, SVG. Left alone are bodies
-/// below 1 KiB, what is compressed already, event streams (which would wait for the compressor),
-/// parts of files (206), and responses with `cache-control: no-transform`. A strong `etag` becomes
-/// a weak one, since the bytes aren't those that it stands for.
+/// Applies to `text/*`, JSON, XML, JavaScript, WebAssembly and SVG. Skips bodies below 1 KiB,
+/// encoded bodies, event streams (compression would delay them), partial content (206) and
+/// responses with `cache-control: no-transform`. A strong `etag` becomes weak, because the bytes
+/// change.
 ///
-/// Compressing is the work of the thread that answers, and of a response that holds a secret beside
-/// a text of the caller's the length tells something about the secret
+/// Compression runs on the thread that serves the request. If a response contains both a secret and
+/// text from the caller, its compressed length can leak the secret
 /// ([BREACH](https://www.breachattack.com/)).
 pub fn compression() -> CompressionLayer {
-    CompressionLayer { layer: compression::CompressionLayer::new().compress_when(Worth) }
+    CompressionLayer { layer: compression::CompressionLayer::new().compress_when(ShouldCompress) }
 }
 
-/// The layer that [`compression()`] makes.
+/// The layer returned by [`compression()`].
 #[derive(Debug, Clone)]
 pub struct CompressionLayer {
-    layer: compression::CompressionLayer<Worth>,
+    layer: compression::CompressionLayer<ShouldCompress>,
 }
 
 impl<S> Layer<S> for CompressionLayer {
@@ -46,10 +46,10 @@ impl<S> Layer<S> for CompressionLayer {
     }
 }
 
-/// A service within [`compression()`].
+/// A service wrapped by [`compression()`].
 #[derive(Clone)]
 pub struct Compression<S> {
-    inner: compression::Compression<S, Worth>,
+    inner: compression::Compression<S, ShouldCompress>,
 }
 
 impl<S: fmt::Debug> fmt::Debug for Compression<S> {
@@ -65,7 +65,7 @@ where
 {
     type Response = Response<Body>;
     type Error = S::Error;
-    type Future = Compressed<compression::ResponseFuture<S::Future, Worth>>;
+    type Future = Compressed<compression::ResponseFuture<S::Future, ShouldCompress>>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(context)
@@ -77,7 +77,7 @@ where
 }
 
 pin_project! {
-    /// An answer that may be compressed.
+    /// The response future of [`Compression`].
     pub struct Compressed<F> {
         #[pin]
         answer: F,
@@ -117,11 +117,11 @@ fn weaken(headers: &mut HeaderMap) {
     }
 }
 
-/// What is worth compressing.
+/// The predicate that selects responses for [`compression()`].
 #[derive(Debug, Clone, Copy)]
-pub struct Worth;
+pub struct ShouldCompress;
 
-impl Predicate for Worth {
+impl Predicate for ShouldCompress {
     fn should_compress<B: http_body::Body>(&self, response: &Response<B>) -> bool {
         let headers = response.headers();
         let has_size = response.body().size_hint().exact().is_none_or(|size| size >= SMALLEST);

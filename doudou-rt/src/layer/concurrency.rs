@@ -1,4 +1,4 @@
-//! So many requests at once.
+//! A limit on concurrent requests.
 
 use std::fmt;
 use std::pin::Pin;
@@ -17,17 +17,16 @@ use tower_service::Service;
 use super::Answer;
 use crate::{Body, BoxError, Problem};
 
-/// Answers at most `most` requests at once, and each further one with a 503 that asks the client
-/// to try again after a second.
+/// Serves at most `most` requests at once. Further requests get a 503 with `retry-after: 1`.
 ///
-/// A request counts until the last byte of its response was given to the connection. None waits:
-/// a queue would only make all of them late.
+/// A request counts until the last byte of its response is passed to the connection. Requests
+/// aren't queued, because a queue adds latency under overload.
 pub fn concurrency_limit(most: usize) -> ConcurrencyLimitLayer {
     let permits = most.min(Semaphore::MAX_PERMITS);
     ConcurrencyLimitLayer { permits: Arc::new(Semaphore::new(permits)) }
 }
 
-/// The layer that [`concurrency_limit`] makes. A clone counts the same requests.
+/// The layer returned by [`concurrency_limit`]. Clones share the limit.
 #[derive(Debug, Clone)]
 pub struct ConcurrencyLimitLayer {
     permits: Arc<Semaphore>,
@@ -41,7 +40,7 @@ impl<S> Layer<S> for ConcurrencyLimitLayer {
     }
 }
 
-/// A service within [`concurrency_limit`].
+/// A service wrapped by [`concurrency_limit`].
 #[derive(Debug, Clone)]
 pub struct ConcurrencyLimit<S> {
     inner: S,
@@ -79,7 +78,7 @@ fn refusal() -> Response<Body> {
 }
 
 pin_project! {
-    /// An answer that counts while it is made.
+    /// The response future of [`ConcurrencyLimit`].
     pub struct Counted<F> {
         #[pin]
         answer: Answer<F>,
@@ -110,7 +109,7 @@ where
 }
 
 pin_project! {
-    /// The body of a response whose request counts until it was sent or dropped.
+    /// A response body that holds its request's permit until it is sent or dropped.
     #[derive(Debug, Default)]
     pub struct Permitted {
         #[pin]

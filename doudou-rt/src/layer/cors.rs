@@ -1,4 +1,4 @@
-//! Pages of other origins may call.
+//! Cross-origin resource sharing (CORS).
 
 use std::time::Duration;
 
@@ -11,22 +11,21 @@ use tower_http::cors::{AllowHeaders, AllowOrigin, Any};
 
 use super::X_REQUEST_ID;
 
-/// How long a browser may remember what it was allowed.
+/// Time for which a browser may cache a preflight response.
 const MAX_AGE: Duration = Duration::from_secs(600);
 
-/// What a script may read of a response, beside what it always may.
+/// Response headers that scripts may read in addition to the safelisted ones.
 const EXPOSED: [HeaderName; 6] =
     [X_REQUEST_ID, CONTENT_DISPOSITION, CONTENT_LENGTH, ETAG, LOCATION, RETRY_AFTER];
 
 /// Lets scripts of these origins call the service: `https://app.example.org`, or `*` alone for all
 /// ([CORS](https://fetch.spec.whatwg.org/#http-cors-protocol)).
 ///
-/// They may use every method that a service can have and every header, and read the usual ones of
-/// the response. Browsers remember that for ten minutes. Cookies and HTTP authentication aren't
-/// sent along unless `.allow_credentials(true)` is added, which can't be done for `*`.
+/// Allows all request headers and all methods that a service can have, and exposes common response
+/// headers. Browsers cache the preflight for ten minutes. Cookies and HTTP authentication need
+/// `.allow_credentials(true)`, which can't be combined with `*`.
 ///
-/// The preflight (OPTIONS with `access-control-request-method`) is answered by the layer, so it
-/// belongs outside of those that would refuse it.
+/// The layer answers preflight requests itself. Add it after layers that could reject them.
 ///
 /// ```
 /// let cors = doudou_rt::layer::cors(["https://app.example.org"])?.allow_credentials(true);
@@ -36,7 +35,8 @@ const EXPOSED: [HeaderName; 6] =
 ///
 /// # Errors
 ///
-/// A text that isn't an origin as browsers write it, or `*` beside others.
+/// Fails if an origin isn't in the form that browsers send, or if `*` is combined with other
+/// origins.
 pub fn cors<I>(origins: I) -> Result<CorsLayer, OriginError>
 where
     I: IntoIterator<Item: AsRef<str>>,
@@ -64,7 +64,7 @@ where
     Ok(layer.allow_origin(AllowOrigin::list(origins)))
 }
 
-/// Reads an origin as browsers write it: in lower case, and without the port of its scheme.
+/// Parses an origin in the form that browsers send: lower case, without a default port.
 fn origin(text: &str) -> Result<HeaderValue, OriginError> {
     let wrong = || OriginError { text: text.to_owned() };
     let uri: Uri = text.parse().map_err(|_| wrong())?;
@@ -80,7 +80,7 @@ fn origin(text: &str) -> Result<HeaderValue, OriginError> {
     if is_origin { HeaderValue::from_str(text).map_err(|_| wrong()) } else { Err(wrong()) }
 }
 
-/// Why a text isn't an origin.
+/// An invalid origin passed to [`cors()`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the origin is `{text}`, but must be a scheme and a host as browsers send them, like \

@@ -1,13 +1,12 @@
-//! What stands between the connections and a service: what the server does with every request,
-//! and layers to add.
+//! Middleware: the server's built-in request processing and optional tower layers.
 //!
-//! # What is there without a layer
+//! # Built-in processing
 //!
-//! In front of all layers the server gives every request an id, believes trusted proxies about
-//! where it came from, counts and times it, and logs it. [`Defaults`] switches each of these off,
-//! and [`Server::bare`](crate::Server::bare) all.
+//! Before any layer runs, the server assigns a request id, resolves the client address behind
+//! trusted proxies, and starts metrics and logging. [`Defaults`] disables single steps, and
+//! [`Server::bare`](crate::Server::bare) disables all.
 //!
-//! | what | when |
+//! | step | enabled by |
 //! |---|---|
 //! | the id of a request, in the header `x-request-id` of request and response | always |
 //! | the client behind proxies, for [`Peer`](crate::Peer) and the log | `GDD_TRUSTED_PROXIES` |
@@ -15,62 +14,56 @@
 //! | the access log, target `doudou_rt::access`, level info | `GDD_ACCESS_LOG` |
 //! | bodies, target `doudou_rt::bodies`, level debug | `GDD_LOG_BODIES` |
 //!
-//! **Ids.** A client's id is kept if it is one header of 1 to 128 visible ASCII characters. A new
-//! one has the form of a UUID of version 4. Services find it by
-//! [`Context::request_id`](crate::Context::request_id), layers in the headers; it is in the
-//! response, in the access log and in what is logged about panics and errors. Where there is
-//! neither a layer nor a method that could look, a new one isn't written into the request.
+//! **Ids.** A client's id is kept if it is one header of 1 to 128 visible ASCII characters.
+//! Otherwise the server creates a version 4 UUID. Methods read it with
+//! [`Context::request_id`](crate::Context::request_id), layers from the headers. It appears in the
+//! response, the access log and the logs of panics and errors. A new id is added to the request
+//! headers only if a layer or a method can read them.
 //!
-//! **Traces.** The headers `traceparent` and `tracestate` say which trace a request is part of
-//! ([`TraceContext`], [`Context::trace`](crate::Context::trace)). No trace is begun here, but by the
-//! layer `otel`.
+//! **Traces.** The headers `traceparent` and `tracestate` identify the trace of a request
+//! ([`TraceContext`], [`Context::trace`](crate::Context::trace)). Only the `otel` layer starts new
+//! traces.
 //!
-//! **Deadlines.** The header `x-request-timeout` says how long the caller still waits, in whole
-//! milliseconds ([`Context::deadline`](crate::Context::deadline)); more than a day counts as one.
-//! A handler whose time is over runs on, but what it calls fails at once. It is how much is left
-//! and not when it is over, because the clocks of two machines differ.
+//! **Deadlines.** The header `x-request-timeout` is the caller's remaining time in milliseconds,
+//! capped at one day ([`Context::deadline`](crate::Context::deadline)). After the deadline the
+//! handler keeps running, but its outgoing calls fail immediately. The header is a duration because
+//! the clocks of machines differ.
 //!
-//! **Calls.** What a handler calls with a client while it runs takes along the id, the trace, with
-//! a span of its own for each call, and the deadline. A task that the handler spawns isn't the
-//! handler; its client is told by `with_context`.
+//! **Calls.** Outgoing calls of a handler propagate the id, the deadline and the trace, with a new
+//! span id per call. In a spawned task, pass them on with the client's `with_context`.
 //!
-//! **Proxies.** A proxy of `GDD_TRUSTED_PROXIES` is believed about where a request came from, by
-//! `Forwarded` (RFC 7239) or by `X-Forwarded-For`, `X-Forwarded-Proto` and `X-Forwarded-Host`. The
-//! addresses are read from the end, and the first one that isn't a trusted proxy is the client. If
-//! a request has both kinds of headers and they name different clients, neither is believed, for a
-//! proxy that writes one passes on the other as the client made it up; the request then comes from
-//! the proxy, but not as one that may see the management without a password. While there are
-//! trusted proxies, these headers are removed from the requests of everybody else. While there are
-//! none, they are left as they are, and mean nothing.
+//! **Proxies.** For requests from `GDD_TRUSTED_PROXIES`, the server reads `Forwarded` (RFC 7239) or
+//! `X-Forwarded-For`, `X-Forwarded-Proto` and `X-Forwarded-Host`. The client is the last address
+//! that isn't a trusted proxy. If the two kinds of headers name different clients, both are
+//! ignored, because the client may have forged one. The proxy then counts as the client, and the
+//! management pages need a password. If trusted proxies are configured, these headers are removed
+//! from all other requests. Otherwise they are passed on unchanged.
 //!
-//! **The access log** has a line per request when the last byte of its response was given to the
-//! connection, or when it is clear that this won't happen (`aborted`): `request_id`, `trace_id`,
-//! `peer`, `method`, `route`, `operation` (the method of the trait), `path`, `status`, `ms`,
-//! `bytes` (of the response's body as it went out) and `user_agent`. Values of the query whose
-//! names are in `GDD_LOG_REDACT` are hidden.
+//! **The access log** gets one line per request, when its response is complete or `aborted`:
+//! `request_id`, `trace_id`, `peer`, `method`, `route`, `operation` (the trait method), `path`,
+//! `status`, `ms`, `bytes` (of the response body as sent) and `user_agent`. Query parameters named
+//! in `GDD_LOG_REDACT` are hidden.
 //!
-//! **Bodies** are copied while they pass, up to 4 KiB of each. Only JSON, urlencoded forms and
-//! texts are shown, with their headers, and without the headers, fields and JSON members that
-//! `GDD_LOG_REDACT` names. Of other bodies, and of compressed ones, the log tells the size.
+//! **The body log** shows the headers and the first 4 KiB of JSON, urlencoded and text bodies.
+//! Headers, fields and JSON members named in `GDD_LOG_REDACT` are hidden. For other bodies,
+//! including compressed ones, only the size is logged.
 //!
 //! # Layers to add
 //!
-//! [`Server::layer`](crate::Server::layer) takes these, those of tower-http, and one's own. Their
-//! refusals are problem details (RFC 9457), as a service's are.
+//! [`Server::layer`](crate::Server::layer) accepts any tower layer. The layers below reject
+//! requests with problem details (RFC 9457). They also work with other body types, for example in
+//! an axum application.
 //!
-//! | layer | refuses with |
+//! | layer | rejects with |
 //! |---|---|
-//! | [`timeout()`]: a handler may take that long | 504 |
-//! | [`concurrency_limit`]: so many requests at once | 503 and `retry-after` |
-//! | [`rate_limit`], [`rate_limit_per_client`], [`rate_limit_per`]: so many in a time | 429 and `retry-after` |
-#![cfg_attr(
-    feature = "cors",
-    doc = "| [`cors()`] (feature `cors`): pages of other origins may call | |"
-)]
+//! | [`timeout()`]: time limit for handlers | 504 |
+//! | [`concurrency_limit`]: concurrent requests | 503 and `retry-after` |
+//! | [`rate_limit`], [`rate_limit_per_client`], [`rate_limit_by`] | 429 and `retry-after` |
+#![cfg_attr(feature = "cors", doc = "| [`cors()`] (feature `cors`): cross-origin requests | |")]
 #![cfg_attr(
     feature = "compression",
-    doc = "| [`compression()`] (feature `compression`): responses are compressed | |
-| [`decompression()`] (feature `compression`): request bodies may be compressed | 413, 415 |"
+    doc = "| [`compression()`] (feature `compression`): compressed responses | |
+| [`decompression()`] (feature `compression`): compressed request bodies | 400, 413, 415 |"
 )]
 #![cfg_attr(
     feature = "otel",
@@ -100,8 +93,8 @@
 //! # }
 //! ```
 //!
-//! A service of one's own in place of the defaults is [`Server::bare`](crate::Server::bare) and
-//! layers that do it otherwise, such as `SetRequestIdLayer` and `TraceLayer` of tower-http.
+//! To replace the built-in processing, use [`Server::bare`](crate::Server::bare) with layers such
+//! as `SetRequestIdLayer` and `TraceLayer` of tower-http.
 
 mod access;
 mod answer;
@@ -128,7 +121,7 @@ mod trace;
 pub(crate) use access::Tee;
 pub use answer::Answer;
 #[cfg(feature = "compression")]
-pub use compression::{Compressed, Compression, CompressionLayer, Worth, compression};
+pub use compression::{Compressed, Compression, CompressionLayer, ShouldCompress, compression};
 pub use concurrency::{
     ConcurrencyLimit, ConcurrencyLimitLayer, Counted, Permitted, concurrency_limit,
 };
@@ -148,13 +141,13 @@ pub use rate::{
     Rate, RateLimit, RateLimitLayer, rate_limit, rate_limit_per, rate_limit_per_client,
 };
 pub(crate) use request_id::X_REQUEST_ID;
-pub use timeout::{Timeout, TimeoutLayer, Within, timeout};
+pub use timeout::{Timeout, TimeoutFuture, TimeoutLayer, timeout};
 #[cfg(feature = "client")]
 pub(crate) use trace::TRACEPARENT;
 pub use trace::{SpanId, TraceContext, TraceId};
 
-/// What the server does with every request in front of all layers, as [`Config`](crate::Config)
-/// says.
+/// Switches for the built-in steps that run before all layers. [`Config`](crate::Config) has their
+/// settings.
 ///
 /// ```
 /// use doudou_rt::layer::Defaults;
@@ -164,26 +157,34 @@ pub use trace::{SpanId, TraceContext, TraceId};
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Defaults {
-    /// Gives every request an id, and its response the same, and what its handler calls; and to
-    /// that the trace and the deadline.
+    /// Assigns each request an id and returns it in the response. Propagates the id, the trace and
+    /// the deadline to outgoing calls.
     pub request_id: bool,
-    /// Believes `GDD_TRUSTED_PROXIES` about where requests come from.
+    /// Reads the client address from the headers of `GDD_TRUSTED_PROXIES`.
     pub forwarded: bool,
-    /// Counts and times requests, if `GDD_MANAGE_ENABLE` shows it to somebody.
+    /// Counts and times requests if `GDD_MANAGE_ENABLE` is on.
     pub metrics: bool,
-    /// Logs requests if `GDD_ACCESS_LOG` says so, and bodies if `GDD_LOG_BODIES` does.
+    /// Logs requests and bodies according to `GDD_ACCESS_LOG` and `GDD_LOG_BODIES`.
     pub access_log: bool,
 }
 
 impl Defaults {
-    /// None of it.
+    /// Disables all steps.
     pub const NOTHING: Self =
         Self { request_id: false, forwarded: false, metrics: false, access_log: false };
 }
 
 impl Default for Defaults {
-    /// All of it.
+    /// Enables all steps.
     fn default() -> Self {
         Self { request_id: true, forwarded: true, metrics: true, access_log: true }
     }
 }
+
+/// The former name of [`TimeoutFuture`].
+#[deprecated(note = "renamed to `TimeoutFuture`")]
+pub type Within<F> = TimeoutFuture<F>;
+
+/// The former name of [`ShouldCompress`]. A type alias couldn't be used as a value.
+#[cfg(feature = "compression")]
+pub use compression::ShouldCompress as Worth;

@@ -1,4 +1,4 @@
-//! A span of every request, for OpenTelemetry.
+//! OpenTelemetry spans for requests.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -24,24 +24,26 @@ use super::{Current, Forwarded, TraceContext};
 use crate::BoxError;
 use crate::server::Incoming;
 
-/// Makes a span of every request with `tracer`, as
-/// [OpenTelemetry has it for HTTP servers](https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server).
+/// Creates a span for every request, following OpenTelemetry's
+/// [conventions](https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server).
 ///
-/// The span continues the trace of the request's `traceparent`, or begins one; whether it is
-/// recorded is the tracer's decision. It begins when the request comes to this layer, and ends when
-/// the last byte of the response was given to the connection. Add the layer last: it then sees
-/// what the other layers refuse. `/go-doudou/` doesn't go through layers.
+/// The span continues the trace of the request's `traceparent`, or starts a new trace. The tracer
+/// decides whether it is sampled. It lasts until the last byte of the response is passed to the
+/// connection. Add this layer last, so that it also records rejections by other layers.
+/// `/go-doudou/` bypasses all layers.
+///
+/// Outside of a [`Server`](crate::Server), spans have no route, and `client.address` comes from the
+/// [`Peer`](crate::Peer) extension.
 ///
 /// While the handler runs, the span is the current one of OpenTelemetry and of this crate:
 ///
 /// - Spans that the handler begins are its children.
-/// - What the handler calls with a client has this span as its parent. The client makes no span of
-///   its own.
+/// - Outgoing calls of the handler have this span as their parent. The client creates no span.
 /// - [`Context::trace`](crate::Context::trace) is the span's, and so are the `traceparent` and the
 ///   `tracestate` that the handler sees.
 /// - The access log and the log of failures name the trace, also when it began here.
 ///
-/// # What a span says
+/// # Name and attributes
 ///
 /// Its name is the method and the path of the route, such as `GET /users/{id}`; the method alone
 /// without a route, and `HTTP` for a method that isn't one of RFC 9110 or PATCH.
@@ -58,15 +60,14 @@ use crate::server::Incoming;
 /// | `http.response.status_code` | |
 /// | `error.type` | see below |
 ///
-/// The span's status is an error, and `error.type` says which, after an answer from 500 on (the
-/// status code), a panic (`panic`, with the 500 that the client gets), a body of a response that
-/// failed (`body`), and when the request was given up before the end of its response, by the client
-/// or by another layer (`cancelled`).
+/// The span has an error status, with `error.type` in parentheses, after a 5xx response (the status
+/// code), a panic (`panic`, with status 500), a failed response body (`body`), or cancellation by
+/// the client or another layer (`cancelled`).
 ///
 /// # The exporter
 ///
-/// The program brings it. This one sends to a collector by OTLP over HTTP, as the variables
-/// `OTEL_SERVICE_NAME`, `OTEL_EXPORTER_OTLP_ENDPOINT`, `OTEL_TRACES_SAMPLER` and their kin say:
+/// The program provides the exporter. This example uses OTLP over HTTP, configured by
+/// `OTEL_SERVICE_NAME`, `OTEL_EXPORTER_OTLP_ENDPOINT`, `OTEL_TRACES_SAMPLER` and related variables:
 ///
 /// ```toml
 /// opentelemetry = { version = "0.33", default-features = false, features = ["trace"] }
@@ -115,9 +116,9 @@ use crate::server::Incoming;
 /// # }
 /// ```
 ///
-/// Without variables a request that comes without a trace is recorded, and the others are if their
-/// callers are. `OTEL_TRACES_SAMPLER=parentbased_traceidratio` and `OTEL_TRACES_SAMPLER_ARG=0.1`
-/// record a tenth of the former.
+/// By default, new traces are sampled and continued traces follow the caller's decision.
+/// `OTEL_TRACES_SAMPLER=parentbased_traceidratio` with `OTEL_TRACES_SAMPLER_ARG=0.1` samples a
+/// tenth of the new traces.
 pub fn otel<T>(tracer: T) -> OtelLayer<T>
 where
     T: Tracer<Span: Send + Sync + 'static> + Send + Sync + 'static,
@@ -125,7 +126,7 @@ where
     OtelLayer { tracer: Arc::new(tracer) }
 }
 
-/// The layer that [`otel()`] makes.
+/// The layer returned by [`otel()`].
 pub struct OtelLayer<T> {
     tracer: Arc<T>,
 }
@@ -150,7 +151,7 @@ impl<S, T> Layer<S> for OtelLayer<T> {
     }
 }
 
-/// A service within [`otel()`].
+/// A service wrapped by [`otel()`].
 pub struct Otel<S, T> {
     inner: S,
     tracer: Arc<T>,
@@ -196,7 +197,7 @@ where
     }
 }
 
-/// What OpenTelemetry knows before the span: the span of the caller, if there is one.
+/// Returns a context with the caller's span, if the request names one.
 fn parent(headers: &HeaderMap) -> Telemetry {
     let Some(trace) = TraceContext::from_headers(headers) else { return Telemetry::new() };
     let state = trace.state().and_then(|state| state.parse().ok()).unwrap_or_default();
@@ -210,7 +211,7 @@ fn parent(headers: &HeaderMap) -> Telemetry {
     Telemetry::new().with_remote_span_context(span)
 }
 
-/// The place of the span in its trace. `None` when a tracer that does nothing made it.
+/// Returns the trace context of the span, or `None` for a no-op tracer.
 fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
     let (span, parent) = (context.span(), parent.span());
     let (span, parent) = (span.span_context(), parent.span_context());
@@ -226,7 +227,7 @@ fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
     )
 }
 
-/// The span of a request, before there is an answer.
+/// Builds the name and the request attributes of a span.
 fn describe(request: &Request<Incoming>) -> SpanBuilder {
     let (body, path, headers) = (request.body(), request.uri().path(), request.headers());
     let method = known(request.method());
@@ -269,7 +270,8 @@ fn describe(request: &Request<Incoming>) -> SpanBuilder {
     SpanBuilder::from_name(name).with_kind(SpanKind::Server).with_attributes(attributes)
 }
 
-/// The name of a method that isn't the client's invention: names and values must be few.
+/// Returns the name of a standard method. Other methods would give span names unbounded
+/// cardinality.
 fn known(method: &Method) -> Option<&'static str> {
     let known = ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "CONNECT", "TRACE"];
     known.into_iter().find(|known| method == known)
@@ -284,7 +286,7 @@ fn version(version: Version) -> Option<&'static str> {
     }
 }
 
-/// The server that the client asked for.
+/// Returns the host and port that the client addressed.
 fn server(request: &Request<Incoming>, forwarded: Option<&Forwarded>) -> Option<Authority> {
     if let Some(host) = forwarded.and_then(|forwarded| forwarded.host.as_deref()) {
         return host.parse().ok();
@@ -298,25 +300,25 @@ fn server(request: &Request<Incoming>, forwarded: Option<&Forwarded>) -> Option<
 struct Open {
     context: Telemetry,
     stage: Stage,
-    /// The response may have a body: the request wasn't for its head alone.
+    /// `false` for a HEAD request.
     has_body: bool,
     failed: bool,
 }
 
-/// How far a request is.
+/// The progress of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// The handler waits.
+    /// The handler is pending.
     Waiting,
-    /// The handler runs.
+    /// The handler is being polled.
     Running,
-    /// There is the head of the response.
+    /// The response body is being sent.
     Sending,
     Done,
 }
 
 impl Open {
-    /// There is the head of the response.
+    /// Records the response status.
     fn respond(&mut self, status: StatusCode) {
         self.stage = Stage::Sending;
         self.note_status(status);
@@ -330,7 +332,7 @@ impl Open {
         self.context.span().set_attribute(status);
     }
 
-    /// The first failure is the one that the span tells.
+    /// Marks the span as failed. Only the first failure is recorded.
     fn fail(&mut self, kind: impl Into<Cow<'static, str>>) {
         if !std::mem::replace(&mut self.failed, true) {
             let span = self.context.span();
@@ -350,13 +352,13 @@ impl Drop for Open {
             }
             Stage::Done => {}
         }
-        // A task of the handler's may still hold the context.
+        // End the span explicitly: a task spawned by the handler may still hold the context.
         self.context.span().end();
     }
 }
 
 pin_project! {
-    /// An answer within a span.
+    /// The response future of [`Otel`].
     pub struct Traced<F> {
         #[pin]
         answer: F,
@@ -382,7 +384,7 @@ where
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.project();
         if let Some(trace) = this.trace.take() {
-            // It stays with the request, for what is logged of it later.
+            // Later log lines of the request include this trace.
             Current::join(trace);
         }
         let attached = this.span.as_ref().map(|span| span.context.clone().attach());
@@ -406,7 +408,7 @@ where
             }
             Err(error) => {
                 if let Some(span) = &mut span {
-                    // The server answers so.
+                    // The server turns a service error into a 500.
                     span.respond(StatusCode::INTERNAL_SERVER_ERROR);
                     span.stage = Stage::Done;
                 }
@@ -434,7 +436,7 @@ fn follow<B: http_body::Body>(
     })
 }
 
-/// Whether nobody asks for more of a body.
+/// Returns whether the server will stop polling this body.
 fn is_at_end<B: http_body::Body>(body: &B) -> bool {
     body.is_end_stream() || body.size_hint().exact() == Some(0)
 }

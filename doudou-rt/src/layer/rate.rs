@@ -1,4 +1,4 @@
-//! So many requests in a time.
+//! Rate limits. The algorithm (GCRA) is a few lines, so it needs no dependency.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -19,46 +19,46 @@ use super::Answer;
 use crate::server::Incoming;
 use crate::{Body, BoxError, Problem};
 
-/// Into how many maps the keys are divided, so that requests rarely wait for each other.
+/// Number of separately locked maps, to reduce contention.
 const SHARDS: usize = 16;
 
-/// How many keys a map holds before it is looked through for those that are as good as new.
+/// Minimum size of a shard before expired keys are removed.
 const FEW: usize = 1024;
 
-/// How many requests may come in a time, and how many at once.
+/// A sustained request rate and a burst size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// The time that a request takes up, in nanoseconds.
+    /// Time between requests at the sustained rate, in nanoseconds.
     interval: u64,
     burst: u32,
 }
 
 impl Rate {
-    /// So many requests in a time, spread evenly: one more may come each time its share of the time
-    /// has passed. None counts as one; a time of zero is no limit.
+    /// Allows one request every `time / requests`. Zero requests count as one. A zero `time`
+    /// disables the limit.
     pub fn new(requests: u32, time: Duration) -> Self {
         let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         Self { interval: nanos / u64::from(requests.max(1)), burst: 1 }
     }
 
-    /// So many requests in a second.
+    /// Allows `requests` per second, evenly spaced.
     pub fn per_second(requests: u32) -> Self {
         Self::new(requests, Duration::from_secs(1))
     }
 
-    /// So many requests in a minute.
+    /// Allows `requests` per minute, evenly spaced.
     pub fn per_minute(requests: u32) -> Self {
         Self::new(requests, Duration::from_secs(60))
     }
 
-    /// Lets so many come at once after a pause: 1 unless it is said. None counts as one.
+    /// Sets the number of requests allowed at once after a pause. The default and minimum is 1.
     #[must_use]
     pub fn burst(self, requests: u32) -> Self {
         Self { burst: requests.max(1), ..self }
     }
 
-    /// Whether a request may come at `now`, when the time until `busy` is taken up: the time that is
-    /// taken up then, or how long it has to wait.
+    /// Checks a request at `now` against the theoretical arrival time `busy`. Returns the next
+    /// theoretical arrival time, or the time to wait if the request is rejected.
     ///
     /// This is the generic cell rate algorithm (ITU-T I.371), in nanoseconds since a start.
     fn admit(self, busy: u64, now: u64) -> Result<u64, Duration> {
@@ -71,25 +71,28 @@ impl Rate {
     }
 }
 
-/// Lets requests come at a rate, whoever sends them; each further one is answered with a 429 that
-/// says when to try again.
+/// Limits the total request rate. Excess requests get a 429 with `retry-after`.
 pub fn rate_limit(rate: Rate) -> RateLimitLayer {
     RateLimitLayer(Arc::new(Limiter::new(rate, Of::All(AtomicU64::new(0)))))
 }
 
-/// Lets the requests of every client come at a rate, as [`rate_limit`] does.
+/// Like [`rate_limit`], with a separate limit for each client.
 ///
-/// A client is an address, or the 64 bits in front of an IPv6 address, which belong to one network.
-/// Behind a proxy it takes `GDD_TRUSTED_PROXIES` to see clients.
+/// A client is an IPv4 address or an IPv6 /64 network. Behind a proxy, set `GDD_TRUSTED_PROXIES`.
+///
+/// Outside of a [`Server`](crate::Server), every request needs a [`Peer`](crate::Peer) extension. A
+/// request without one is logged and gets a 500.
 pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
     rate_limit_per(rate, |request| Some(client(request.body().peer().ip())))
 }
 
-/// Lets the requests of every key come at a rate, as [`rate_limit`] does; those without a key aren't
-/// limited.
+/// Like [`rate_limit`], with a separate limit for each key. Requests without a key aren't limited.
 ///
-/// A key takes memory until it is as if it hadn't sent a request. A key that callers choose freely
-/// is none: it lets them all through.
+/// A key uses memory until its burst allowance has recovered. Don't use a key that callers can
+/// choose freely: they could bypass the limit by changing it.
+///
+/// This layer works only in a [`Server`](crate::Server); elsewhere it logs an error and responds
+/// with 500. [`rate_limit_by`] works with any body type.
 ///
 /// ```
 /// use doudou_rt::layer::{Rate, rate_limit_per};
@@ -115,7 +118,7 @@ fn client(address: IpAddr) -> IpAddr {
     }
 }
 
-/// What counts requests.
+/// The shared state of a rate limit.
 struct Limiter<K> {
     rate: Rate,
     start: Instant,
@@ -123,7 +126,7 @@ struct Limiter<K> {
 }
 
 enum Of<K> {
-    /// Until when the time is taken up.
+    /// The theoretical arrival time of the next request.
     All(AtomicU64),
     Each(Box<Keyed<K>>),
 }
@@ -137,9 +140,9 @@ struct Keyed<K> {
 }
 
 struct Shard<K> {
-    /// Until when the time of each key is taken up.
+    /// The theoretical arrival time of each key's next request.
     busy: HashMap<K, u64>,
-    /// How many keys are too many before another look.
+    /// Number of keys that triggers the next removal of expired keys.
     most: usize,
 }
 
@@ -189,7 +192,7 @@ impl<K: Hash + Eq> Shard<K> {
     fn admit(&mut self, rate: Rate, key: K, now: u64) -> Result<(), Duration> {
         if self.busy.len() >= self.most {
             self.busy.retain(|_, busy| *busy > now);
-            // So that a look costs each new key little, however many there are.
+            // Doubling keeps the amortised cost per key constant.
             self.most = FEW.max(2 * self.busy.len());
             self.busy.shrink_to(self.most);
         }
@@ -199,7 +202,7 @@ impl<K: Hash + Eq> Shard<K> {
     }
 }
 
-/// The layer that [`rate_limit`] and its neighbours make. A clone counts the same requests.
+/// The layer returned by [`rate_limit`] and its variants. Clones share the limit.
 pub struct RateLimitLayer<K = ()>(Arc<Limiter<K>>);
 
 impl<K> Clone for RateLimitLayer<K> {
@@ -222,7 +225,7 @@ impl<S, K> Layer<S> for RateLimitLayer<K> {
     }
 }
 
-/// A service within [`rate_limit`] or one of its neighbours.
+/// A service wrapped by a [`RateLimitLayer`].
 pub struct RateLimit<S, K = ()> {
     inner: S,
     limiter: Arc<Limiter<K>>,
@@ -263,7 +266,7 @@ where
 }
 
 fn refusal(wait: Duration) -> Response<Body> {
-    // A client that comes a moment too early would only come once more.
+    // Round up, so that the retry isn't rejected again.
     let seconds = wait.as_secs() + u64::from(wait.subsec_nanos() > 0);
     let detail = format_args!("too many requests; try again after {seconds} s");
     let mut response = Problem::new(429).with_detail(detail).into_response();
@@ -282,7 +285,7 @@ mod tests {
         let rate = Rate::per_second(10).burst(3);
         let mut busy = 0;
         let mut came = 0;
-        // Somebody who tries every millisecond, for ten seconds.
+        // One request per millisecond, for ten seconds.
         for millis in 0..10_000 {
             if let Ok(next) = rate.admit(busy, millis * (SECOND / 1000)) {
                 busy = next;

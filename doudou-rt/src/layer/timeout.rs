@@ -1,4 +1,4 @@
-//! A handler may take that long.
+//! A time limit for handlers.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -14,27 +14,27 @@ use tower_service::Service;
 use crate::server::Incoming;
 use crate::{Body, BoxError, Problem};
 
-/// Gives up a handler that takes longer than `default`, or than the annotation of its route says:
+/// Cancels a handler that takes longer than `default`, or than the annotation of its route:
 ///
 /// ```text
 /// #[annotation(timeout = "2s")]
 /// async fn report(&self) -> Result<Report>;
 /// ```
 ///
-/// The answer is then a 504, and the handler is dropped at the point where it waits. The time ends
-/// with the head of the response: its body may take longer. Reading the body of the request counts.
-/// A `default` of zero leaves routes without the annotation alone.
+/// The handler is dropped at its current await point, and the response is a 504. The limit includes
+/// reading the request body, but not sending the response body. A zero `default` limits only
+/// annotated routes.
 ///
-/// The annotations are read once. One that isn't a duration is an error when the server starts,
-/// whether it has this layer or not. The generated client gives a call of such a method up after
-/// the same time.
+/// An invalid annotation is an error at server start, even without this layer. The generated client
+/// uses the annotation as its timeout too. Outside of a [`Server`](crate::Server), the layer knows
+/// no routes and always uses `default`.
 ///
-/// A timer is set only for a handler that has to wait.
+/// A timer is created only if the handler is pending.
 pub fn timeout(default: Duration) -> TimeoutLayer {
     TimeoutLayer { default }
 }
 
-/// The layer that [`timeout()`] makes.
+/// The layer returned by [`timeout()`].
 #[derive(Debug, Clone, Copy)]
 pub struct TimeoutLayer {
     default: Duration,
@@ -48,7 +48,7 @@ impl<S> Layer<S> for TimeoutLayer {
     }
 }
 
-/// A service within [`timeout()`].
+/// A service wrapped by [`timeout()`].
 #[derive(Debug, Clone, Copy)]
 pub struct Timeout<S> {
     inner: S,
@@ -62,7 +62,7 @@ where
 {
     type Response = Response<Body>;
     type Error = S::Error;
-    type Future = Within<S::Future>;
+    type Future = TimeoutFuture<S::Future>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(context)
@@ -71,13 +71,13 @@ where
     fn call(&mut self, request: Request<Incoming>) -> Self::Future {
         let of_the_route = request.body().timeout(request.method(), request.uri().path());
         let limit = of_the_route.unwrap_or(self.default);
-        Within { answer: Some(self.inner.call(request)), timer: None, limit }
+        TimeoutFuture { answer: Some(self.inner.call(request)), timer: None, limit }
     }
 }
 
 pin_project! {
-    /// An answer that comes in time, or a 504.
-    pub struct Within<F> {
+    /// The response future of [`Timeout`].
+    pub struct TimeoutFuture<F> {
         #[pin]
         answer: Option<F>,
         #[pin]
@@ -86,13 +86,13 @@ pin_project! {
     }
 }
 
-impl<F> std::fmt::Debug for Within<F> {
+impl<F> std::fmt::Debug for TimeoutFuture<F> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Within").field("limit", &self.limit).finish_non_exhaustive()
+        f.debug_struct("TimeoutFuture").field("limit", &self.limit).finish_non_exhaustive()
     }
 }
 
-impl<F, B, E> Future for Within<F>
+impl<F, B, E> Future for TimeoutFuture<F>
 where
     F: Future<Output = Result<Response<B>, E>>,
     B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,

@@ -2,7 +2,7 @@
 
 use std::iter::once;
 
-use doudou_rt::codec::{Failure, Miss, canonical};
+use doudou_rt::codec::{Rejection, RouteError, canonical};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Route, Service};
 
@@ -30,7 +30,7 @@ pub(crate) fn answer(name: &str, routes: &[Route], request: &Request<Body>) -> R
             let uri = request.uri().path_and_query().unwrap();
             Response::new(Body::from(format!("{name}.{} {uri}", routes[index].name)))
         }
-        None => Failure::from(Miss::NotFound).into_response(),
+        None => Rejection::from(RouteError::NotFound).into_response(),
     }
 }
 

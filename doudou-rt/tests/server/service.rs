@@ -3,7 +3,7 @@
 use std::iter::once;
 use std::time::Duration;
 
-use doudou_rt::codec::{BodyError, Failure, Miss};
+use doudou_rt::codec::{BodyError, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::server::{Handle, Stack};
 use doudou_rt::{Body, Config, Description, Problem, Response, Route, ServeError, Server, Service};
@@ -64,9 +64,9 @@ impl Service for Echo {
             }
             Some(_) => Response::new(Body::from(vec![b'x'; 32 << 20])),
             None if path == "/ping" => {
-                Failure::from(Miss::method(request.method(), "GET")).into_response()
+                Rejection::from(RouteError::method(request.method(), "GET")).into_response()
             }
-            None => Failure::from(Miss::NotFound).into_response(),
+            None => Rejection::from(RouteError::NotFound).into_response(),
         }
     }
 }

@@ -7,31 +7,31 @@ use http::header::{
 };
 use std::time::SystemTime;
 
-/// What tells one version of a file from another, as the answer has it.
+/// The entity tag and modification time of a response.
 pub(super) struct Validators {
     etag: Option<String>,
     modified: Option<SystemTime>,
 }
 
-/// What the conditions of a request ask for.
+/// The result of evaluating the preconditions of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Send,
     /// The caller has this version.
     NotModified,
-    /// The caller wants another version, as the header says.
+    /// The precondition in the named header failed.
     Failed(&'static str),
 }
 
 impl Validators {
-    /// Those in the headers of an answer.
+    /// Reads the validators from response headers.
     pub(super) fn new(headers: &HeaderMap) -> Self {
         let etag = text(headers, ETAG).map(str::to_owned);
         Self { etag, modified: date(text(headers, LAST_MODIFIED)) }
     }
 
-    /// Weighs the headers in the order of the RFC. A date only counts where there is no tag.
-    pub(super) fn judge(&self, headers: &HeaderMap) -> Verdict {
+    /// Evaluates preconditions in the order of the RFC. Entity tags take precedence over dates.
+    pub(super) fn evaluate(&self, headers: &HeaderMap) -> Verdict {
         if headers.contains_key(IF_MATCH) {
             if !self.is_listed(headers, &IF_MATCH, is_same) {
                 return Verdict::Failed("if-match");
@@ -75,7 +75,7 @@ impl Validators {
     }
 }
 
-/// The elements of a list of tags. A comma may stand within the quotes of one.
+/// Splits a list of entity tags at the commas outside of quotes.
 fn tags(line: &str) -> impl Iterator<Item = &str> {
     let mut is_quoted = false;
     let at_comma = move |letter| {
@@ -85,7 +85,7 @@ fn tags(line: &str) -> impl Iterator<Item = &str> {
     line.split(at_comma).map(str::trim)
 }
 
-/// The strong comparison: a weak tag is never the same.
+/// Strong comparison: weak tags never match.
 fn is_same(one: &str, other: &str) -> bool {
     one == other && !one.starts_with("W/")
 }

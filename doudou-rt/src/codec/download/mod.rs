@@ -1,9 +1,9 @@
-//! The answers that are downloads: whole, in a range, or not at all because the caller has them.
+//! Download responses, with range and conditional requests.
 
 mod conditions;
 mod range;
 
-use super::Failure;
+use super::Rejection;
 use super::reply::with_status;
 use crate::download::Source;
 use crate::{Body, Download, Problem, Response};
@@ -16,29 +16,28 @@ use http::{Method, StatusCode};
 use range::Range;
 use std::time::SystemTime;
 
-/// An answer with a download.
+/// Builds the response for a download.
 ///
-/// With the status 200 and the methods GET and HEAD, conditions are honoured: 304 for
-/// `if-none-match` and `if-modified-since`, 412 for `if-match` and `if-unmodified-since`. GET may
-/// ask for one range of what isn't a stream, also with `if-range`: 206, or 416 when nothing of it
-/// is there. More than one range gets the whole. HEAD gets the head alone, with the size.
+/// Preconditions apply to GET and HEAD with status 200: 304 for `if-none-match` and
+/// `if-modified-since`, 412 for `if-match` and `if-unmodified-since`. Unless the download is a
+/// stream, GET may request one range, optionally with `if-range`: 206, or 416 if it is
+/// unsatisfiable. A request for several ranges gets the whole file. HEAD gets only the headers.
 ///
 /// # Errors
 ///
-/// 412 and 416 as above; 500 when the content type, the entity tag or the status isn't one, with
-/// the reason in the log.
+/// 412 and 416 as above. An invalid content type, entity tag or status is logged and gives a 500.
 pub fn download(
     method: &Method,
     headers: &HeaderMap,
     status: u16,
     download: Download,
-) -> Result<Response, Failure> {
+) -> Result<Response, Rejection> {
     let mut response = with_status(status, Body::empty())?;
     let validators = write_head(response.headers_mut(), &download)?;
     let is_read = matches!(*method, Method::GET | Method::HEAD);
     let is_plain = is_read && response.status() == StatusCode::OK;
     if is_plain {
-        match validators.judge(headers) {
+        match validators.evaluate(headers) {
             Verdict::Send => {}
             Verdict::NotModified => {
                 for name in [CONTENT_TYPE, CONTENT_DISPOSITION] {
@@ -86,8 +85,8 @@ pub fn download(
     Ok(response)
 }
 
-/// The headers that a download has whether it is sent or not.
-fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators, Failure> {
+/// Writes the headers that describe the download.
+fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators, Rejection> {
     headers.insert(CONTENT_TYPE, value(download.content_type())?);
     if let Some(disposition) = download.disposition() {
         headers.insert(CONTENT_DISPOSITION, value(&disposition)?);
@@ -99,8 +98,7 @@ fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators
         }
         headers.insert(ETAG, value(etag)?);
     }
-    // A date that hasn't come yet says nothing (RFC 9110 §8.8.2.1), and one before 1970 can't be
-    // written.
+    // Future dates are forbidden (RFC 9110 §8.8.2.1), and dates before 1970 can't be formatted.
     let modified = download
         .modified()
         .filter(|modified| (SystemTime::UNIX_EPOCH..=SystemTime::now()).contains(modified));
@@ -110,7 +108,7 @@ fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators
     Ok(Validators::new(headers))
 }
 
-fn unsatisfiable(size: u64) -> Result<Response, Failure> {
+fn unsatisfiable(size: u64) -> Result<Response, Rejection> {
     let detail = format_args!("the file has {size} bytes, the range has none of them");
     let mut response = Problem::new(416).with_detail(detail).into_response();
     let headers = [(CONTENT_RANGE, format!("bytes */{size}")), (ACCEPT_RANGES, "bytes".to_owned())];
@@ -120,11 +118,11 @@ fn unsatisfiable(size: u64) -> Result<Response, Failure> {
     Ok(response)
 }
 
-fn value(text: &str) -> Result<HeaderValue, Failure> {
+fn value(text: &str) -> Result<HeaderValue, Rejection> {
     HeaderValue::from_str(text).map_err(|error| Problem::internal(&error).into())
 }
 
-/// The text of a header of a request; one that isn't text counts as absent.
+/// Returns a header value, or `None` if it is absent or not ASCII.
 fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }

@@ -2,14 +2,14 @@
 
 use http::HeaderValue;
 
-/// What to send of a file.
+/// The part of a file to send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Range {
-    /// All of it: no range, several, or one that makes no sense.
+    /// The whole file: the request has no range, several ranges or an invalid one.
     Whole,
-    /// The bytes from the first to the last one.
+    /// An inclusive byte range.
     Part { first: u64, last: u64 },
-    /// Nothing of the range is there.
+    /// The range is unsatisfiable.
     Nothing,
 }
 
@@ -28,7 +28,7 @@ fn parse(text: &str, size: u64) -> Option<Range> {
     let (first, last) = match (first, last) {
         ("", suffix) => match (number(suffix)?, size) {
             (0, _) => return Some(Range::Nothing),
-            // Such a range is all of an empty file, but no part of it can be named.
+            // `content-range` can't describe a range of an empty file.
             (_, 0) => return None,
             (suffix, size) => (size.saturating_sub(suffix), u64::MAX),
         },
@@ -45,7 +45,7 @@ fn parse(text: &str, size: u64) -> Option<Range> {
     })
 }
 
-/// A number, also one that is too large for any file.
+/// Parses digits, saturating at `u64::MAX`.
 fn number(text: &str) -> Option<u64> {
     if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;

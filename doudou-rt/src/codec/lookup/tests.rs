@@ -35,7 +35,7 @@ fn a_path_matches_whole() {
     assert_eq!(found(lookup, &Method::GET, "/").0, 0);
     assert_eq!(found(lookup, &Method::GET, "/a%2Fb/b/c").1, ["a%2Fb", "c", ""]);
     for path in ["", "*", "a", "//", "/a/", "//a", "/a//", "/b", "/a/b/", "/a/b/c/d", "/a/{x}/"] {
-        assert_eq!(lookup.find::<2>(&Method::GET, path), Err(Miss::NotFound), "{path}");
+        assert_eq!(lookup.find::<2>(&Method::GET, path), Err(RouteError::NotFound), "{path}");
     }
     // A template is no path of its own.
     assert_eq!(found(lookup, &Method::GET, "/a/{x}").1, ["{x}", "", ""]);
@@ -62,11 +62,11 @@ fn the_path_chooses_and_then_the_verb() {
     }
     let miss = |method: Method, path| lookup.find::<1>(&method, path).unwrap_err();
     let allow = "POST, GET, HEAD, OPTIONS";
-    assert_eq!(miss(Method::DELETE, "/a"), Miss::Method { allow });
-    assert_eq!(miss(Method::OPTIONS, "/a"), Miss::Options { allow });
+    assert_eq!(miss(Method::DELETE, "/a"), RouteError::Method { allow });
+    assert_eq!(miss(Method::OPTIONS, "/a"), RouteError::Options { allow });
     let allow = "DELETE, GET, HEAD, OPTIONS";
-    assert_eq!(miss(Method::from_bytes(b"PURGE").unwrap(), "/b"), Miss::Method { allow });
-    assert_eq!(miss(Method::OPTIONS, "/b/c"), Miss::NotFound);
+    assert_eq!(miss(Method::from_bytes(b"PURGE").unwrap(), "/b"), RouteError::Method { allow });
+    assert_eq!(miss(Method::OPTIONS, "/b/c"), RouteError::NotFound);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn paths_of_any_length_are_found() {
 
 #[test]
 fn no_service_answers_nothing() {
-    assert_eq!(lookup(&[]).find::<0>(&Method::GET, "/"), Err(Miss::NotFound));
+    assert_eq!(lookup(&[]).find::<0>(&Method::GET, "/"), Err(RouteError::NotFound));
 }
 
 /// What the look-up promises, said in the plainest way: try every route.

@@ -1,11 +1,11 @@
-//! `multipart/form-data`: uploads and the values beside them.
+//! `multipart/form-data` bodies: uploads and other form fields.
 
 mod reader;
 
 use super::body::{check_encoding, content_type, unsupported};
 use super::disposition::Disposition;
 use super::parameter::{invalid, missing, not_utf8, refuse};
-use super::{Failure, Place, strict};
+use super::{Place, Rejection, strict};
 use crate::content::Spool;
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
@@ -17,28 +17,27 @@ use std::borrow::Cow;
 
 const MULTIPART: &str = "multipart/form-data";
 
-/// The most parts that a body may have.
+/// Maximum number of parts in a body.
 const MOST_PARTS: usize = 1000;
 
-/// The limit of a part that is kept in memory and doesn't have its own, in bytes.
+/// Default size limit of a text or JSON part, in bytes.
 const LARGEST_VALUE: u64 = 1024 * 1024;
 
 /// The longest boundary (RFC 2046 §5.1.1).
 const LONGEST_BOUNDARY: usize = 70;
 
-/// A part that a method takes.
+/// A part that a method accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Part {
     /// The name of the field in the form.
     pub name: &'static str,
-    /// What is in it.
+    /// The kind of content.
     pub kind: PartKind,
-    /// The most bytes that it may have. Without it a file is as large as the server's limit for a
-    /// body allows, and everything else 1 MiB.
+    /// Maximum size in bytes. The default is the server's body limit for a file, otherwise 1 MiB.
     pub limit: Option<u64>,
 }
 
-/// What is in a part.
+/// The kind of content in a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PartKind {
     /// A file: an [`Upload`].
@@ -49,12 +48,12 @@ pub enum PartKind {
     Json,
 }
 
-/// The parts of a body that the method takes, each handed out once.
+/// The received parts of a body. Reading a part removes it.
 ///
-/// Where a method takes one part and several have come, the last one counts, as in a form.
+/// If a single-valued part is repeated, the last one wins.
 #[derive(Debug)]
 pub struct Multipart {
-    /// In the order in which they came.
+    /// In order of arrival.
     parts: Vec<(&'static str, Value)>,
 }
 
@@ -67,21 +66,21 @@ enum Value {
 
 /// Reads a `multipart/form-data` body.
 ///
-/// Files go to temporary files while they arrive, so that the memory it takes doesn't grow with
-/// them. Parts that the method doesn't take are passed over.
+/// Large files are streamed to temporary files, so memory use doesn't depend on their size. Unknown
+/// parts are skipped.
 ///
 /// # Errors
 ///
-/// 415 when the content type isn't `multipart/form-data` or the content is encoded; 400 when the body is broken or has more
-/// than 1,000 parts, or a value isn't UTF-8; 413 when a part is larger than its limit, with its
-/// name; 413 or 408 when the server's limits say so; 500 when a temporary file can't be written.
+/// 415 for another content type or an encoded body. 400 for a malformed body, more than 1,000
+/// parts, or a text that isn't UTF-8. 413 if a part or the body exceeds its limit. 408 after the
+/// server's read timeout. 500 if a temporary file can't be written.
 ///
-/// When the future is dropped, what has been read of the body is lost.
+/// Dropping the future discards the parts read so far.
 pub fn multipart(
     headers: &HeaderMap,
     body: Body,
     parts: &'static [Part],
-) -> impl Future<Output = Result<Multipart, Failure>> + Send {
+) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
     read(headers, body, parts)
 }
 
@@ -89,7 +88,7 @@ async fn read(
     headers: &HeaderMap,
     body: Body,
     parts: &'static [Part],
-) -> Result<Multipart, Failure> {
+) -> Result<Multipart, Rejection> {
     let boundary = boundary(headers)?;
     check_encoding(headers)?;
     let mut reader = Reader::new(body, &boundary);
@@ -114,12 +113,12 @@ async fn read(
     Ok(Multipart { parts: found })
 }
 
-/// Reads a part to its end. `None` is the file of a form in which no file was chosen.
+/// Reads a part to its end. Returns `None` for a file input that was left empty.
 async fn receive(
     reader: &mut Reader,
     head: Head,
     part: &'static Part,
-) -> Result<Option<Value>, Failure> {
+) -> Result<Option<Value>, Rejection> {
     let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
     let limit = part.limit.unwrap_or(unlimited);
     if part.kind == PartKind::File {
@@ -148,7 +147,7 @@ async fn receive(
     Ok(Some(Value::Text(text)))
 }
 
-fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Failure> {
+fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejection> {
     if size + chunk.len() as u64 <= limit {
         return Ok(());
     }
@@ -159,7 +158,7 @@ fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Failure>
 }
 
 /// The boundary that the content type names.
-fn boundary(headers: &HeaderMap) -> Result<String, Failure> {
+fn boundary(headers: &HeaderMap) -> Result<String, Rejection> {
     if !content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(MULTIPART)) {
         return Err(unsupported(headers, MULTIPART));
     }
@@ -188,12 +187,12 @@ impl Multipart {
         })
     }
 
-    /// Reads a JSON part that must be there.
+    /// Reads a required JSON part.
     ///
     /// # Errors
     ///
-    /// 400 when it isn't there or isn't a `T`.
-    pub fn json<T: DeserializeOwned>(&mut self, name: &str) -> Result<T, Failure> {
+    /// 400 if the part is missing or isn't a `T`.
+    pub fn json<T: DeserializeOwned>(&mut self, name: &str) -> Result<T, Rejection> {
         self.optional_json(name)?.ok_or_else(|| missing(Place::Part, name))
     }
 
@@ -202,7 +201,10 @@ impl Multipart {
     /// # Errors
     ///
     /// 400 when it isn't a `T`.
-    pub fn optional_json<T: DeserializeOwned>(&mut self, name: &str) -> Result<Option<T>, Failure> {
+    pub fn optional_json<T: DeserializeOwned>(
+        &mut self,
+        name: &str,
+    ) -> Result<Option<T>, Rejection> {
         let mut found = self.take(name, |value| match value {
             Value::Json(bytes) => Some(bytes),
             Value::File(_) | Value::Text(_) => None,
@@ -215,21 +217,21 @@ impl Multipart {
         Ok(Some(value))
     }
 
-    /// An upload that must be there.
+    /// Takes a required upload.
     ///
     /// # Errors
     ///
-    /// 400 when it isn't there.
-    pub fn upload(&mut self, name: &str) -> Result<Upload, Failure> {
+    /// 400 if the part is missing.
+    pub fn upload(&mut self, name: &str) -> Result<Upload, Rejection> {
         self.optional_upload(name).ok_or_else(|| missing(Place::Part, name))
     }
 
-    /// An upload that may be absent.
+    /// Takes an optional upload.
     pub fn optional_upload(&mut self, name: &str) -> Option<Upload> {
         self.uploads(name).pop()
     }
 
-    /// All uploads of a name.
+    /// Takes all uploads with this name.
     pub fn uploads(&mut self, name: &str) -> Vec<Upload> {
         self.take(name, |value| match value {
             Value::File(upload) => Some(upload),

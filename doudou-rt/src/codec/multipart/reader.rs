@@ -1,6 +1,8 @@
-//! A `multipart/form-data` body as it arrives, part by part (RFC 7578, RFC 2046 §5.1).
+//! A streaming parser for `multipart/form-data` (RFC 7578, RFC 2046 §5.1).
+//!
+//! The crate multer isn't used because it doesn't bound its buffer or the headers of a part.
 
-use crate::codec::Failure;
+use crate::codec::Rejection;
 use crate::codec::body::unreadable;
 use crate::codec::disposition::Disposition;
 use crate::{Body, Problem};
@@ -8,15 +10,15 @@ use bytes::{Buf, Bytes, BytesMut};
 use http_body_util::BodyExt;
 use memchr::memmem::{Finder, find};
 
-/// The most that the headers of a part may take, in bytes.
+/// Maximum size of the headers of a part, in bytes.
 const LARGEST_HEAD: usize = 16 * 1024;
 
-/// Reads parts in their order and keeps no more of them than what it hands out next.
+/// Reads parts in order, buffering only the next chunk.
 pub(super) struct Reader {
     body: Body,
-    /// What has arrived and wasn't handed out.
+    /// Bytes received but not yet returned.
     buffer: BytesMut,
-    /// A line end, two hyphens, the boundary: what ends a part.
+    /// The end of a part: CRLF, two hyphens and the boundary.
     delimiter: Finder<'static>,
 }
 
@@ -35,15 +37,15 @@ impl Reader {
         Self { body, buffer, delimiter: Finder::new(delimiter.as_bytes()).into_owned() }
     }
 
-    /// Passes over what stands before the first part.
-    pub(super) async fn begin(&mut self) -> Result<(), Failure> {
+    /// Skips the preamble.
+    pub(super) async fn begin(&mut self) -> Result<(), Rejection> {
         while self.chunk().await?.is_some() {}
         Ok(())
     }
 
-    /// The head of the next part, after the last chunk of the one before; `None` at the end, when
-    /// the body has been read to its last byte.
-    pub(super) async fn head(&mut self) -> Result<Option<Head>, Failure> {
+    /// Reads the headers of the next part. The previous part must be fully read. After the last
+    /// part, drains the body and returns `None`.
+    pub(super) async fn head(&mut self) -> Result<Option<Head>, Rejection> {
         while self.buffer.len() < 2 {
             self.fill().await?;
         }
@@ -66,7 +68,7 @@ impl Reader {
     }
 
     /// The next bytes of a part; `None` at its end.
-    pub(super) async fn chunk(&mut self) -> Result<Option<Bytes>, Failure> {
+    pub(super) async fn chunk(&mut self) -> Result<Option<Bytes>, Rejection> {
         let delimiter = self.delimiter.needle().len();
         loop {
             match self.delimiter.find(&self.buffer) {
@@ -85,7 +87,7 @@ impl Reader {
         }
     }
 
-    async fn fill(&mut self) -> Result<(), Failure> {
+    async fn fill(&mut self) -> Result<(), Rejection> {
         match self.frame().await? {
             Some(data) => {
                 self.buffer.extend_from_slice(&data);
@@ -95,13 +97,13 @@ impl Reader {
         }
     }
 
-    /// Reads what follows the last part, for a connection whose request was read can be used again.
-    async fn finish(&mut self) -> Result<(), Failure> {
+    /// Drains the epilogue so that the connection can be reused.
+    async fn finish(&mut self) -> Result<(), Rejection> {
         while self.frame().await?.is_some() {}
         Ok(())
     }
 
-    async fn frame(&mut self) -> Result<Option<Bytes>, Failure> {
+    async fn frame(&mut self) -> Result<Option<Bytes>, Rejection> {
         while let Some(frame) = self.body.frame().await {
             let frame = frame.map_err(|error| unreadable(&error))?;
             if let Ok(data) = frame.into_data() {
@@ -113,7 +115,7 @@ impl Reader {
 }
 
 /// Reads the rest of the boundary's line and the headers after it.
-fn parse(head: &[u8]) -> Result<Head, Failure> {
+fn parse(head: &[u8]) -> Result<Head, Rejection> {
     let text = String::from_utf8_lossy(head);
     let mut lines = text.split("\r\n");
     if lines.next().is_some_and(|padding| !padding.trim_matches([' ', '\t']).is_empty()) {
@@ -133,6 +135,6 @@ fn parse(head: &[u8]) -> Result<Head, Failure> {
     Ok(head)
 }
 
-fn broken(what: &dyn std::fmt::Display) -> Failure {
+fn broken(what: &dyn std::fmt::Display) -> Rejection {
     Problem::new(400).with_detail(format_args!("the multipart body is broken: {what}")).into()
 }

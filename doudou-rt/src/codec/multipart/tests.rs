@@ -31,7 +31,7 @@ fn typed(content_type: &str) -> HeaderMap {
 }
 
 /// Reads a body that arrives in frames of `size` bytes.
-async fn parts(body: &[u8], size: usize) -> Result<Multipart, Failure> {
+async fn parts(body: &[u8], size: usize) -> Result<Multipart, Rejection> {
     let frames: Vec<_> = body
         .chunks(size)
         .map(|chunk| Ok::<_, crate::BoxError>(Frame::data(Bytes::copy_from_slice(chunk))))

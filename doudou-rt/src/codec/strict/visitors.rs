@@ -1,4 +1,4 @@
-//! The visitors that [`Strict`] puts around those of a type.
+//! Visitor wrappers used by [`Strict`].
 
 use super::{Strict, Trail};
 use serde::de::value::{BorrowedStrDeserializer, StrDeserializer};
@@ -8,7 +8,7 @@ use serde::de::{
 };
 use std::fmt;
 
-/// Passes on what has no parts.
+/// Forwards scalar values to the inner visitor.
 macro_rules! pass_on {
     ($inner:tt; $($method:ident: $type:ty,)*) => {$(
         #[inline]
@@ -26,7 +26,7 @@ macro_rules! pass_on_expecting {
     };
 }
 
-/// Takes a number without a fraction for an integer, however it is written.
+/// Accepts any whole number as an integer, including `1.0` and `1e3`.
 pub(super) struct Integer<V>(pub(super) V);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {
@@ -47,7 +47,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {
     }
 }
 
-/// Makes the parts of a value strict.
+/// Applies [`Strict`] to nested values.
 pub(super) struct Parts<'t, V> {
     pub(super) visitor: V,
     pub(super) trail: &'t Trail,
@@ -102,7 +102,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Parts<'_, V> {
     }
 }
 
-/// A part that will be read strictly.
+/// A seed that reads a nested value through [`Strict`].
 struct Part<'t, S> {
     seed: S,
     trail: &'t Trail,
@@ -154,7 +154,7 @@ struct Entries<'t, A> {
 impl<'de, A: MapAccess<'de>> MapAccess<'de> for Entries<'_, A> {
     type Error = A::Error;
 
-    /// A key is a string, which `serde_json` reads as strictly as can be.
+    /// Keys are always strings, so they need no wrapper.
     #[inline]
     fn next_key_seed<S: DeserializeSeed<'de>>(
         &mut self,
@@ -182,8 +182,8 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Entries<'_, A> {
     }
 }
 
-/// Takes an enum whose tag is outside: a string for a variant without values, an object of one
-/// entry for every other.
+/// Reads an externally tagged enum: a string for a unit variant, otherwise an object with one
+/// entry.
 pub(super) struct Variants<'t, V> {
     pub(super) visitor: V,
     pub(super) trail: &'t Trail,

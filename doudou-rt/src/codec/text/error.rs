@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Why a text isn't the value that is asked for, or a value can't be a text.
+/// An error in converting between a value and its text form.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum TextError {
     /// A field of a struct is absent.
@@ -11,7 +11,7 @@ pub(crate) enum TextError {
     Invalid {
         /// The field that the value belongs to, when there is one.
         field: Option<String>,
-        /// What is wrong with the value.
+        /// The error message.
         detail: String,
     },
 }
@@ -21,7 +21,7 @@ impl TextError {
         Self::Invalid { field: None, detail: detail.into() }
     }
 
-    /// The same error, said of a field.
+    /// Attributes the error to a field, unless it already names one.
     pub(super) fn of(self, field: &str) -> Self {
         match self {
             Self::Invalid { field: None, detail } => {

@@ -1,9 +1,8 @@
-//! Values as text: one serde format for whatever stands in a path, a query, a form, a header or
-//! a cookie.
+//! A serde format for path, query, form, header and cookie parameters.
 //!
-//! A value is one text: an integer, a float, a bool, a char, a string, an enum variant without
-//! data, or whatever serialises as one of these. A list is several values, `None` is no value,
-//! and a struct or a map is names with values.
+//! A scalar is one string: a number, bool, char, string, unit variant, or any type that serialises
+//! as one of these. A list is several strings, `None` is no string, and a struct or map is a set of
+//! name-value pairs.
 
 mod error;
 mod read;

@@ -1,4 +1,4 @@
-//! From text to a value.
+//! Deserialises a scalar from text.
 
 use super::TextError;
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
@@ -12,7 +12,7 @@ pub(crate) fn read<T: DeserializeOwned>(text: Cow<'_, str>) -> Result<T, TextErr
     T::deserialize(Text(text))
 }
 
-/// A text that is one value.
+/// A deserializer for one scalar.
 pub(super) struct Text<'de>(pub(super) Cow<'de, str>);
 
 fn wrong(text: &str, wanted: &str) -> TextError {

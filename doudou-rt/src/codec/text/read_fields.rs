@@ -1,4 +1,4 @@
-//! From names with values to a struct.
+//! Deserialises a struct from name-value pairs.
 
 use super::TextError;
 use super::read::Text;
@@ -11,7 +11,7 @@ use std::borrow::Cow;
 
 type Pair<'de> = (Cow<'de, str>, Cow<'de, str>);
 
-/// Reads a struct or a map from names with values, in any order.
+/// Reads a struct or a map from name-value pairs in any order.
 ///
 /// A field that is a list takes all values of its name and is empty without any; every other
 /// field takes the last one.
@@ -20,8 +20,8 @@ pub(crate) fn read_fields<'de, T: DeserializeOwned>(
 ) -> Result<T, TextError> {
     let mut pairs: Vec<Pair<'de>> = pairs.collect();
     pairs.sort_by(|(a, _), (b, _)| a.cmp(b));
-    // An empty list leaves no trace in a text, but serde misses its field. So a field that is
-    // reported missing is offered again without values, which only a list takes.
+    // An empty list has no pairs, so serde reports its field as missing. Retry with that field
+    // present but without values, which only a list accepts.
     let mut absent = Vec::new();
     loop {
         match T::deserialize(Fields { pairs: &pairs, absent: &absent, value: Values(&[], "") }) {
@@ -31,11 +31,11 @@ pub(crate) fn read_fields<'de, T: DeserializeOwned>(
     }
 }
 
-/// Reads the lines of a header. Only a list takes several, and what stands between their commas;
-/// only an `Option`, a list and a unit do without any.
+/// Reads the lines of a header. A list gets the comma-separated elements of all lines. Only an
+/// `Option`, a list or a unit accepts a missing header.
 #[cfg(feature = "client")]
 pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Result<T, TextError> {
-    // What can be made of no value at all, without being absent, is a list.
+    // Only a list can be read from zero values.
     let empty = T::deserialize(Values(&[], name));
     if lines.is_empty() {
         return T::deserialize(UnitDeserializer::<TextError>::new()).or(empty);
@@ -54,7 +54,7 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
 struct Fields<'de> {
     pairs: &'de [Pair<'de>],
     absent: &'de [String],
-    /// The values of the name that was handed out last.
+    /// The values of the most recently returned key.
     value: Values<'de>,
 }
 

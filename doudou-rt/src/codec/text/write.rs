@@ -1,11 +1,11 @@
-//! From a value to text.
+//! Serialises a value as text.
 
 use super::TextError;
 use serde::ser::Serializer;
 use serde::ser::{Impossible, Serialize, SerializeSeq, SerializeTuple, SerializeTupleStruct};
 use std::fmt;
 
-/// What takes each text; the flag says whether it is an element of a list.
+/// Receives each string, and whether it is a list element.
 pub(crate) type Sink<'a> = &'a mut dyn FnMut(&str, bool);
 
 /// Writes a value: one text, several for a list, none for `None`.
@@ -65,7 +65,7 @@ impl Serializer for Writer<'_> {
         serialize_u64 u64, serialize_u128 u128, serialize_bool bool, serialize_char char
     }
 
-    // `{:?}` writes 1e300 as that; `{}` writes all 301 digits.
+    // `{:?}` writes `1e300`; `{}` writes all 301 digits.
     fn serialize_f32(self, value: f32) -> Result<(), TextError> {
         self.format(&format_args!("{value:?}"))
     }

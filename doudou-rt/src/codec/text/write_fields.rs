@@ -1,12 +1,12 @@
-//! From a struct to names with values.
+//! Serialises a struct as name-value pairs.
 
 use super::{TextError, write};
 use serde::ser::{Impossible, Serialize, SerializeMap, SerializeStruct, Serializer};
 
-/// What takes each name with a value.
+/// Receives each name-value pair.
 type Sink<'a> = &'a mut dyn FnMut(&str, &str);
 
-/// Writes the fields of a struct, or the entries of a map, as names with values.
+/// Writes the fields of a struct or the entries of a map as name-value pairs.
 pub(crate) fn write_fields<T: Serialize + ?Sized>(
     value: &T,
     sink: Sink<'_>,
@@ -16,7 +16,7 @@ pub(crate) fn write_fields<T: Serialize + ?Sized>(
 
 struct Writer<'a> {
     sink: Sink<'a>,
-    /// The name of the entry of a map whose value comes next.
+    /// The key of the current map entry.
     name: String,
 }
 

@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use doudou_rt::codec::{Failure, Miss, Takes};
+use doudou_rt::codec::{BodyKind, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Route, ServeError, Server, Service, codec};
 use doudou_tests::cases::kitchen_sink::api::ShopServer;
@@ -88,7 +88,7 @@ impl Service for Faults {
             Some("endless") => {
                 Response::new(Body::stream(Zeros { panics: false, left: usize::MAX }))
             }
-            Some("length") => match codec::read(Takes::BYTES, &parts.headers, &mut body).await {
+            Some("length") => match codec::read(BodyKind::BYTES, &parts.headers, &mut body).await {
                 Ok(bytes) => Response::new(Body::from(bytes.len().to_string())),
                 Err(failure) => failure.into_response(),
             },
@@ -98,7 +98,7 @@ impl Service for Faults {
                 let others = self.active.load(Ordering::SeqCst).saturating_sub(1);
                 Response::new(Body::from(format!("{others} active")))
             }
-            None => Failure::from(Miss::NotFound).into_response(),
+            None => Rejection::from(RouteError::NotFound).into_response(),
         }
     }
 }

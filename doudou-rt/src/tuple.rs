@@ -1,21 +1,21 @@
-//! Several services as one: a tuple of services is a service.
+//! Implements [`Service`] for tuples of services.
 
 use std::future::ready;
 
 use futures_util::future::Either;
 use http::{Method, Request};
 
-use crate::codec::{Miss, other_methods};
+use crate::codec::{RouteError, other_methods};
 use crate::{Body, Description, Response, Route, Service};
 
-/// The methods that a service can have; a path that misses is asked for each of them.
+/// The HTTP methods that routes can have, probed to build the `allow` header.
 const METHODS: [Method; 6] =
     [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::DELETE, Method::PATCH];
 
-/// The first service answers what it has a route for, the second one the rest.
+/// Routes a request to the first service that matches it.
 ///
-/// What neither has a route for is answered here, since only both together know the methods of
-/// a path. A request costs a look-up more than with one service, and nothing is boxed.
+/// Unmatched requests are answered here, because the `allow` header depends on both services. A
+/// request costs one more look-up than with a single service, and nothing is boxed.
 impl<A: Service, B: Service> Service for (A, B) {
     fn descriptions() -> impl Iterator<Item = Description> {
         A::descriptions().chain(B::descriptions())
@@ -41,17 +41,17 @@ impl<A: Service, B: Service> Service for (A, B) {
         Either::Right(if B::route(method, path).is_some() {
             Either::Left(self.1.call(request))
         } else {
-            Either::Right(ready(miss::<Self>(method, path)))
+            Either::Right(ready(unmatched::<Self>(method, path)))
         })
     }
 }
 
-/// The answer to a request that no route takes.
-fn miss<S: Service>(method: &Method, path: &str) -> Response {
+/// Builds the response to a request without a matching route.
+fn unmatched<S: Service>(method: &Method, path: &str) -> Response {
     let has = |method: &&Method| S::route(method, path).is_some();
     let mut allow: Vec<&str> = METHODS.iter().filter(has).map(Method::as_str).collect();
     if allow.is_empty() {
-        return Miss::NotFound.into_response();
+        return RouteError::NotFound.into_response();
     }
     allow.push("OPTIONS");
     other_methods(*method == Method::OPTIONS, allow.join(", ").into())

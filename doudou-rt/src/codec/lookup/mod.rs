@@ -1,34 +1,33 @@
-//! The look-up: from a request to a method of the service, and the values in the path.
+//! Routing: maps a request to a service method and its path parameters.
 //!
-//! Nothing of it is generated: the first request makes a hash table of the routes, so that a route
-//! costs nothing to compile and a look-up costs the same however many there are.
+//! The first request builds a hash table of the routes. Routes therefore add no compile time, and
+//! the cost of a look-up doesn't depend on their number.
 
 use std::sync::OnceLock;
 
 use http::Method;
 
-use super::{Miss, canonical};
+use super::{RouteError, canonical};
 use crate::Route;
 
-/// As many segments need no memory of their own.
+/// Number of path segments that are handled without allocating.
 const FEW: usize = 8;
 
 /// The verbs that routes have, in the order of [`Resource::operations`].
 const VERBS: [&str; 6] = ["GET", "HEAD", "POST", "PUT", "DELETE", "PATCH"];
 
-/// The end of a chain in a [`Table`].
+/// Tag of an empty slot in a [`Table`].
 const FREE: u32 = 0;
 
 /// Finds the methods of a service by their routes.
 ///
-/// A fixed text beats a parameter in the same place, and what is further left in the path decides.
-/// The path alone chooses: another route of the same shape isn't tried for its verb. Of two
-/// methods with one route the first one counts. `HEAD` is answered by `GET` when it has no method
-/// of its own.
+/// A literal segment takes precedence over a parameter, from left to right. The path is matched
+/// first; other paths aren't tried if it lacks the HTTP method. Of two identical routes, the first
+/// wins. `HEAD` falls back to `GET`.
 ///
 /// ```
 /// use doudou_rt::Route;
-/// use doudou_rt::codec::{Lookup, Miss};
+/// use doudou_rt::codec::{Lookup, RouteError};
 /// use doudou_rt::http::Method;
 ///
 /// static LOOKUP: Lookup = Lookup::new(&[
@@ -37,7 +36,7 @@ const FREE: u32 = 0;
 /// ]);
 /// assert_eq!(LOOKUP.find::<1>(&Method::GET, "/users/me"), Ok((0, [""])));
 /// assert_eq!(LOOKUP.find::<1>(&Method::HEAD, "/users/me/posts"), Ok((1, ["me"])));
-/// assert_eq!(LOOKUP.find::<1>(&Method::GET, "/users"), Err(Miss::NotFound));
+/// assert_eq!(LOOKUP.find::<1>(&Method::GET, "/users"), Err(RouteError::NotFound));
 /// ```
 #[derive(Debug)]
 pub struct Lookup {
@@ -46,30 +45,30 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// A look-up among these routes. The number of a method is that of its route.
+    /// Creates a look-up that returns indexes into `routes`.
     #[must_use]
     pub const fn new(routes: &'static [Route]) -> Self {
         Self { routes, index: OnceLock::new() }
     }
 
-    /// The number of the method that a request is for, and the values in its path, filled up with
-    /// empty ones. The path is [canonical], and no route has more than `N` values.
+    /// Returns the index of the matching route and its path parameters, padded with empty strings.
+    /// The path must be [canonical], and no route may have more than `N` parameters.
     ///
     /// # Errors
-    /// No route has this path, or none of those that have it has this verb.
+    /// Fails if no route matches the path and the HTTP method.
     pub fn find<'p, const N: usize>(
         &'static self,
         method: &Method,
         path: &'p str,
-    ) -> Result<(usize, [&'p str; N]), Miss> {
+    ) -> Result<(usize, [&'p str; N]), RouteError> {
         let mut values = [""; N];
         let operation = self.search(method, path, &mut values)?;
         Ok((operation, values))
     }
 
-    /// The number of the method that a request is for. The path needn't be canonical.
+    /// Returns the index of the matching route. The path needn't be canonical.
     pub fn route(&'static self, method: &Method, path: &str) -> Option<usize> {
-        // Fixed paths are canonical, so what is one of them is too.
+        // A path that equals a literal route is already canonical.
         match self.index().fixed(path) {
             Some(resource) => resource.choose(method).ok(),
             None => self.index().search(method, &canonical(path), &mut []).ok(),
@@ -85,7 +84,7 @@ impl Lookup {
         method: &Method,
         path: &'p str,
         values: &mut [&'p str],
-    ) -> Result<usize, Miss> {
+    ) -> Result<usize, RouteError> {
         let index = self.index();
         match index.fixed(path) {
             Some(resource) => resource.choose(method),
@@ -95,14 +94,14 @@ impl Lookup {
 }
 
 impl Index {
-    /// Looks among the paths with parameters.
-    #[inline(never)] // So that a fixed path needs no room for segments.
+    /// Searches the routes that have path parameters.
+    #[inline(never)] // Keeps the segment array off the stack for literal paths.
     fn search<'p>(
         &'static self,
         method: &Method,
         path: &'p str,
         values: &mut [&'p str],
-    ) -> Result<usize, Miss> {
+    ) -> Result<usize, RouteError> {
         let mut few = [""; FEW];
         let mut many = Vec::new();
         let segments = if self.longest <= FEW {
@@ -120,31 +119,30 @@ impl Index {
                 return resource.choose(method);
             }
         }
-        Err(Miss::NotFound)
+        Err(RouteError::NotFound)
     }
 }
 
-/// What is made of the routes.
+/// The routing table.
 #[derive(Debug)]
 struct Index {
-    /// The resources by their texts: by the whole path, or by the fixed segments of a shape.
+    /// Indexes of resources, by the hash of the whole path or of its literal segments.
     table: Table,
     resources: Vec<Resource>,
-    /// The shapes with parameters by their number of segments; fixed texts stand further left in
-    /// the first ones.
+    /// Shapes with parameters, indexed by segment count and sorted by precedence.
     shapes: Vec<Vec<Shape>>,
     /// The number of segments of the longest path with parameters.
     longest: usize,
 }
 
-/// Which segments of a path are fixed. Paths of one shape are told apart by their fixed texts.
+/// The positions of literals and parameters in a path.
 #[derive(Debug)]
 struct Shape {
     /// For each segment, whether it is a parameter.
     is_param: Vec<bool>,
     literals: Vec<usize>,
     params: Vec<usize>,
-    /// Parts the hashes of this shape from those of others.
+    /// Hash seed that distinguishes this shape from others.
     seed: u64,
 }
 
@@ -265,7 +263,7 @@ impl Resource {
         }
     }
 
-    /// Lets `GET` answer `HEAD`, when nothing else does.
+    /// Adds the fallback from `HEAD` to `GET` and completes the `allow` header.
     fn finish(&mut self) {
         if let [get @ Some(_), head @ None, ..] = &mut self.operations {
             *head = *get;
@@ -274,7 +272,7 @@ impl Resource {
         self.allow.push_str("OPTIONS");
     }
 
-    fn choose(&'static self, method: &Method) -> Result<usize, Miss> {
+    fn choose(&'static self, method: &Method) -> Result<usize, RouteError> {
         let verb = match *method {
             Method::GET => 0,
             Method::HEAD => 1,
@@ -285,7 +283,7 @@ impl Resource {
             _ => VERBS.len(),
         };
         let operation = self.operations.get(verb).copied().flatten();
-        operation.ok_or_else(|| Miss::method(method, &self.allow))
+        operation.ok_or_else(|| RouteError::method(method, &self.allow))
     }
 }
 
@@ -308,7 +306,7 @@ impl Table {
         Self { slots: vec![Slot { tag: FREE, value: 0 }; slots] }
     }
 
-    /// The first value under a hash that is the wanted one.
+    /// Returns the first value with this hash that satisfies `is`.
     #[inline]
     fn find(&self, hash: u64, is: impl Fn(usize) -> bool) -> Option<usize> {
         let mut at = hash as usize;
@@ -334,13 +332,13 @@ impl Table {
     }
 }
 
-/// The half of a hash that chooses no slot; never [`FREE`].
+/// Returns the upper half of a hash, adjusted to differ from [`FREE`].
 fn tag(hash: u64) -> u32 {
     (hash >> 32) as u32 | 1
 }
 
-/// A hash for texts that nobody chooses to be alike: what is looked for may be anything, but what
-/// the table holds is known.
+/// A fast, unkeyed hash. Callers can't provoke long probe chains, because the table holds only the
+/// routes.
 #[inline]
 fn hash(text: &str) -> u64 {
     let bytes = text.as_bytes();
@@ -379,8 +377,8 @@ fn is_param(segment: &str) -> bool {
     segment.starts_with('{')
 }
 
-/// Splits a path at its slashes. The result is empty when no path with parameters can match: there
-/// are more segments than places, or there is an empty one.
+/// Splits a path at its slashes. Returns an empty slice if a segment is empty or if `segments` is
+/// too short, because no route can match then.
 fn split<'s, 'p>(path: &'p str, segments: &'s mut [&'p str]) -> &'s [&'p str] {
     let Some(mut rest) = path.strip_prefix('/') else { return &[] };
     for count in 0..segments.len() {

@@ -1,13 +1,12 @@
-//! Reads JSON as a schema describes it, and finds the place of what it refuses.
+//! Reads JSON as its schema describes it, and locates errors.
 //!
-//! `serde_json` takes more than a schema can say: an array for a struct, `{"A":null}` for a variant
-//! without values. And it takes less: `1.0` is an integer to a schema. [`Strict`] stands between
-//! `serde_json` and a type, and passes on all the rest. What serde reads through a buffer (untagged
-//! and internally tagged enums, flattened fields) it passes on as well.
+//! `serde_json` accepts input that the schema forbids: an array for a struct, `{"A":null}` for a
+//! unit variant. It also rejects `1.0` as an integer, which the schema allows. [`Strict`] wraps
+//! `serde_json` to correct both. It can't affect values that serde buffers: untagged and internally
+//! tagged enums, and flattened fields.
 //!
-//! A value that is read costs no more for that. While an error goes up, every list and object on
-//! its way adds the number of the element it came from; [`Trail::pointer`] walks the text by
-//! these numbers to find the keys.
+//! No path is tracked while reading succeeds. As an error propagates, each list and object records
+//! the index of the failed element. [`Trail::pointer`] then rereads the text to find the keys.
 
 mod visitors;
 
@@ -23,7 +22,7 @@ use visitors::{Integer, Parts, Variants};
 ///
 /// # Errors
 ///
-/// The error of `serde_json`, and the place as a JSON pointer.
+/// Returns the error of `serde_json` and its location as a JSON pointer.
 pub(super) fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, (serde_json::Error, String)> {
     let trail = Trail::default();
     let mut reader = serde_json::Deserializer::from_slice(json);
@@ -34,7 +33,7 @@ pub(super) fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, (serde_json::E
     }
 }
 
-/// The numbers of the elements that an error came through, the innermost first.
+/// Indexes of the elements that enclose an error, innermost first.
 #[derive(Debug, Default)]
 struct Trail(RefCell<Vec<usize>>);
 
@@ -45,16 +44,16 @@ impl Trail {
         error
     }
 
-    /// The place that the error came from.
+    /// Returns the JSON pointer of the error.
     fn pointer(self, json: &[u8]) -> String {
         let mut walk = Walk { numbers: self.0.into_inner(), pointer: String::new() };
-        // The walk ends in an error where it reaches what couldn't be read.
+        // The walk stops mid-document, so its own error is expected.
         let _ = walk.deserialize(&mut serde_json::Deserializer::from_slice(json));
         walk.pointer
     }
 }
 
-/// Follows a trail into a text.
+/// Converts the indexes of a [`Trail`] to a pointer by rereading the JSON text.
 struct Walk {
     numbers: Vec<usize>,
     pointer: String,
@@ -71,7 +70,7 @@ impl<'de> DeserializeSeed<'de> for &mut Walk {
     }
 }
 
-/// Goes to the element with this number.
+/// Descends into the element with this index.
 struct Step<'w> {
     walk: &'w mut Walk,
     number: usize,
@@ -108,7 +107,7 @@ struct Strict<'t, D> {
     trail: &'t Trail,
 }
 
-/// Methods that are those of `serde_json` but for the visitor.
+/// Forwards methods to `serde_json` with a wrapped visitor.
 macro_rules! forward {
     (|$visitor:ident, $trail:pat_param| $wrapped:expr; $($method:ident)*) => {$(
         #[inline]
@@ -122,7 +121,7 @@ macro_rules! forward {
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
     type Error = D::Error;
 
-    // What these read has no parts, and is what a schema takes.
+    // For these scalars, `serde_json` already agrees with the schema.
     forward! {
         |visitor, _| visitor;
         deserialize_bool deserialize_i128 deserialize_u128 deserialize_f32 deserialize_f64 deserialize_char
@@ -151,7 +150,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         self.inner.deserialize_unit_struct(name, visitor)
     }
 
-    /// The name is passed on: `serde_json` knows its raw values by it.
+    /// Forwards the name, by which `serde_json` recognises `RawValue`.
     #[inline]
     fn deserialize_newtype_struct<V: Visitor<'de>>(
         self,
@@ -180,7 +179,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         self.deserialize_seq(visitor)
     }
 
-    /// A map is an object and nothing else, where `serde_json` takes an array for a struct as well.
+    /// Reads a struct as a map, because `serde_json` would also accept an array.
     #[inline]
     fn deserialize_struct<V: Visitor<'de>>(
         self,

@@ -1,4 +1,4 @@
-//! Why a request isn't answered by its method, and the answer it gets instead.
+//! Rejected requests and their responses.
 
 use crate::{Body, Problem, ProblemType, Response};
 use http::header::{ALLOW, HeaderMap, HeaderValue};
@@ -6,9 +6,9 @@ use http::{Method, StatusCode};
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// A request that no method answers.
+/// The reason why no route matches a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Miss {
+pub enum RouteError {
     /// No route has the path: 404.
     NotFound,
     /// The path has no route for the method: 405.
@@ -23,8 +23,8 @@ pub enum Miss {
     },
 }
 
-impl Miss {
-    /// The miss of a method on a path that has others.
+impl RouteError {
+    /// Returns the error for a path that has routes, but none for this method.
     pub fn method(method: &Method, allow: &'static str) -> Self {
         if *method == Method::OPTIONS { Self::Options { allow } } else { Self::Method { allow } }
     }
@@ -40,7 +40,7 @@ impl Miss {
     }
 }
 
-/// The answer to a method that a path doesn't have: which ones it has. To OPTIONS that is a 204.
+/// Builds the response that lists the allowed methods: 204 for OPTIONS, otherwise 405.
 pub(crate) fn other_methods(to_options: bool, allow: Cow<'static, str>) -> Response {
     let mut response = if to_options {
         let mut response = Response::new(Body::empty());
@@ -53,37 +53,37 @@ pub(crate) fn other_methods(to_options: bool, allow: Cow<'static, str>) -> Respo
         Cow::Borrowed(text) => Ok(HeaderValue::from_static(text)),
         Cow::Owned(text) => HeaderValue::try_from(text),
     };
-    // Names of methods always fit.
+    // Method names are always valid in a header.
     if let Ok(allow) = allow {
         response.headers_mut().insert(ALLOW, allow);
     }
     response
 }
 
-/// Why a request isn't answered as its method would: a problem or a miss.
+/// An error response: problem details or a routing error.
 #[derive(Debug)]
-pub struct Failure(Kind);
+pub struct Rejection(Kind);
 
 #[derive(Debug)]
 enum Kind {
     Problem(Box<Refusal>),
-    Miss(Miss),
+    RouteError(RouteError),
 }
 
-/// A problem, and the headers that its answer has beside those of every problem.
+/// A problem with additional response headers.
 #[derive(Debug)]
 struct Refusal {
     problem: Problem,
     headers: HeaderMap,
 }
 
-impl Failure {
-    /// The failure that answers with a problem and these headers.
+impl Rejection {
+    /// Creates a rejection with additional response headers.
     pub(crate) fn with_headers(problem: Problem, headers: HeaderMap) -> Self {
         Self(Kind::Problem(Box::new(Refusal { problem, headers })))
     }
 
-    /// The answer.
+    /// Builds the response.
     pub fn into_response(self) -> Response {
         match self.0 {
             Kind::Problem(refusal) => {
@@ -92,44 +92,44 @@ impl Failure {
                 response.headers_mut().extend(headers);
                 response
             }
-            Kind::Miss(miss) => miss.into_response(),
+            Kind::RouteError(error) => error.into_response(),
         }
     }
 }
 
 #[cfg(test)]
-impl Failure {
+impl Rejection {
     pub(super) fn problem(&self) -> Option<&Problem> {
         match &self.0 {
             Kind::Problem(refusal) => Some(&refusal.problem),
-            Kind::Miss(_) => None,
+            Kind::RouteError(_) => None,
         }
     }
 }
 
-impl From<Problem> for Failure {
+impl From<Problem> for Rejection {
     fn from(problem: Problem) -> Self {
         Self::with_headers(problem, HeaderMap::new())
     }
 }
 
-impl From<Miss> for Failure {
-    fn from(miss: Miss) -> Self {
-        Self(Kind::Miss(miss))
+impl From<RouteError> for Rejection {
+    fn from(error: RouteError) -> Self {
+        Self(Kind::RouteError(error))
     }
 }
 
-/// The failure that answers with the error of a service's method.
+/// Converts the error of a service method. Its problem is sent unchanged.
 #[expect(clippy::needless_pass_by_value, reason = "generated code passes it to `map_err`")]
-pub fn failed<E: ProblemType>(error: E) -> Failure {
+pub fn failed<E: ProblemType>(error: E) -> Rejection {
     error.to_problem().into()
 }
 
-/// Why the server stopped reading a request's body.
+/// A limit that was exceeded while reading a request body.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BodyError {
-    /// The body is larger than the server takes: 413.
+    /// The body exceeds the size limit: 413.
     #[error("the body is larger than the limit of {limit} bytes")]
     TooLarge {
         /// The limit in bytes.
@@ -138,7 +138,7 @@ pub enum BodyError {
     /// The body took too long to arrive: 408.
     #[error("the body didn't arrive within {} s", .timeout.as_secs_f64())]
     TooSlow {
-        /// How long the server waits for a body.
+        /// The read timeout.
         timeout: Duration,
     },
 }
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_is_small_enough_for_the_error_of_a_result() {
-        assert!(size_of::<Failure>() < 32);
+    fn a_rejection_is_small_enough_for_the_error_of_a_result() {
+        assert!(size_of::<Rejection>() < 32);
     }
 }

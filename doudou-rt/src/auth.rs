@@ -83,6 +83,8 @@ pub enum Credentials<'a> {
 impl fmt::Debug for Credentials<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            // Without a password, the user name is commonly an API key.
+            Self::Basic { password, .. } if password.is_empty() => f.write_str("Basic { .. }"),
             Self::Basic { user, .. } => {
                 f.debug_struct("Basic").field("user", user).finish_non_exhaustive()
             }
@@ -179,7 +181,7 @@ pub(crate) fn peer(parts: &Parts) -> Option<SocketAddr> {
 /// right. Compare passwords through a password hash. Compare keys and tokens through their digests
 /// or in constant time, for example with the crate `subtle`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` can't tell who calls",
+    message = "`{Self}` can't authenticate callers",
     label = "the service has `#[security(…)]`, so it needs a type that implements `Authenticate`",
     note = "write `impl doudou_rt::Authenticate for {Self}` with `type Principal`, the type that \
             stands for a caller, and `async fn authenticate(&self, credentials: Credentials<'_>, \
@@ -198,7 +200,8 @@ pub trait Authenticate: Send + Sync + 'static {
     /// # Errors
     ///
     /// Return [`Error::unauthorized`] for invalid credentials; the response then lists the accepted
-    /// schemes. Any other error is sent like the error of a method, and no further scheme is tried.
+    /// schemes. Any other error is sent like the error of a method. If several schemes fail and
+    /// none succeeds, the error with the highest status is sent.
     fn authenticate(
         &self,
         credentials: Credentials<'_>,

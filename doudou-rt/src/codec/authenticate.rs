@@ -1,6 +1,6 @@
 //! Authentication and role checks, based on the request head.
 
-use super::{Rejection, cookie, failed, pairs};
+use super::{Rejection, cookie, pairs};
 use crate::auth::after_scheme;
 use crate::{
     Authenticate, Caller, Credentials, Error, KeyPlace, Problem, ProblemType, Route, Scheme,
@@ -28,17 +28,31 @@ pub fn authenticate<A: Authenticate>(
     parts: &Parts,
 ) -> impl Future<Output = Result<A::Principal, Rejection>> + Send {
     async move {
-        let given = credentials(route, parts)?;
-        let is_bearer = matches!(given, Credentials::Bearer(_));
-        let principal = match auth.authenticate(given, &Caller::new(route, parts)).await {
-            Ok(principal) => principal,
-            Err(error) => return Err(refuse(route, error, is_bearer)),
-        };
-        let mut roles = route.roles.iter();
-        if route.roles.is_empty() || roles.any(|role| auth.has_role(&principal, role)) {
-            return Ok(principal);
+        let mut refusals = Refusals::default();
+        for &scheme in route.security {
+            let given = match find(scheme, parts) {
+                Ok(Some(given)) => given,
+                Ok(None) => continue,
+                Err(Malformed) => {
+                    refusals.add(&Error::unauthorized("the credentials are malformed"));
+                    continue;
+                }
+            };
+            match auth.authenticate(given, &Caller::new(route, parts)).await {
+                Ok(principal) => {
+                    let mut roles = route.roles.iter();
+                    if route.roles.is_empty() || roles.any(|role| auth.has_role(&principal, role)) {
+                        return Ok(principal);
+                    }
+                    refusals.add(&Error::forbidden("the caller has none of the required roles"));
+                }
+                Err(error) => {
+                    refusals.invalid_token |= scheme == Scheme::Bearer;
+                    refusals.add(&error);
+                }
+            }
         }
-        Err(Problem::new(403).with_detail("the caller has no role that may do this").into())
+        Err(refusals.into_rejection(route))
     }
 }
 
@@ -67,21 +81,11 @@ pub fn admit<A: Authenticate>(
 ///
 /// 401 if the request wasn't authenticated.
 pub fn known<P>(caller: Option<P>) -> Result<P, Rejection> {
-    caller.ok_or_else(|| Problem::new(401).with_detail("the request doesn't say who calls").into())
+    caller.ok_or_else(|| no_credentials().into())
 }
 
-/// The credentials of the first scheme that the request has any of.
-fn credentials<'p>(route: &Route, parts: &'p Parts) -> Result<Credentials<'p>, Rejection> {
-    for scheme in route.security {
-        match find(*scheme, parts) {
-            Ok(Some(credentials)) => return Ok(credentials),
-            Ok(None) => {}
-            Err(Malformed) => {
-                return Err(unauthorized(route, "the credentials are malformed"));
-            }
-        }
-    }
-    Err(unauthorized(route, "the request doesn't say who calls"))
+fn no_credentials() -> Problem {
+    Problem::new(401).with_detail("the request has no credentials")
 }
 
 /// Credentials that violate the syntax of their scheme.
@@ -124,18 +128,33 @@ fn parameter<'p>(parts: &'p Parts, name: &str) -> Option<Cow<'p, str>> {
     pairs(parts.uri.query()).find(|(found, _)| found == name).map(|(_, key)| key)
 }
 
-/// The answer to credentials that weren't believed. A token that is there and wrong is told from
-/// one that is missing (RFC 6750, section 3.1).
-fn refuse(route: &Route, error: Error, is_bearer: bool) -> Rejection {
-    if error.status() != 401 {
-        return failed(error);
-    }
-    let wrong = is_bearer.then_some(Scheme::Bearer);
-    Rejection::with_headers(error.to_problem(), challenges(route, wrong))
+/// The outcome of the schemes that have failed so far.
+#[derive(Default)]
+struct Refusals {
+    /// The first problem with the highest status, so that a 401 hides no 403 or server error.
+    /// Boxed to keep the future of every request small.
+    problem: Option<Box<Problem>>,
+    /// Whether a bearer token was present and rejected (RFC 6750, section 3.1).
+    invalid_token: bool,
 }
 
-fn unauthorized(route: &Route, detail: &str) -> Rejection {
-    Rejection::with_headers(Problem::new(401).with_detail(detail), challenges(route, None))
+impl Refusals {
+    fn add(&mut self, error: &Error) {
+        // This logs an internal error even if a later scheme succeeds.
+        let problem = error.to_problem();
+        if self.problem.as_ref().is_none_or(|kept| kept.status < problem.status) {
+            self.problem = Some(Box::new(problem));
+        }
+    }
+
+    fn into_rejection(self, route: &Route) -> Rejection {
+        let problem = self.problem.map_or_else(no_credentials, |problem| *problem);
+        let headers = match problem.status.as_u16() {
+            401 => challenges(route, self.invalid_token.then_some(Scheme::Bearer)),
+            _ => HeaderMap::new(),
+        };
+        Rejection::with_headers(problem, headers)
+    }
 }
 
 /// Returns one header line per scheme, because many clients misparse comma-separated challenges.
@@ -171,9 +190,9 @@ mod tests {
 
     /// Accepts all credentials except `wrong` and `broken`, and records its calls.
     #[derive(Default)]
-    struct Door(Mutex<Vec<String>>);
+    struct Recorder(Mutex<Vec<String>>);
 
-    impl Authenticate for Door {
+    impl Authenticate for Recorder {
         type Principal = String;
 
         async fn authenticate(
@@ -210,7 +229,7 @@ mod tests {
             request = request.header(*name, *value);
         }
         let (parts, ()) = request.body(()).unwrap().into_parts();
-        authenticate(&Door::default(), route, &parts).await.map_err(Rejection::into_response)
+        authenticate(&Recorder::default(), route, &parts).await.map_err(Rejection::into_response)
     }
 
     fn challenges_of(response: &Response) -> Vec<&str> {
@@ -254,12 +273,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn malformed_credentials_are_a_401_whatever_else_there_is() {
+    async fn malformed_credentials_are_a_401_unless_another_scheme_succeeds() {
         let without_colon = format!("Basic {}", BASE64_STANDARD.encode("ann"));
         let not_text = format!("Basic {}", BASE64_STANDARD.encode(b"\xff:x"));
         for header in [&*without_colon, &*not_text, "Basic %%", "Basic ", "Bearer ", "Bearer a b"] {
             let headers = [("authorization", header), ("x-api-key", "k")];
-            let response = ask(&ALL, "/", &headers).await.unwrap_err();
+            assert_eq!(ask(&ALL, "/", &headers).await.unwrap(), "k");
+            let response = ask(&ALL, "/", &headers[..1]).await.unwrap_err();
             assert_eq!(response.status(), 401, "{header}");
             assert_eq!(challenges_of(&response).len(), 5, "{header}");
         }
@@ -274,6 +294,29 @@ mod tests {
         assert_eq!(challenges_of(&response)[1], r#"Bearer realm="doudou""#);
         let response = ask(&ALL, "/", &[("x-api-key", "broken")]).await.unwrap_err();
         assert_eq!((response.status().as_u16(), challenges_of(&response).len()), (503, 0));
+    }
+
+    #[tokio::test]
+    async fn any_one_of_the_schemes_suffices() {
+        static EITHER: Route =
+            Route::new("c", "GET", "/c").secured(&[Scheme::Bearer, COOKIE_KEY], &["ADMIN"]);
+        for (one, other, status) in [
+            ("ADMIN", "wrong", 200),
+            ("ADMIN", "USER", 200),
+            ("ADMIN", "broken", 200),
+            ("ADMIN", "%ff x", 200),
+            ("wrong", "wrong", 401),
+            ("wrong", "USER", 403),
+            ("wrong", "broken", 503),
+        ] {
+            for (token, key) in [(one, other), (other, one)] {
+                let (token, key) = (format!("Bearer {token}"), format!("key={key}"));
+                let result =
+                    ask(&EITHER, "/", &[("authorization", &token), ("cookie", &key)]).await;
+                let found = result.err().map_or(200, |response| response.status().as_u16());
+                assert_eq!(found, status, "{token}, {key}");
+            }
+        }
     }
 
     #[tokio::test]
@@ -303,7 +346,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_secret_is_not_shown() {
-        let door = Door::default();
+        let recorder = Recorder::default();
         let basic = format!("Basic {}", BASE64_STANDARD.encode("ann:secret"));
         for (name, value) in [
             ("authorization", &*basic),
@@ -311,9 +354,9 @@ mod tests {
             ("x-api-key", "secret"),
         ] {
             let (parts, ()) = Request::get("/").header(name, value).body(()).unwrap().into_parts();
-            authenticate(&door, &ALL, &parts).await.unwrap();
+            authenticate(&recorder, &ALL, &parts).await.unwrap();
         }
-        let seen = door.0.into_inner().unwrap();
+        let seen = recorder.0.into_inner().unwrap();
         assert_eq!(seen, [r#"a Basic { user: "ann", .. }"#, "a Bearer(..)", "a ApiKey(..)"]);
     }
 }

@@ -53,7 +53,7 @@ async fn credentials_let_in_by_every_scheme_of_the_method_and_no_other() {
     let (headers, problem) = refused(server.raw("GET", "/me"), 401).await;
     let challenges: Vec<_> = headers.get_all("www-authenticate").iter().collect();
     assert!(challenges[0].to_str().unwrap().starts_with("Bearer"), "{challenges:?}");
-    assert_eq!(problem["detail"], "the request doesn't say who calls");
+    assert_eq!(problem["detail"], "the request has no credentials");
     let (headers, _) = refused(server.raw("GET", "/me").bearer_auth("guess"), 401).await;
     let challenge = headers["www-authenticate"].to_str().unwrap();
     assert!(challenge.contains("error=\"invalid_token\""), "{challenge}");
@@ -78,7 +78,7 @@ async fn roles_keep_out_who_has_none_of_them() {
     assert_eq!(customer.get_me().await.unwrap().name, "ada");
     let (_, problem) =
         refused(server.raw("DELETE", "/goods/7").header("X-Api-Key", "customer"), 403).await;
-    assert_eq!(problem["detail"], "the caller has no role that may do this");
+    assert_eq!(problem["detail"], "the caller has none of the required roles");
 }
 
 /// Nobody is asked who calls after a body was read.

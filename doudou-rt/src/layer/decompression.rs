@@ -1,18 +1,18 @@
-//! Request bodies may be compressed.
+//! Request decompression.
 
 use std::io;
 use std::task::{Context, Poll};
 
 use async_compression::tokio::bufread::{BrotliDecoder, GzipDecoder, ZstdDecoder};
 use async_compression::zstd::DParameter;
-use bytes::Bytes;
-use futures_util::TryStreamExt;
+use bytes::{Bytes, BytesMut};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, HeaderMap, HeaderValue};
 use http::{Request, Response};
 use http_body::Frame;
 use http_body_util::{BodyDataStream, StreamBody};
-use tokio::io::AsyncRead;
-use tokio_util::io::{ReaderStream, StreamReader};
+use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt};
+use tokio_util::io::StreamReader;
 use tower_layer::Layer;
 use tower_service::Service;
 
@@ -21,22 +21,28 @@ use crate::codec::BodyError;
 use crate::server::Incoming;
 use crate::{Body, BoxError, Problem};
 
-/// The largest window of zstd, as a power of two: what RFC 9659 allows on the web.
+/// Base-2 logarithm of the largest zstd window that RFC 9659 allows in HTTP.
 const WINDOW_LOG: u32 = 23;
 
-/// Unpacks request bodies with `content-encoding: gzip`, `br` or `zstd`, up to `limit` bytes.
+/// First byte of a large-window brotli stream. RFC 7932 forbids it; it can claim 1 GiB of memory.
+const BROTLI_LARGE_WINDOW: u8 = 0x11;
+
+/// Size of a decompressed chunk, in bytes.
+const CHUNK: usize = 4096;
+
+/// Decompresses request bodies with `content-encoding: gzip`, `br` or `zstd`, up to `limit` bytes.
 ///
-/// A body that is larger when it is unpacked is a 413, found out before more than a few KiB beyond
-/// the limit are unpacked; as it came it is still held to `GDD_BODY_LIMIT`. Another encoding, or
-/// several at once, is a 415 that says which there are. Broken data is a 400.
+/// A larger result is a 413. `GDD_BODY_LIMIT` still applies to the compressed size. Any other
+/// encoding, or more than one, is a 415. All gzip members and zstd frames are read. Corrupt,
+/// truncated or trailing data is a 400.
 ///
-/// A body is unpacked while it is read, and the service sees neither its `content-encoding` nor its
+/// The body is decompressed while it is read. The layer removes the headers `content-encoding` and
 /// `content-length`.
 pub fn decompression(limit: u64) -> DecompressionLayer {
     DecompressionLayer { limit }
 }
 
-/// The layer that [`decompression()`] makes.
+/// The layer returned by [`decompression()`].
 #[derive(Debug, Clone, Copy)]
 pub struct DecompressionLayer {
     limit: u64,
@@ -50,7 +56,7 @@ impl<S> Layer<S> for DecompressionLayer {
     }
 }
 
-/// A service within [`decompression()`].
+/// A service wrapped by [`decompression()`].
 #[derive(Debug, Clone, Copy)]
 pub struct Decompression<S> {
     inner: S,
@@ -91,7 +97,7 @@ enum Coding {
     Zstd,
 }
 
-/// An encoding that can't be undone.
+/// An unsupported content encoding.
 struct Unknown;
 
 impl Coding {
@@ -116,31 +122,63 @@ impl Coding {
     }
 
     fn unpack(self, body: Incoming, limit: u64) -> Incoming {
-        let packed =
-            |body: Incoming| StreamReader::new(BodyDataStream::new(body).map_err(io::Error::other));
         match self {
             Self::Gzip => body.remade(limit, |body| {
-                let mut decoder = GzipDecoder::new(packed(body));
+                let mut decoder = GzipDecoder::new(self.reader(body));
                 decoder.multiple_members(true);
-                unpacked(decoder)
+                unpacked(decoder, GzipDecoder::get_mut)
             }),
-            Self::Brotli => body.remade(limit, |body| unpacked(BrotliDecoder::new(packed(body)))),
+            Self::Brotli => body.remade(limit, |body| {
+                unpacked(BrotliDecoder::new(self.reader(body)), BrotliDecoder::get_mut)
+            }),
             Self::Zstd => body.remade(limit, |body| {
                 let window = [DParameter::window_log_max(WINDOW_LOG)];
-                unpacked(ZstdDecoder::with_params(packed(body), &window))
+                let mut decoder = ZstdDecoder::with_params(self.reader(body), &window);
+                decoder.multiple_members(true);
+                unpacked(decoder, ZstdDecoder::get_mut)
             }),
         }
     }
+
+    /// Returns the compressed bytes as input for a decoder.
+    fn reader(self, body: Incoming) -> impl AsyncBufRead + Unpin + Send + Sync {
+        let mut check_window = matches!(self, Self::Brotli);
+        StreamReader::new(BodyDataStream::new(body).map(move |chunk| {
+            let chunk = chunk.map_err(io::Error::other)?;
+            if let Some(&first) = chunk.first()
+                && std::mem::take(&mut check_window)
+                && first == BROTLI_LARGE_WINDOW
+            {
+                return Err(io::Error::other("large-window brotli isn't supported"));
+            }
+            Ok(chunk)
+        }))
+    }
 }
 
-fn unpacked<R>(reader: R) -> impl http_body::Body<Data = Bytes, Error = BoxError> + Send + Sync
+/// Returns the output of a decoder as a body, which fails if the decoder leaves `input` unread.
+fn unpacked<D, R>(
+    decoder: D,
+    input: fn(&mut D) -> &mut R,
+) -> impl http_body::Body<Data = Bytes, Error = BoxError> + Send + Sync
 where
-    R: AsyncRead + Send + Sync + 'static,
+    D: AsyncRead + Unpin + Send + Sync,
+    R: AsyncBufRead + Unpin + Send + Sync,
 {
-    StreamBody::new(ReaderStream::new(reader).map_ok(Frame::data).map_err(cause))
+    let frames = stream::try_unfold(decoder, move |mut decoder| async move {
+        let mut chunk = BytesMut::with_capacity(CHUNK);
+        if decoder.read_buf(&mut chunk).await? > 0 {
+            return Ok(Some((Frame::data(chunk.freeze()), decoder)));
+        }
+        match input(&mut decoder).fill_buf().await? {
+            [] => Ok(None),
+            _ => Err(io::Error::other("unexpected bytes follow the compressed data")),
+        }
+    });
+    StreamBody::new(frames.map_err(cause))
 }
 
-/// The error of the body itself, such as one that says it is too large, if it is one.
+/// Unwraps a [`BodyError`], so that an exceeded limit keeps its status.
 fn cause(error: io::Error) -> BoxError {
     let inner = error.get_ref();
     if inner.and_then(|inner| inner.downcast_ref::<BodyError>()).is_some() {
@@ -150,7 +188,7 @@ fn cause(error: io::Error) -> BoxError {
 }
 
 fn refusal() -> Response<Body> {
-    let detail = "the body has an encoding that can't be undone; there are gzip, br and zstd";
+    let detail = "the content encoding isn't supported; use one of gzip, br and zstd";
     let mut response = Problem::new(415).with_detail(detail).into_response();
     // RFC 9110, section 12.5.3.
     let known = HeaderValue::from_static("gzip, br, zstd");

@@ -136,3 +136,40 @@ async fn broken_data_is_a_400() {
         assert!(answer.is_problem(400), "{encoding}: {answer:?}");
     }
 }
+
+#[tokio::test]
+async fn a_compressed_body_is_read_completely_or_rejected() {
+    let (server, mut client) = client(config()).await;
+    for encoding in ["gzip", "br", "zstd"] {
+        let accept = [("accept-encoding", encoding)];
+        let one = client.get("/text/text-plain/5000", &accept).await.body.to_vec();
+        let two = one.repeat(2);
+        let mut cases = vec![
+            (one.clone(), Some(5000)),
+            // Brotli has no concatenated streams.
+            (two.clone(), (encoding != "br").then_some(10_000)),
+            ([&one, &b"two"[..]].concat(), None),
+            ([&one, &[0][..]].concat(), None),
+        ];
+        let cuts = (1..two.len()).filter(|cut| *cut != one.len());
+        cases.extend(cuts.map(|cut| (two[..cut].to_vec(), None)));
+        if encoding == "zstd" {
+            // pzstd writes a skippable frame before each data frame.
+            let skippable = [0x50, 0x2a, 0x4d, 0x18, 1, 0, 0, 0, 7];
+            cases.push(([&skippable[..], &one].concat().repeat(2), Some(10_000)));
+        }
+        if encoding == "br" {
+            // An empty stream with a window of 1 GiB.
+            cases.push((vec![0x11, 0xde], None));
+        }
+        for (body, length) in cases {
+            let headers = [("content-encoding", encoding)];
+            let answer =
+                server.client().await.request("POST", "/echo", &headers, body.clone()).await;
+            match length {
+                Some(length) => assert_eq!(answer.body.len(), length, "{encoding}: {body:?}"),
+                None => assert!(answer.is_problem(400), "{encoding}: {body:?}"),
+            }
+        }
+    }
+}

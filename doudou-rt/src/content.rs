@@ -5,6 +5,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt};
 use http_body::{Frame, SizeHint};
 use http_body_util::{BodyDataStream, BodyExt};
+use std::fmt;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -20,7 +21,7 @@ pub(crate) const MEMORY_LIMIT: usize = 256 * 1024;
 const READ_SIZE: usize = 64 * 1024;
 
 /// Bytes in memory or in a file. A clone shares them.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) enum Content {
     Memory(Bytes),
     /// Read only with positional reads, so concurrent readers share no cursor.
@@ -28,6 +29,13 @@ pub(crate) enum Content {
         file: Arc<File>,
         size: u64,
     },
+}
+
+impl fmt::Debug for Content {
+    /// Omits the bytes, which may be secret.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes", self.size())
+    }
 }
 
 impl Content {
@@ -94,10 +102,16 @@ impl Content {
 }
 
 /// A byte range of a [`Content`]. A clone starts at the current read position.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) enum Stretch {
     Memory(Bytes),
     File(FileBody),
+}
+
+impl fmt::Debug for Stretch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Stretch").finish_non_exhaustive()
+    }
 }
 
 /// Opens a regular file and returns it with its metadata.
@@ -107,7 +121,10 @@ pub(crate) async fn open(path: &Path) -> io::Result<(Content, std::fs::Metadata)
         let file = File::open(path)?;
         let metadata = file.metadata()?;
         if !metadata.is_file() {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "it isn't a regular file"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "the path isn't a regular file",
+            ));
         }
         Ok((Content::File { file: Arc::new(file), size: metadata.len() }, metadata))
     })

@@ -76,9 +76,9 @@ impl Upload {
 
     /// The file name given by the sender.
     ///
-    /// A received name is sanitized. Directories, control characters, text direction marks, and
-    /// leading and trailing dots and spaces are removed. A name above 255 bytes is cut before its
-    /// extension. The result is `None` if nothing remains. Names aren't unique.
+    /// A received name is sanitized. Directories, control characters, text direction marks and
+    /// leading dots are removed. A name above 255 bytes is cut before its extension. The result is
+    /// `None` if nothing remains. Names aren't unique.
     pub fn file_name(&self) -> Option<&str> {
         self.file_name.as_deref()
     }

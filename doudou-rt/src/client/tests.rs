@@ -93,10 +93,7 @@ fn a_struct_is_a_query() {
     let page = Page { page: 1, size: None, sort: &["a", "b"] };
     let request = get().literal("/page").query("x", &true).query_struct(&page);
     assert_eq!(url(request), "http://localhost:6060/api/page?x=true&page=1&sort=a&sort=b");
-    assert_eq!(
-        refusal(get().query_struct(&[1])),
-        "query: only a struct or a map has names for its values"
-    );
+    assert_eq!(refusal(get().query_struct(&[1])), "query: expected a struct or a map");
 }
 
 #[test]
@@ -169,7 +166,7 @@ fn a_header_that_would_change_is_refused() {
     );
     assert_eq!(
         refusal(get().header("x-a", &["a,b"])),
-        "header `x-a`: `a,b` can't be an element of a header"
+        "header `x-a`: an element of a header list can't be empty or contain a comma"
     );
     assert_eq!(
         refusal(get().header("x-a", "a\nb").header("x a", "1")),

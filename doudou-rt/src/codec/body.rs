@@ -2,7 +2,7 @@
 
 use super::disposition::Disposition;
 use super::pointer::InBody;
-use super::{BodyError, Rejection, strict};
+use super::{BodyError, Rejection, shorten, strict};
 use crate::{Body, BoxError, Problem};
 use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
@@ -177,7 +177,7 @@ pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), Rejection> {
             let detail = format_args!("the content encoding is `{found}`, send none");
             let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(IDENTITY))];
             Err(Rejection::with_headers(
-                Problem::new(415).with_detail(detail),
+                shorten::problem(Problem::new(415).with_detail(detail)),
                 headers.into_iter().collect(),
             ))
         }

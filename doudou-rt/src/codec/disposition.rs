@@ -1,6 +1,7 @@
 //! The `content-disposition` header of responses (RFC 6266) and form parts (RFC 7578). The parser
 //! also reads `content-type`, which has the same syntax.
 
+use super::file_name;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// Characters that RFC 8187 encodes: all except `attr-char`.
@@ -62,10 +63,8 @@ impl Disposition {
     }
 
     /// Returns the [sanitized](file_name::sanitize) file name.
-    pub(crate) fn last_component(&self) -> Option<String> {
-        let name = self.file_name.as_deref()?.rsplit(['/', '\\']).next()?;
-        let name: String = name.chars().filter(|letter| !letter.is_control()).collect();
-        (!matches!(name.trim(), "" | "." | "..")).then_some(name)
+    pub(crate) fn safe_file_name(&self) -> Option<String> {
+        file_name::sanitize(self.file_name.as_deref()?)
     }
 }
 
@@ -176,7 +175,7 @@ mod tests {
             ("a\0b\n", Some("ab")),
         ] {
             let found = Disposition { file_name: Some(sent.to_owned()), ..Disposition::default() };
-            assert_eq!(found.last_component().as_deref(), kept, "{sent:?}");
+            assert_eq!(found.safe_file_name().as_deref(), kept, "{sent:?}");
         }
     }
 

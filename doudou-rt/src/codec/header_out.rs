@@ -44,7 +44,7 @@ pub(crate) fn append(
         return Err("a header can't begin or end with a space".to_owned());
     }
     if in_list && (text.is_empty() || text.contains(',')) {
-        return Err(format!("`{text}` can't be an element of a header"));
+        return Err("an element of a header list can't be empty or contain a comma".to_owned());
     }
     let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| error.to_string())?;
     let value = HeaderValue::from_bytes(text.as_bytes()).map_err(|error| error.to_string())?;

@@ -11,6 +11,7 @@ mod body;
 pub(crate) mod disposition;
 mod download;
 mod events;
+pub(crate) mod file_name;
 pub(crate) mod header_out;
 mod lookup;
 mod multipart;
@@ -19,6 +20,7 @@ mod pointer;
 mod rejection;
 mod reply;
 mod route;
+mod shorten;
 mod strict;
 pub(crate) mod text;
 #[cfg(feature = "garde")]

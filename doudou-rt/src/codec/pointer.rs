@@ -1,12 +1,16 @@
 //! JSON pointers (RFC 6901) for error messages.
 
+use super::shorten;
 use std::fmt;
+
+/// Maximum size of a key in a pointer, in bytes.
+const MAX_KEY: usize = 256;
 
 /// Appends a key or an index to a pointer. A long key is shortened, because every finding below it
 /// repeats it.
 pub(super) fn push(pointer: &mut String, segment: &str) {
     pointer.push('/');
-    for letter in segment.chars() {
+    for letter in shorten::text(segment, MAX_KEY).chars() {
         match letter {
             '~' => pointer.push_str("~0"),
             '/' => pointer.push_str("~1"),

@@ -1,5 +1,6 @@
 //! Rejected requests and their responses.
 
+use super::shorten;
 use crate::{Body, Problem, ProblemType, Response};
 use http::header::{ALLOW, HeaderMap, HeaderValue};
 use http::{Method, StatusCode};
@@ -32,7 +33,7 @@ impl RouteError {
     pub(crate) fn into_response(self) -> Response {
         match self {
             Self::NotFound => {
-                Problem::new(404).with_detail("nothing has this path").into_response()
+                Problem::new(404).with_detail("no route matches this path").into_response()
             }
             Self::Method { allow } => other_methods(false, allow.into()),
             Self::Options { allow } => other_methods(true, allow.into()),
@@ -108,8 +109,9 @@ impl Rejection {
 }
 
 impl From<Problem> for Rejection {
+    /// Shortens `detail` and `errors`, which may quote the request.
     fn from(problem: Problem) -> Self {
-        Self::with_headers(problem, HeaderMap::new())
+        Self::with_headers(shorten::problem(problem), HeaderMap::new())
     }
 }
 
@@ -122,7 +124,7 @@ impl From<RouteError> for Rejection {
 /// Converts the error of a service method. Its problem is sent unchanged.
 #[expect(clippy::needless_pass_by_value, reason = "generated code passes it to `map_err`")]
 pub fn failed<E: ProblemType>(error: E) -> Rejection {
-    error.to_problem().into()
+    Rejection::with_headers(error.to_problem(), HeaderMap::new())
 }
 
 /// A limit that was exceeded while reading a request body.

@@ -14,7 +14,7 @@ impl Download {
         let disposition = text(CONTENT_DISPOSITION).map(Disposition::parse).unwrap_or_default();
         Self {
             source: Source::Stream(body, size),
-            file_name: disposition.last_component(),
+            file_name: disposition.safe_file_name(),
             is_inline: disposition.kind == "inline",
             content_type: text(CONTENT_TYPE).map(str::to_owned),
             etag: text(ETAG).map(str::to_owned),

@@ -8,6 +8,7 @@ use futures_util::StreamExt;
 use tempfile::NamedTempFile;
 
 use super::Download;
+use crate::codec::file_name;
 use crate::config;
 use crate::content::blocking;
 
@@ -40,8 +41,8 @@ impl Download {
             folder if folder.as_os_str().is_empty() => PathBuf::from("."),
             folder => folder.to_owned(),
         };
-        let name = self.file_name().and_then(|name| Path::new(name).file_name());
-        let name = PathBuf::from(name.unwrap_or(UNNAMED.as_ref()));
+        let name = self.file_name().and_then(file_name::sanitize);
+        let name = name.unwrap_or_else(|| UNNAMED.to_owned());
         let mut file = {
             let folder = folder.clone();
             blocking(move || {
@@ -71,11 +72,8 @@ async fn append(mut file: NamedTempFile, bytes: Bytes) -> io::Result<NamedTempFi
 }
 
 /// Renames the file to `name`, or to the first numbered name that is free.
-fn keep(mut file: NamedTempFile, folder: &Path, name: &Path) -> io::Result<PathBuf> {
-    let text = |part: Option<&std::ffi::OsStr>| part.map(|it| it.to_string_lossy().into_owned());
-    let stem = text(name.file_stem()).unwrap_or_default();
-    let extension = text(name.extension()).map(|it| format!(".{it}")).unwrap_or_default();
-    let numbered = (2_u32..).map(|number| PathBuf::from(format!("{stem}-{number}{extension}")));
+fn keep(mut file: NamedTempFile, folder: &Path, name: &str) -> io::Result<PathBuf> {
+    let numbered = (2_u32..).map(|number| file_name::with_suffix(name, &format!("-{number}")));
     for name in std::iter::once(name.to_owned()).chain(numbered) {
         let path = folder.join(name);
         match file.persist_noclobber(&path) {

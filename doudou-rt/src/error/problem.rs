@@ -136,6 +136,10 @@ impl Problem {
         response
     }
 
+    pub(crate) fn extension_mut(&mut self, name: &str) -> Option<&mut Value> {
+        self.extensions.as_mut()?.get_mut(name)
+    }
+
     fn insert(&mut self, name: String, value: Value) {
         self.extensions.get_or_insert_default().insert(name, value);
     }
@@ -213,7 +217,7 @@ impl<'de> Deserialize<'de> for Problem {
 /// The build script implements it for the error enums of `svc.rs`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` can't be sent as the error of a service",
-    label = "no way from this type to problem details",
+    label = "no conversion to problem details",
     note = "declare the enum in svc.rs (or a module of it) and derive `doudou_rt::Problem`, or \
             return `doudou_rt::Result<T>`"
 )]

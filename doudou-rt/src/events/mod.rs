@@ -54,7 +54,7 @@ pub enum StreamError {
     #[error("the stream broke off: {0}")]
     Broken(#[source] BoxError),
     /// The data of an event couldn't be decoded.
-    #[error("an event isn't what was expected: {0}")]
+    #[error("an event couldn't be decoded: {0}")]
     Decode(#[from] serde_json::Error),
 }
 

@@ -71,7 +71,7 @@ where
 }
 
 fn refusal() -> Response<Body> {
-    let detail = "the service has as many requests as it can answer";
+    let detail = "too many concurrent requests; try again later";
     let mut response = Problem::new(503).with_detail(detail).into_response();
     response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
     response

@@ -47,7 +47,7 @@ pub fn download(
                 return Ok(response);
             }
             Verdict::Failed(header) => {
-                let detail = format_args!("the file isn't, or is no longer, what `{header}` wants");
+                let detail = format_args!("the file doesn't satisfy the precondition `{header}`");
                 return Err(Problem::new(412).with_detail(detail).into());
             }
         }
@@ -109,7 +109,7 @@ fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators
 }
 
 fn unsatisfiable(size: u64) -> Result<Response, Rejection> {
-    let detail = format_args!("the file has {size} bytes, the range has none of them");
+    let detail = format_args!("the range is outside the file, which has {size} bytes");
     let mut response = Problem::new(416).with_detail(detail).into_response();
     let headers = [(CONTENT_RANGE, format!("bytes */{size}")), (ACCEPT_RANGES, "bytes".to_owned())];
     for (name, text) in headers {

@@ -14,6 +14,7 @@ use http::header::CONTENT_TYPE;
 use reader::{Head, Reader};
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
+use std::fmt;
 
 const MULTIPART: &str = "multipart/form-data";
 
@@ -51,13 +52,19 @@ pub enum PartKind {
 /// The received parts of a body. Reading a part removes it.
 ///
 /// If a single-valued part is repeated, the last one wins.
-#[derive(Debug)]
 pub struct Multipart {
     /// In order of arrival.
     parts: Vec<(&'static str, Value)>,
 }
 
-#[derive(Debug)]
+impl fmt::Debug for Multipart {
+    /// Omits the values, which may be secret.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Multipart")?;
+        f.debug_list().entries(self.parts.iter().map(|(name, _)| name)).finish()
+    }
+}
+
 enum Value {
     File(Upload),
     Text(String),
@@ -132,7 +139,7 @@ async fn receive(
             return Ok(None);
         }
         let content = spool.finish().await.map_err(|error| Problem::internal(&error))?;
-        let upload = Upload::received(disposition.last_component(), content_type, content);
+        let upload = Upload::received(disposition.safe_file_name(), content_type, content);
         return Ok(Some(Value::File(upload)));
     }
     let mut bytes = Vec::new();

@@ -119,7 +119,7 @@ fn parse(head: &[u8]) -> Result<Head, Rejection> {
     let text = String::from_utf8_lossy(head);
     let mut lines = text.split("\r\n");
     if lines.next().is_some_and(|padding| !padding.trim_matches([' ', '\t']).is_empty()) {
-        return Err(broken(&"something follows a boundary in its line"));
+        return Err(broken(&"unexpected text follows a boundary"));
     }
     let mut head = Head::default();
     for line in lines.filter(|line| !line.is_empty()) {

@@ -123,7 +123,7 @@ async fn a_broken_body_is_a_400_that_says_how() {
         assert_eq!(detail, "the multipart body is broken: it ends before its last boundary");
     }
     let (_, detail) = refused(b"--bc\r\n\r\nx\r\n--b--").await;
-    assert!(detail.ends_with("something follows a boundary in its line"), "{detail}");
+    assert!(detail.ends_with("unexpected text follows a boundary"), "{detail}");
     let (_, detail) = refused(b"--b\r\nheader\r\n\r\nx\r\n--b--").await;
     assert!(detail.ends_with("a header of a part has no colon"), "{detail}");
     let (_, detail) = refused(&[b"--b\r\n".as_slice(), &[b'x'; 20_000]].concat()).await;

@@ -138,7 +138,7 @@ fn a_variant_is_a_string_or_an_object_of_one_entry() {
     refused::<Shape>(
         r#"{"Circle": 1, "Unit": null}"#,
         "",
-        "a second variant, where one is expected",
+        "expected one variant, found a second key",
     );
     refused::<Shape>("7", "", "invalid type: integer `7`, expected enum Shape");
     let unknown = "unknown variant `Star`, expected one of `Point`, `Circle`, `Line`, `Rect`, \

@@ -210,7 +210,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Variants<'_, V> {
         let value = self.visitor.visit_enum(Variant(&mut entries))?;
         match entries.next_key::<IgnoredAny>()? {
             None => Ok(value),
-            Some(IgnoredAny) => Err(A::Error::custom("a second variant, where one is expected")),
+            Some(IgnoredAny) => Err(A::Error::custom("expected one variant, found a second key")),
         }
     }
 }

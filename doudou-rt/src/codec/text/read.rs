@@ -24,7 +24,7 @@ fn wrong(text: &str, wanted: &str) -> TextError {
 }
 
 fn not_one_value(what: &str) -> TextError {
-    TextError::new(format!("one value can't be {what}"))
+    TextError::new(format!("a single parameter can't be read as {what}"))
 }
 
 macro_rules! integers {

@@ -99,8 +99,8 @@ fn a_refusal_says_what_is_wrong() {
     assert_eq!(refusal::<bool>("yes"), "`yes` isn't `true` or `false`");
     assert_eq!(refusal::<char>("ab"), "`ab` isn't one character");
     assert_eq!(refusal::<Order>("up"), "unknown variant `up`, expected `newestFirst` or `oldest`");
-    assert_eq!(refusal::<Vec<u8>>("1"), "one value can't be a list");
-    assert_eq!(refusal::<Page>("1"), "one value can't be a struct");
+    assert_eq!(refusal::<Vec<u8>>("1"), "a single parameter can't be read as a list");
+    assert_eq!(refusal::<Page>("1"), "a single parameter can't be read as a struct");
 }
 
 #[test]

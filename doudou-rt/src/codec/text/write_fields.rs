@@ -27,7 +27,7 @@ impl Writer<'_> {
 }
 
 fn no_fields<T>() -> Result<T, TextError> {
-    Err(TextError::new("only a struct or a map has names for its values"))
+    Err(TextError::new("expected a struct or a map"))
 }
 
 macro_rules! no_fields {

@@ -1,0 +1,38 @@
+//! Safe file names for uploads and downloads.
+
+/// Maximum length of a file name on common file systems, in bytes.
+const MAX_NAME: usize = 255;
+
+/// Maximum length of an extension with its dot, in bytes. A longer one counts as part of the stem.
+const MAX_EXTENSION: usize = 32;
+
+/// Turns an untrusted name into that of a visible file in the current folder. Returns `None` if
+/// nothing remains.
+pub(crate) fn sanitize(name: &str) -> Option<String> {
+    // On Windows, `C:name` leaves the folder.
+    let is_separator = |letter| matches!(letter, '/' | '\\') || (cfg!(windows) && letter == ':');
+    let name = name.rsplit(is_separator).next()?;
+    let name = name.replace(|letter: char| letter.is_control() || is_layout_mark(letter), "");
+    // Hidden files such as `.env.local` configure programs. A caller may trim the name, so a dot
+    // after spaces counts too.
+    let visible = name.trim_start_matches(|letter: char| letter == '.' || letter.is_whitespace());
+    let name = if name.trim_start().starts_with('.') { visible } else { &name };
+    (!visible.is_empty()).then(|| with_suffix(name, ""))
+}
+
+/// Inserts `suffix` before the extension, and shortens the stem to fit [`MAX_NAME`].
+pub(crate) fn with_suffix(name: &str, suffix: &str) -> String {
+    let dot = name.rfind('.').filter(|dot| name.len() - dot <= MAX_EXTENSION);
+    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
+    let end = stem.floor_char_boundary(MAX_NAME - suffix.len() - extension.len());
+    [&stem[..end], suffix, extension].concat()
+}
+
+/// Returns whether an invisible character can disguise a name, for example by reversing it.
+fn is_layout_mark(letter: char) -> bool {
+    matches!(
+        letter,
+        '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}'
+            | '\u{2066}'..='\u{2069}' | '\u{feff}'
+    )
+}

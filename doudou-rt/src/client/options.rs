@@ -3,6 +3,8 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use doudou_cluster::hash::{Fnv1a, GOLDEN};
+
 /// What a call is told beside its parameters.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Options {
@@ -17,25 +19,11 @@ pub(super) struct Options {
 /// A number for a key: the same in every process and for every version of the compiler, so that
 /// all clients agree where a key belongs.
 pub(super) fn number<K: Hash + ?Sized>(key: &K) -> u64 {
-    let mut hasher = Fnv(0xcbf2_9ce4_8422_2325);
+    let mut hasher = Fnv1a::default();
     key.hash(&mut hasher);
-    hasher.finish()
-}
-
-/// FNV-1a, whose bits are then mixed.
-struct Fnv(u64);
-
-impl Hasher for Fnv {
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        }
-    }
-
-    fn finish(&self) -> u64 {
-        let bits = (self.0 ^ (self.0 >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        bits ^ (bits >> 29)
-    }
+    let hash = hasher.finish();
+    let bits = (hash ^ (hash >> 32)).wrapping_mul(GOLDEN);
+    bits ^ (bits >> 29)
 }
 
 #[cfg(test)]

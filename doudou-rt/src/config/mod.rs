@@ -17,7 +17,7 @@ use std::time::Duration;
 pub use dotenv::var;
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
-pub(crate) use parse::{duration, is_host_name, secret_keys};
+pub(crate) use parse::{duration, secret_keys};
 pub use root::{RootPath, RootPathError};
 pub(crate) use setting::{Origin, Setting, cluster_variables, settings};
 use tracing::Level;

@@ -1,16 +1,18 @@
-//! The cluster: who is in it, what each member says about itself, and where services are.
+//! Cluster membership and service discovery.
+//!
+//! The `doudou-cluster` crate does the work. This module re-exports it, and wraps the types that
+//! also take the runtime's settings or a server handle.
 
-mod core;
+mod describe;
 pub mod discover;
-mod handle;
-mod member;
-mod net;
-mod record;
-mod settings;
-#[cfg(test)]
-mod simulator;
-mod wire;
+mod error;
+#[cfg(feature = "etcd")]
+mod etcd;
+mod list;
+mod membership;
+mod node_config;
 
+pub(crate) use describe::{About, describe};
 #[cfg(feature = "srv")]
 pub use discover::Srv;
 pub use discover::{
@@ -18,10 +20,11 @@ pub use discover::{
 };
 #[cfg(feature = "etcd")]
 pub use discover::{Etcd, EtcdError, Registration};
-pub use handle::Registry;
-pub use member::{Event, EventKind, Member, MemberState, Members};
-pub(crate) use net::{About, ClusterMetrics, Node, Plan, describe};
-pub use net::{JoinError, Membership};
-pub use record::{Record, ServedService};
-pub use settings::OnConflict;
-pub(crate) use settings::Seed;
+pub(crate) use doudou_cluster::Seed;
+pub(crate) use doudou_cluster::node::{ClusterMetrics, Node};
+pub use doudou_cluster::{
+    Event, EventKind, Member, MemberState, Members, OnConflict, Record, ServedService,
+};
+pub use error::JoinError;
+pub use membership::{Membership, Registry};
+pub(crate) use node_config::node_config;

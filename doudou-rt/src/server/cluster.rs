@@ -12,7 +12,7 @@ use super::ServeError;
 use crate::config::Mode;
 use crate::manage::Check;
 use crate::registry::{
-    About, ClusterMetrics, JoinError, Membership, Node, Plan, Registry, describe,
+    About, ClusterMetrics, JoinError, Membership, Node, Registry, describe, node_config,
 };
 use crate::{Config, Description};
 
@@ -47,14 +47,14 @@ impl Cluster {
         if config.mode == Mode::Mono && registry.is_none() {
             return Ok(None);
         }
-        let plan = Plan::new(config, Some(address.ip())).map_err(JoinError::from)?;
+        let plan = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
         let manage_port = config.manage_enable.then(|| manage.unwrap_or(address).port());
         let data = data.transpose().map_err(JoinError::Data)?.unwrap_or_default();
         let about = About { data, build_user, build_time };
         let record = describe(config, &plan, services, address.port(), manage_port, about);
         match (config.mode, registry) {
             (Mode::Micro, registry) => {
-                let node = Node::bind(plan, record).await?;
+                let node = Node::bind(plan, record).await.map_err(JoinError::from)?;
                 Ok(Some(Self { node, registry: registry.unwrap_or_default() }))
             }
             (Mode::Mono, registry) => {
@@ -91,12 +91,12 @@ impl Cluster {
 
     /// What the node counts, and what it knows.
     pub(super) fn metrics(&self) -> Result<ClusterMetrics, ServeError> {
-        Ok(self.node.metrics(self.registry.clone())?)
+        Ok(self.node.metrics(self.registry.0.clone())?)
     }
 
     /// Joins.
     pub(super) fn start(self) -> Membership {
-        self.node.start(self.registry)
+        Membership::start(self.node, self.registry)
     }
 }
 

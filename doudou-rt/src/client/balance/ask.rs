@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use doudou_cluster::hash::mix;
+
 use super::node::Node;
 use super::world::World;
 use super::{Shared, Want};
@@ -94,13 +96,6 @@ impl<'a, W: World> Ask<'a, W> {
         }
         node.warmth(|| self.now()).map_or(Standing::Ready, Standing::Warming)
     }
-}
-
-/// Spreads a number evenly over 64 bits, always in the same way: the end of splitmix64.
-pub(super) fn mix(mut number: u64) -> u64 {
-    number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    number ^ (number >> 31)
 }
 
 /// A number from 0 to 1 out of random bits.

@@ -1,7 +1,9 @@
 //! The same key to the same node: nodes have points on a ring, and a key belongs to the node whose
 //! point comes next.
 
-use super::ask::{Ask, Chosen, Standing, mix};
+use doudou_cluster::hash::{GOLDEN, fnv1a, mix};
+
+use super::ask::{Ask, Chosen, Standing};
 use super::snapshot::Entry;
 use super::world::World;
 
@@ -34,7 +36,7 @@ impl Ring {
         let bits = PARTS.max(PARTS_PER_NODE * count).next_power_of_two().trailing_zeros();
         let mut points = Vec::new();
         for (place, (name, weight)) in nodes.enumerate() {
-            let start = hash(name);
+            let start = fnv1a(name.as_bytes());
             let count = (POINTS * weight / most).ceil() as u64;
             let at = |point: u64| mix(start.wrapping_add(point.wrapping_mul(GOLDEN)));
             points.extend((0..count).map(|point| (at(point), place as u32)));
@@ -83,13 +85,4 @@ impl Ring {
         }
         first
     }
-}
-
-/// What multiples of are far apart.
-const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
-
-/// The same number for a name on all machines: FNV-1a.
-fn hash(name: &str) -> u64 {
-    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
-    name.bytes().fold(0xcbf2_9ce4_8422_2325, step)
 }

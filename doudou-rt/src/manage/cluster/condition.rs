@@ -25,7 +25,7 @@ impl Condition {
             MemberState::Alive => Self::Alive,
             MemberState::Suspect => Self::Suspect,
             MemberState::Left => Self::Left,
-            MemberState::Dead => Self::Dead,
+            _ => Self::Dead,
         }
     }
 

@@ -43,6 +43,6 @@ fn class(kind: EventKind) -> &'static str {
         EventKind::Left => "left",
         EventKind::Died => "dead",
         EventKind::Conflicted => "conflict",
-        EventKind::Updated => "update",
+        _ => "update",
     }
 }

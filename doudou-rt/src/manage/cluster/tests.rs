@@ -19,40 +19,26 @@ fn at(seconds: u64) -> SystemTime {
 }
 
 pub(super) fn record(service: &str, port: u16) -> Record {
-    let version = "1.2".to_owned();
-    Record {
-        service: service.to_owned(),
-        services: vec![ServedService { name: service.to_owned(), version }],
-        https: false,
-        host: None,
-        port,
-        manage_port: Some(port),
-        root_path: String::new(),
-        weight: 1,
-        zone: String::new(),
-        draining: false,
-        registered_at: (NOON - 3_700) * 1_000,
-        doudou_version: "0.1.0".to_owned(),
-        rust_version: "1.95.0".to_owned(),
-        build_user: String::new(),
-        build_time: String::new(),
-        data: String::new(),
-    }
+    let mut record = Record::default();
+    record.service = service.to_owned();
+    record.services = vec![ServedService::new(service, "1.2")];
+    record.port = port;
+    record.manage_port = Some(port);
+    record.weight = 1;
+    record.registered_at = (NOON - 3_700) * 1_000;
+    record.doudou_version = "0.1.0".to_owned();
+    record.rust_version = "1.95.0".to_owned();
+    record
 }
 
 pub(super) fn member(name: &str, state: MemberState, record: Record) -> Member {
-    Member {
-        name: name.into(),
-        address: SocketAddr::from(([10, 0, 0, 1], 7_946)),
-        generation: record.registered_at,
-        state,
-        since: at(NOON),
-        record: Some(Arc::new(record)),
-    }
+    let mut member = Member::new(name, SocketAddr::from(([10, 0, 0, 1], 7_946)), at(NOON), record);
+    member.state = state;
+    member
 }
 
 pub(super) fn event(seconds: u64, name: &str, kind: EventKind) -> Event {
-    Event { at: at(seconds), member: name.into(), kind }
+    Event::new(at(seconds), name, kind)
 }
 
 /// The registry of the node `a`.
@@ -106,23 +92,22 @@ async fn ask(manage: &Manage, place: &str, headers: &HeaderMap) -> Response {
 
 #[tokio::test]
 async fn every_member_is_listed_with_what_it_says_about_itself() {
-    let said = Record {
-        host: Some("b.example".to_owned()),
-        https: true,
-        port: 8443,
-        manage_port: Some(9443),
-        root_path: "/api".to_owned(),
-        weight: 7,
-        zone: "eu-1".to_owned(),
-        build_user: "ada".to_owned(),
-        build_time: "2026-11-28T09:00:00Z".to_owned(),
-        data: r#"{"team":"shop","since":2019.10,"on":["call","duty"]}"#.to_owned(),
-        services: [("Shop", "1.2"), ("Stock", "3")]
-            .map(|(name, version)| ServedService { name: name.into(), version: version.into() })
-            .into(),
-        ..record("shops", 0)
-    };
-    let unheard = Member { record: None, ..alive("c") };
+    let mut said = record("shops", 0);
+    said.host = Some("b.example".to_owned());
+    said.https = true;
+    said.port = 8443;
+    said.manage_port = Some(9443);
+    said.root_path = "/api".to_owned();
+    said.weight = 7;
+    said.zone = "eu-1".to_owned();
+    said.build_user = "ada".to_owned();
+    said.build_time = "2026-11-28T09:00:00Z".to_owned();
+    said.data = r#"{"team":"shop","since":2019.10,"on":["call","duty"]}"#.to_owned();
+    said.services = [("Shop", "1.2"), ("Stock", "3")]
+        .map(|(name, version)| ServedService::new(name, version))
+        .into();
+    let mut unheard = alive("c");
+    unheard.record = None;
     let cluster = cluster(vec![alive("a"), member("b", MemberState::Alive, said), unheard], vec![]);
     let html = fragment(&cluster).await;
     let row_b = row(&html, "b");
@@ -187,7 +172,8 @@ async fn columns_that_nobody_fills_are_left_out() {
     for column in ["Zone", "Built", "Data"] {
         assert!(!html.contains(column), "{column}: {html}");
     }
-    let zoned = Record { zone: "eu".to_owned(), ..record("Shop", 80) };
+    let mut zoned = record("Shop", 80);
+    zoned.zone = "eu".to_owned();
     let html =
         fragment(&cluster(vec![alive("a"), member("b", MemberState::Dead, zoned)], vec![])).await;
     assert!(html.contains("<th scope=\"col\">Zone</th>"), "{html}");
@@ -196,7 +182,8 @@ async fn columns_that_nobody_fills_are_left_out() {
 
 #[tokio::test]
 async fn the_states_are_counted_named_and_drawn_in_forms_of_their_own() {
-    let draining = Record { draining: true, ..record("Shop", 80) };
+    let mut draining = record("Shop", 80);
+    draining.draining = true;
     let all = vec![
         alive("a"),
         alive("b"),
@@ -274,23 +261,23 @@ async fn events_are_shown_with_the_newest_first() {
 #[tokio::test]
 async fn nothing_that_a_member_says_is_markup_or_runs() {
     let evil = "\"'><script>alert(1)</script>";
-    let bad = Record {
-        service: evil.to_owned(),
-        services: vec![ServedService { name: evil.to_owned(), version: evil.to_owned() }; 2],
-        host: Some("javascript:alert(1)//".to_owned()),
-        root_path: format!("/{evil}"),
-        zone: evil.to_owned(),
-        doudou_version: evil.to_owned(),
-        rust_version: evil.to_owned(),
-        build_user: evil.to_owned(),
-        build_time: evil.to_owned(),
-        data: format!("{{\"</pre>{evil}\": \"javascript:alert(1)\""),
-        ..record("", 80)
-    };
+    let mut bad = record("", 80);
+    bad.service = evil.to_owned();
+    bad.services = vec![ServedService::new(evil, evil); 2];
+    bad.host = Some("javascript:alert(1)//".to_owned());
+    bad.root_path = format!("/{evil}");
+    bad.zone = evil.to_owned();
+    bad.doudou_version = evil.to_owned();
+    bad.rust_version = evil.to_owned();
+    bad.build_user = evil.to_owned();
+    bad.build_time = evil.to_owned();
+    bad.data = format!("{{\"</pre>{evil}\": \"javascript:alert(1)\"");
+    let mut zoned = bad.clone();
+    zoned.zone = "x".to_owned();
     let all = vec![
         alive("a"),
-        member(evil, MemberState::Alive, bad.clone()),
-        member("javascript:alert(1)", MemberState::Suspect, Record { zone: "x".to_owned(), ..bad }),
+        member(evil, MemberState::Alive, bad),
+        member("javascript:alert(1)", MemberState::Suspect, zoned),
     ];
     let registry = registry(all, vec![event(NOON, evil, EventKind::Joined)]);
     let manage = management(Some(registry), &Config::default());
@@ -330,7 +317,8 @@ async fn a_thousand_members_stay_light_and_in_order() {
 
 #[tokio::test]
 async fn long_data_does_not_make_the_page_long() {
-    let long = Record { data: format!("[{}0]", "0,".repeat(30_000)), ..record("Shop", 80) };
+    let mut long = record("Shop", 80);
+    long.data = format!("[{}0]", "0,".repeat(30_000));
     let cluster = cluster(vec![member("a", MemberState::Alive, long)], vec![]);
     let html = fragment(&cluster).await;
     assert!(

@@ -136,15 +136,21 @@ fn endpoint(name: &str) -> Endpoint {
 }
 
 fn weighing(name: &str, weight: u32) -> Endpoint {
-    Endpoint { weight, ..endpoint(name) }
+    let mut endpoint = endpoint(name);
+    endpoint.weight = weight;
+    endpoint
 }
 
 fn in_state(name: &str, state: EndpointState) -> Endpoint {
-    Endpoint { state, ..endpoint(name) }
+    let mut endpoint = endpoint(name);
+    endpoint.state = state;
+    endpoint
 }
 
 fn in_zone(name: &str, zone: &str) -> Endpoint {
-    Endpoint { zone: zone.into(), ..endpoint(name) }
+    let mut endpoint = endpoint(name);
+    endpoint.zone = zone.into();
+    endpoint
 }
 
 fn numbered(count: usize) -> Vec<Endpoint> {

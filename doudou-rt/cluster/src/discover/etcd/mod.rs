@@ -1,0 +1,333 @@
+//! Endpoints that etcd knows, and telling it of this one.
+
+mod announce;
+mod connection;
+mod follow;
+mod register;
+mod value;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use tokio::runtime;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+pub use register::Registration;
+
+use super::watched::Watched;
+use super::{Discover, Endpoint, Endpoints, base_url};
+use crate::Registry;
+use crate::syntax::redact_url;
+use connection::Connection;
+
+/// The port that etcd is asked on if none is said.
+const PORT: u16 = 2379;
+
+/// An etcd v3 provider. `doudou_rt::registry::Etcd` documents the keys, values and retries.
+#[derive(Clone)]
+pub struct Etcd {
+    settings: Arc<Settings>,
+    connection: Arc<Connection>,
+    watched: Watched,
+}
+
+/// What somebody decided.
+#[derive(Clone)]
+struct Settings {
+    /// URLs.
+    endpoints: Vec<String>,
+    user: Option<(String, String)>,
+    #[cfg(feature = "etcd-tls")]
+    tls: Tls,
+    /// Begins and ends with a slash.
+    prefix: String,
+    lease: Duration,
+}
+
+/// What https needs, as PEM.
+#[cfg(feature = "etcd-tls")]
+#[derive(Clone, Default)]
+struct Tls {
+    authority: String,
+    /// A certificate and its key.
+    identity: Option<(String, String)>,
+}
+
+impl Etcd {
+    /// Creates a provider without connecting. Fails if there is no address or one is invalid.
+    pub fn new<I>(endpoints: I) -> Result<Self, EtcdError>
+    where
+        I: IntoIterator<Item: AsRef<str>>,
+    {
+        let endpoints = endpoints.into_iter().map(|it| address(it.as_ref().trim()));
+        let endpoints = endpoints.collect::<Result<Vec<_>, _>>()?;
+        if endpoints.is_empty() {
+            return Err(EtcdError("there is no address of etcd in the list".to_owned()));
+        }
+        let is_https = |url: &&String| url.starts_with("https:");
+        if !matches!(endpoints.iter().filter(is_https).count(), n if n == 0 || n == endpoints.len())
+        {
+            return Err(EtcdError("some addresses of etcd are https and others aren't".to_owned()));
+        }
+        Ok(Self::with(Settings {
+            endpoints,
+            user: None,
+            #[cfg(feature = "etcd-tls")]
+            tls: Tls::default(),
+            prefix: "/doudou/".to_owned(),
+            lease: Duration::from_secs(5),
+        }))
+    }
+
+    /// Like [`new`](Self::new), for addresses read from a variable. Errors name the variable.
+    pub fn from_variable(variable: &str, endpoints: &[String]) -> Result<Self, EtcdError> {
+        if endpoints.is_empty() {
+            return Err(EtcdError(format!(
+                "{variable} isn't set, it should be the addresses of etcd, like \
+                 `etcd-0:2379,etcd-1:2379`"
+            )));
+        }
+        Self::new(endpoints).map_err(|EtcdError(text)| EtcdError(format!("{variable}: {text}")))
+    }
+
+    /// Returns the user name of the login, if one is set.
+    #[must_use]
+    pub fn user(&self) -> Option<&str> {
+        self.settings.user.as_ref().map(|(user, _)| user.as_str())
+    }
+
+    /// Returns the lease duration.
+    #[must_use]
+    pub fn lease(&self) -> Duration {
+        self.settings.lease
+    }
+
+    /// Sets the login.
+    #[must_use]
+    pub fn with_user(self, user: &str, password: &str) -> Self {
+        let user = Some((user.to_owned(), password.into()));
+        Self::with(Settings { user, ..Arc::unwrap_or_clone(self.settings) })
+    }
+
+    /// Sets the trusted CA certificate (PEM).
+    #[cfg(feature = "etcd-tls")]
+    #[must_use]
+    pub fn with_authority(self, pem: &str) -> Self {
+        let mut settings = Arc::unwrap_or_clone(self.settings);
+        settings.tls.authority = pem.to_owned();
+        Self::with(settings)
+    }
+
+    /// Sets the client certificate and key (PEM).
+    #[cfg(feature = "etcd-tls")]
+    #[must_use]
+    pub fn with_identity(self, certificate: &str, key: &str) -> Self {
+        let mut settings = Arc::unwrap_or_clone(self.settings);
+        settings.tls.identity = Some((certificate.to_owned(), key.into()));
+        Self::with(settings)
+    }
+
+    /// Sets the key prefix.
+    #[must_use]
+    pub fn with_prefix(self, prefix: &str) -> Self {
+        let prefix = match prefix.trim_matches('/') {
+            "" => "/".to_owned(),
+            prefix => format!("/{prefix}/"),
+        };
+        Self::with(Settings { prefix, ..Arc::unwrap_or_clone(self.settings) })
+    }
+
+    /// Sets the lease duration, in whole seconds and at least one.
+    #[must_use]
+    pub fn with_lease(self, lease: Duration) -> Self {
+        let lease = Duration::from_secs(lease.as_secs().max(1));
+        Self::with(Settings { lease, ..Arc::unwrap_or_clone(self.settings) })
+    }
+
+    fn with(settings: Settings) -> Self {
+        let settings = Arc::new(settings);
+        let connection = Arc::new(Connection::new(settings.clone()));
+        Self { settings, connection, watched: Watched::default() }
+    }
+
+    /// Registers the local node of `registry` once `ready` returns `true`, and withdraws it when
+    /// `stopping` completes. Fails outside a tokio runtime.
+    pub fn announce(
+        &self,
+        ready: impl Future<Output = bool> + Send + 'static,
+        stopping: impl Future<Output = ()> + Send + 'static,
+        registry: Registry,
+    ) -> Result<JoinHandle<()>, EtcdError> {
+        let runtime = runtime()?;
+        Ok(runtime.spawn(announce::announce(self.clone(), ready, stopping, registry)))
+    }
+
+    /// Keeps an endpoint registered. Fails on invalid arguments or outside a tokio runtime.
+    pub fn register(
+        &self,
+        service: &str,
+        name: &str,
+        endpoint: &Endpoint,
+    ) -> Result<Registration, EtcdError> {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
+        self.register_since(service, name, endpoint, now)
+    }
+
+    /// Registers a node that started at this time, in milliseconds since 1970.
+    fn register_since(
+        &self,
+        service: &str,
+        name: &str,
+        endpoint: &Endpoint,
+        registered_at: u64,
+    ) -> Result<Registration, EtcdError> {
+        for name in [service, name] {
+            value::check_name(name)
+                .map_err(|reason| EtcdError(format!("the name `{name}` {reason}")))?;
+        }
+        let value = value::write(endpoint, registered_at).map_err(|reason| {
+            EtcdError(format!("the node `{name}` can't be registered: {reason}"))
+        })?;
+        let key = format!("{}{name}", self.settings.keys_of(service));
+        let (connection, lease) = (self.connection.clone(), self.settings.lease);
+        Ok(Registration::begin(&runtime()?, connection, lease, key, value))
+    }
+}
+
+impl Settings {
+    /// Where the keys of a service begin.
+    fn keys_of(&self, service: &str) -> String {
+        format!("{}{}/", self.prefix, service.to_ascii_lowercase())
+    }
+}
+
+/// Is to be called within a tokio runtime: what is new is listened for there. Outside no endpoint
+/// is found, and an error logged.
+impl Discover for Etcd {
+    fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
+        let connection = self.connection.clone();
+        let (lease, keys) = (self.settings.lease, self.settings.keys_of(service));
+        self.watched.watch(service, |service, publisher| {
+            follow::follow(connection, lease, service, keys, publisher)
+        })
+    }
+}
+
+impl fmt::Debug for Etcd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Settings { endpoints, prefix, .. } = &*self.settings;
+        write!(f, "Etcd({prefix} at {})", endpoints.join(", "))
+    }
+}
+
+/// Why etcd can't be used, or wasn't told.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct EtcdError(String);
+
+fn runtime() -> Result<runtime::Handle, EtcdError> {
+    let message = "a node can be registered within a tokio runtime only";
+    runtime::Handle::try_current().map_err(|_| EtcdError(message.to_owned()))
+}
+
+/// Reads the address of a member.
+fn address(text: &str) -> Result<String, EtcdError> {
+    let refuse =
+        |reason: &str| EtcdError(format!("the address `{}` of etcd: {reason}", redact_url(text)));
+    let parsed = if text.contains("://") {
+        base_url::parse(text)
+    } else {
+        base_url::parse(&format!("http://{text}"))
+    };
+    let mut url = parsed.map_err(|reason| refuse(&reason))?;
+    if url.user.is_some() {
+        return Err(refuse("it should be without user and password; there is `with_user`"));
+    }
+    if !url.root_path.is_empty() {
+        return Err(refuse("it should be without a path"));
+    }
+    if url.https && !cfg!(feature = "etcd-tls") {
+        return Err(refuse("https needs the feature `etcd-tls` of doudou-rt"));
+    }
+    url.port.get_or_insert(PORT);
+    Ok(url.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_that_of_a_member() {
+        for (text, kept) in [
+            ("localhost:2379", "http://localhost:2379"),
+            ("http://Etcd/", "http://etcd:2379"),
+            ("[::1]", "http://[::1]:2379"),
+        ] {
+            assert_eq!(address(text).unwrap(), kept);
+        }
+        for (text, told) in [
+            ("", "the address `` of etcd: it isn't a URL"),
+            ("etcd/v3", "the address `etcd/v3` of etcd: it should be without a path"),
+            (
+                "http://root:hunter2@etcd",
+                "the address `http://etcd` of etcd: it should be without user and password; there is \
+                 `with_user`",
+            ),
+            (
+                "unix://etcd",
+                "the address `unix://etcd` of etcd: it should begin with http:// or https://",
+            ),
+        ] {
+            assert_eq!(address(text).unwrap_err().to_string(), told);
+        }
+        let none: [&str; 0] = [];
+        assert!(Etcd::new(none).is_err());
+        if cfg!(feature = "etcd-tls") {
+            assert_eq!(address("https://etcd").unwrap(), "https://etcd:2379");
+            assert_eq!(
+                Etcd::new(["https://a", "b"]).unwrap_err().to_string(),
+                "some addresses of etcd are https and others aren't"
+            );
+        } else {
+            let error = address("https://etcd").unwrap_err().to_string();
+            assert!(error.ends_with("https needs the feature `etcd-tls` of doudou-rt"), "{error}");
+        }
+    }
+
+    #[test]
+    fn keys_begin_with_the_prefix_and_the_service_in_lower_case() {
+        let etcd = Etcd::new(["a"]).unwrap();
+        assert_eq!(etcd.settings.keys_of("Usersvc"), "/doudou/usersvc/");
+        for (prefix, keys) in [("a/b", "/a/b/x/"), ("/a/", "/a/x/"), ("", "/x/")] {
+            assert_eq!(etcd.clone().with_prefix(prefix).settings.keys_of("X"), keys);
+        }
+    }
+
+    #[tokio::test]
+    async fn what_cannot_be_registered_is_refused_at_once() {
+        let etcd = Etcd::new(["127.0.0.1:1"]).unwrap();
+        let refusal = |service: &str, name: &str, base_url: &str| {
+            etcd.register(service, name, &Endpoint::new(base_url)).unwrap_err().to_string()
+        };
+        assert_eq!(
+            refusal("users", "a/b", "http://a"),
+            "the name `a/b` must be 1 to 255 bytes without slashes and control characters"
+        );
+        assert!(refusal("", "a", "http://a").contains("must be 1 to 255 bytes"));
+        assert_eq!(
+            refusal("users", "a", "a:1"),
+            "the node `a` can't be registered: it should begin with http:// or https://"
+        );
+        assert!(refusal("users", "a", "http://u:hunter2@a").ends_with("without user and password"));
+    }
+
+    #[test]
+    fn a_password_is_not_shown() {
+        let etcd = Etcd::new(["a", "b:1"]).unwrap().with_user("root", "hunter2");
+        assert_eq!(format!("{etcd:?}"), "Etcd(/doudou/ at http://a:2379, http://b:1)");
+    }
+}

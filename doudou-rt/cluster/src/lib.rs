@@ -1,0 +1,40 @@
+//! Gossip membership and service discovery for doudou.
+//!
+//! Services use this crate through `doudou_rt::registry`, which configures it from the `GDD_*`
+//! variables. Each layer uses only the layers listed below it:
+//!
+//! | module | job | feature |
+//! |---|---|---|
+//! | `discover` | finds endpoints through gossip, lists, DNS or etcd | `runtime` |
+//! | `node` | runs the protocol on tokio sockets | `runtime` |
+//! | `protocol` | the SWIM state machine and its wire format, without I/O or a clock | |
+//!
+//! All log targets start with `doudou_rt::registry`. Operators name them in log filters, so they
+//! are fixed strings that do not follow the module paths.
+
+#![cfg_attr(
+    not(feature = "runtime"),
+    allow(dead_code, reason = "only the simulator drives the protocol in this configuration")
+)]
+
+#[cfg(feature = "runtime")]
+pub mod discover;
+mod endpoint;
+pub mod hash;
+#[cfg(feature = "runtime")]
+pub mod node;
+mod protocol;
+#[cfg(test)]
+mod simulator;
+pub mod syntax;
+
+#[cfg(feature = "srv")]
+pub use discover::Srv;
+#[cfg(feature = "runtime")]
+pub use discover::{Discover, Dns, ListError, NameError, StaticList};
+pub use endpoint::{Endpoint, EndpointState, Endpoints};
+#[cfg(feature = "runtime")]
+pub use node::Registry;
+pub use protocol::member::{Event, EventKind, Member, MemberState, Members};
+pub use protocol::record::{Record, ServedService};
+pub use protocol::settings::{AddressFilter, InvalidSeed, OnConflict, Seed, Settings, Timing};

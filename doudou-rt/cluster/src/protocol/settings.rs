@@ -1,0 +1,237 @@
+//! What a node of a cluster goes by.
+
+use std::fmt;
+use std::net::{IpAddr, Ipv6Addr};
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::syntax::is_host_name;
+
+/// Everything that a node decides by, read from `GDD_MEM_*` once.
+#[derive(Clone)]
+pub struct Settings {
+    /// `GDD_MEM_NAME`: at most 63 bytes.
+    pub name: Arc<str>,
+    /// `GDD_MEM_CLUSTER`: nodes with another label aren't heard.
+    pub cluster: String,
+    /// `GDD_MEM_SECRET_KEY`: the first seals, all open. Without one nothing is encrypted.
+    pub keys: Vec<[u8; 32]>,
+    /// `GDD_MEM_CIDRS_ALLOWED`: who is heard; empty means everybody.
+    pub allowed: AddressFilter,
+    /// `GDD_MEM_SEED`, without what turns out to be this node.
+    pub seeds: Vec<Seed>,
+    /// `GDD_MEM_ON_CONFLICT`.
+    pub on_conflict: OnConflict,
+    /// Protocol intervals and counts.
+    pub timing: Timing,
+    /// `GDD_MEM_UDP_BUFFER`: the largest datagram, in bytes.
+    pub datagram: usize,
+    /// `GDD_MEM_MAX_MEMBERS`: more aren't taken in.
+    pub max_members: usize,
+}
+
+/// Shows the number of keys, never the keys themselves.
+impl fmt::Debug for Settings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Settings")
+            .field("name", &self.name)
+            .field("cluster", &self.cluster)
+            .field("keys", &self.keys.len())
+            .field("seeds", &self.seeds)
+            .field("timing", &self.timing)
+            .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+impl Settings {
+    /// Returns LAN settings without keys.
+    pub(crate) fn for_test(name: &str, cluster: &str, seeds: Vec<Seed>) -> Self {
+        Self {
+            name: name.into(),
+            cluster: cluster.to_owned(),
+            keys: Vec::new(),
+            allowed: AddressFilter::default(),
+            seeds,
+            on_conflict: OnConflict::Fail,
+            timing: Timing::LAN,
+            datagram: 1232,
+            max_members: 10_000,
+        }
+    }
+}
+
+/// Decides which peer addresses are accepted. The default accepts all.
+#[derive(Clone, Default)]
+pub struct AddressFilter(Option<Arc<dyn Fn(IpAddr) -> bool + Send + Sync>>);
+
+impl AddressFilter {
+    /// Accepts the addresses for which `allows` returns `true`.
+    pub fn new(allows: impl Fn(IpAddr) -> bool + Send + Sync + 'static) -> Self {
+        Self(Some(Arc::new(allows)))
+    }
+
+    pub(crate) fn allows(&self, ip: IpAddr) -> bool {
+        self.0.as_ref().is_none_or(|allows| allows(ip))
+    }
+}
+
+impl fmt::Debug for AddressFilter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AddressFilter").finish_non_exhaustive()
+    }
+}
+
+/// A node to join, whose addresses are looked up at every attempt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Seed {
+    /// Host name or IP address.
+    pub host: String,
+    /// Gossip port.
+    pub port: u16,
+}
+
+impl Seed {
+    /// The port of a seed that doesn't name one: go-doudou's.
+    pub const PORT: u16 = 56_199;
+}
+
+/// Reads `host`, `host:port`, and IPv6 addresses, in brackets if a port follows.
+impl FromStr for Seed {
+    type Err = InvalidSeed;
+
+    fn from_str(text: &str) -> Result<Self, InvalidSeed> {
+        if let Ok(address) = text.parse::<IpAddr>() {
+            return Ok(Self { host: address.to_string(), port: Self::PORT });
+        }
+        let bracketed = text.strip_prefix('[').and_then(|rest| rest.split_once(']'));
+        let (host, port) = match bracketed {
+            Some((host, port)) => {
+                let host: Ipv6Addr = host.parse().map_err(|_| InvalidSeed)?;
+                (host.to_string(), port)
+            }
+            None => {
+                let (host, port) = text.split_at(text.find(':').unwrap_or(text.len()));
+                let is_address = host.parse::<IpAddr>().is_ok();
+                if !is_address && !is_host_name(host) {
+                    return Err(InvalidSeed);
+                }
+                (host.to_owned(), port)
+            }
+        };
+        let port = match port.strip_prefix(':') {
+            Some(port) => port.parse().ok().filter(|port| *port > 0).ok_or(InvalidSeed)?,
+            None if port.is_empty() => Self::PORT,
+            None => return Err(InvalidSeed),
+        };
+        Ok(Self { host, port })
+    }
+}
+
+/// The text isn't a seed.
+#[derive(Debug, PartialEq, Eq)]
+pub struct InvalidSeed;
+
+/// What a node does when a node that is alive has its name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum OnConflict {
+    /// It keeps trying, and says so: it is no member as long as the other is.
+    #[default]
+    Fail,
+    /// It takes a name with a suffix.
+    Suffix,
+}
+
+/// The times and counts of the protocol. The profile gives the defaults, variables of their own
+/// win.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Timing {
+    /// Time between probes.
+    pub probe_interval: Duration,
+    /// Timeout of a direct probe; after it, other nodes probe the target indirectly.
+    pub probe_timeout: Duration,
+    /// Number of nodes that probe indirectly.
+    pub indirect_checks: usize,
+    /// A suspect is dead this × max(1, log10 n) × the probe interval after the ping that it didn't
+    /// answer.
+    pub suspicion_mult: u32,
+    /// News are passed on this × ⌈log10(5(n − 1))⌉ times.
+    pub retransmit_mult: u32,
+    /// Number of peers contacted in each gossip round.
+    pub gossip_nodes: usize,
+    /// Time between gossip rounds.
+    pub gossip_interval: Duration,
+    /// Zero: never.
+    pub sync_interval: Duration,
+    /// How long a dead member stays listed.
+    pub dead_timeout: Duration,
+    /// Within this a node gets the name of another that is silent, but doesn't seem dead. Zero:
+    /// never.
+    pub reclaim_timeout: Duration,
+    /// For a whole exchange over TCP.
+    pub tcp_timeout: Duration,
+    /// Between the news that this node drains and its leave.
+    pub drain: Duration,
+}
+
+impl Timing {
+    /// Notices a death within seconds.
+    pub const LAN: Self = Self {
+        probe_interval: Duration::from_secs(1),
+        probe_timeout: Duration::from_millis(500),
+        indirect_checks: 3,
+        suspicion_mult: 4,
+        retransmit_mult: 4,
+        gossip_nodes: 3,
+        gossip_interval: Duration::from_millis(200),
+        sync_interval: Duration::from_secs(5),
+        dead_timeout: Duration::from_secs(30),
+        reclaim_timeout: Duration::from_secs(3),
+        tcp_timeout: Duration::from_secs(10),
+        drain: Duration::from_secs(1),
+    };
+
+    /// As go-doudou has it: notices a death within a minute or two.
+    pub const WAN: Self = Self {
+        probe_interval: Duration::from_secs(5),
+        probe_timeout: Duration::from_secs(3),
+        suspicion_mult: 6,
+        gossip_nodes: 4,
+        gossip_interval: Duration::from_millis(500),
+        tcp_timeout: Duration::from_secs(30),
+        ..Self::LAN
+    };
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn seed(text: &str) -> Option<(String, u16)> {
+        text.parse().ok().map(|Seed { host, port }| (host, port))
+    }
+
+    #[test]
+    fn debug_output_hides_the_keys() {
+        let settings = Settings { keys: vec![[171; 32]], ..Settings::for_test("a", "", vec![]) };
+        assert!(!format!("{settings:?}").contains("171"));
+    }
+
+    #[test]
+    fn a_seed_is_a_host_with_a_port_or_without() {
+        for (text, host, port) in [
+            ("node-1", "node-1", 56_199),
+            ("node-1.svc.local.:1", "node-1.svc.local.", 1),
+            ("10.0.0.1:80", "10.0.0.1", 80),
+            ("::1", "::1", 56_199),
+            ("[::1]", "::1", 56_199),
+            ("[2001:db8::1]:80", "2001:db8::1", 80),
+        ] {
+            assert_eq!(seed(text), Some((host.to_owned(), port)), "{text}");
+        }
+        for wrong in ["", ":80", "a:", "a:0", "a:x", "a:1:2", "[::1", "[::1]80", "[a]:1", "a b"] {
+            assert_eq!(seed(wrong), None, "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! What the node of a program says of itself.
+
+use std::time::SystemTime;
+
+use doudou_cluster::node::NodeConfig;
+use doudou_cluster::{Record, ServedService};
+
+use super::node_config::weight;
+use crate::{Config, Description, manage};
+
+/// What a program says of itself that its settings don't.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct About {
+    /// JSON, or nothing.
+    pub(crate) data: String,
+    pub(crate) build_user: String,
+    pub(crate) build_time: String,
+}
+
+/// The record of a node that serves these services on these ports; without services it only calls.
+pub(crate) fn describe(
+    config: &Config,
+    node: &NodeConfig,
+    services: &[Description],
+    port: u16,
+    manage_port: Option<u16>,
+    about: About,
+) -> Record {
+    let names: Vec<&str> = services.iter().map(|service| service.name).collect();
+    let service = match &*config.service_name {
+        "" => names.join(", "),
+        name => name.to_owned(),
+    };
+    let served =
+        services.iter().map(|service| ServedService::new(service.name, &manage::version(service)));
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let mut record = Record::default();
+    record.service = service;
+    record.services = served.collect();
+    record.https = !services.is_empty() && !config.tls_cert.as_os_str().is_empty();
+    record.host = node.host().map(str::to_owned);
+    record.port = port;
+    record.manage_port = manage_port;
+    record.root_path = config.route_root_path.as_str().to_owned();
+    record.weight = weight(config);
+    record.zone = config.mem_zone.clone();
+    record.registered_at = now.as_millis().try_into().unwrap_or(u64::MAX);
+    record.doudou_version = manage::DOUDOU.to_owned();
+    record.rust_version = manage::RUST.to_owned();
+    record.build_user = about.build_user;
+    record.build_time = about.build_time;
+    record.data = about.data;
+    record
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const USERS: Description = Description {
+        name: "Users",
+        routes: &[],
+        openapi: Some(r#"{"info":{"title":"Users","version":"1.2"}}"#),
+        peer: false,
+    };
+
+    fn record(config: &Config, services: &[Description]) -> Record {
+        let node = super::super::node_config(config, None).unwrap();
+        describe(config, &node, services, 6060, Some(6061), About::default())
+    }
+
+    #[test]
+    fn a_record_says_what_the_settings_and_the_documents_say() {
+        let config = Config {
+            route_root_path: "/api".parse().unwrap(),
+            tls_cert: "x".into(),
+            mem_host: "node-1".to_owned(),
+            mem_zone: "a".to_owned(),
+            weight: 7,
+            ..Config::default()
+        };
+        let record = record(&config, &[USERS]);
+        let address = "10.0.0.1:7946".parse().unwrap();
+        assert_eq!(record.base_url(address).as_deref(), Some("https://node-1:6060/api"));
+        assert_eq!(record.manage_url(address).as_deref(), Some("https://node-1:6061/api"));
+        assert_eq!((record.weight, &*record.zone), (7, "a"));
+        assert_eq!(record.services, [ServedService::new("Users", "1.2")]);
+    }
+
+    #[test]
+    fn the_names_of_the_services_stand_in_for_that_of_the_service() {
+        let posts = Description { name: "Posts", ..USERS };
+        let config = Config { mem_host: "10.0.0.1".to_owned(), ..Config::default() };
+        assert_eq!(record(&config, &[USERS, posts]).service, "Users, Posts");
+        let config = Config { service_name: "shop".to_owned(), ..config };
+        let record = record(&config, &[USERS, posts]);
+        assert_eq!(record.service, "shop");
+        assert!(record.serves("shop") && record.serves("posts"));
+        let url = record.base_url("10.0.0.1:1".parse().unwrap());
+        assert_eq!(url.as_deref(), Some("http://10.0.0.1:6060"));
+    }
+}

@@ -1,7 +1,11 @@
 //! Generates what the golden cases stand for, so that it is compiled.
 
+#[path = "tests/numbers/mod.rs"]
+mod numbers;
 #[path = "cases/options.rs"]
 mod options;
+#[path = "tests/limits/random_types.rs"]
+mod random_types;
 
 use std::path::Path;
 
@@ -15,5 +19,22 @@ fn main() -> std::io::Result<()> {
             options::builder(&cases, &name).compile(format!("{name}/svc.rs"));
         }
     }
-    Ok(())
+    limits()
+}
+
+/// Generates the services of the test program `limits`.
+fn limits() -> std::io::Result<()> {
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    doudou_build::configure().root(tests).module("crate::svc").compile("limits/svc.rs");
+
+    let out = std::path::PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
+    std::fs::create_dir_all(out.join("random"))?;
+    std::fs::write(out.join("random/types.rs"), random_types::source())?;
+    let builder =
+        doudou_build::configure().root(out).module("crate::properties::svc").client(false);
+    // `compile` would make cargo watch the file that was just written, and rebuild every time.
+    builder
+        .try_compile("random/types.rs")
+        .map(drop)
+        .map_err(|error| std::io::Error::other(error.to_string()))
 }

@@ -156,6 +156,7 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
         push_argument(service, param, code);
     }
     push_send(service, method, code);
+    super::shapes::push_call_limit(service, method, code);
     code.dedent();
     code.push("}");
 }

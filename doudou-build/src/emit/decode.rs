@@ -19,7 +19,7 @@ fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
     let sound = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
     match param.place {
-        Place::Body if sound => Some("::doudou_rt::codec::from_json(&bytes)?".to_owned()),
+        Place::Body if sound => Some(super::shapes::read_body(service, &param.ty.ty, "bytes")),
         Place::Path if sound => {
             Some(format!("::doudou_rt::codec::path({:?}, captures[0])?", param.wire))
         }
@@ -157,7 +157,7 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
     push_signature(service, method, "decode", &arguments, params, code);
     let (pairs, single): (Vec<&Param>, Vec<&Param>) =
         params.iter().partition(|param| matches!(param.place, Place::Query | Place::Form));
-    single.iter().for_each(|param| push_single(param, &names, code));
+    single.iter().for_each(|param| push_single(service, param, &names, code));
     push_pairs(&pairs, &names, code);
     push_end(service, method, params, code);
 }
@@ -183,13 +183,13 @@ impl Names {
 }
 
 /// Decodes a parameter that stands alone.
-fn push_single(param: &Param, names: &Names, code: &mut Code) {
+fn push_single(service: &Service, param: &Param, names: &Names, code: &mut Code) {
     let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
     let Names { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => format!("::doudou_rt::codec::path({wire:?}, {ident})?"),
         Place::QueryFields => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
-        Place::Body => format!("::doudou_rt::codec::from_json(&{bytes})?"),
+        Place::Body => super::shapes::read_body(service, &param.ty.ty, bytes),
         Place::Text => format!("::doudou_rt::codec::from_text({bytes})?"),
         Place::Bytes if param.ty.ty == Type::Bytes => bytes.clone(),
         Place::Bytes => format!("{bytes}.into()"),
@@ -299,7 +299,10 @@ fn push_form(service: &Service, method: &Method, params: &[&Param], code: &mut C
         let text = match form_part(service, param) {
             FormPart::File("upload") => format!("{form}.upload({wire:?})?"),
             FormPart::File(read) => format!("{form}.{read}({wire:?})"),
-            FormPart::Json(read) => format!("{form}.{read}({wire:?})?"),
+            FormPart::Json(read) => {
+                let form = super::shapes::checked_form(service, &param.ty.ty, &form, wire);
+                format!("{form}.{read}({wire:?})?")
+            }
             FormPart::Text => {
                 let read = if is_list(param) { "texts" } else { "text" };
                 decoded(param, &format!("{form}.{read}({wire:?})"))

@@ -6,11 +6,11 @@ use crate::model::{ErrorDef, ErrorVariant, Service};
 
 pub(super) fn emit(service: &Service, code: &mut Code) {
     for error in &service.errors {
-        push_error(error, code);
+        push_error(service, error, code);
     }
 }
 
-fn push_error(error: &ErrorDef, code: &mut Code) {
+fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
     lines!(
         code,
         "
@@ -31,13 +31,13 @@ fn push_error(error: &ErrorDef, code: &mut Code) {
     );
     if let [only] = &error.variants[..] {
         lines!(code, "if problem.code() == Some({:?}) {{", only.code);
-        push_read(only, code);
+        push_read(service, only, code);
         code.push("}");
     } else {
         code.push("match problem.code() {");
         for variant in &error.variants {
             lines!(code, "Some({:?}) => {{", variant.code);
-            push_read(variant, code);
+            push_read(service, variant, code);
             code.push("}");
         }
         code.push("_ => {}\n}");
@@ -70,7 +70,7 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
 }
 
 /// Makes the variant out of the members of a problem, when they are there.
-fn push_read(variant: &ErrorVariant, code: &mut Code) {
+fn push_read(service: &Service, variant: &ErrorVariant, code: &mut Code) {
     let ident = &variant.ident;
     if variant.fields.is_empty() {
         let braces = if variant.braces { " {}" } else { "" };
@@ -80,7 +80,7 @@ fn push_read(variant: &ErrorVariant, code: &mut Code) {
     let names: Vec<&str> = variant.fields.iter().map(|field| &*field.ident).collect();
     let some: Vec<String> = names.iter().map(|name| format!("Some({name})")).collect();
     let reads: Vec<String> =
-        variant.fields.iter().map(|field| format!("problem.get({:?})", field.wire)).collect();
+        variant.fields.iter().map(|field| super::shapes::read_member(service, field)).collect();
     let (some, reads) = match some.len() {
         1 => (some.concat(), reads.concat()),
         _ => (format!("({})", some.join(", ")), format!("({})", reads.join(", "))),

@@ -8,6 +8,7 @@ mod mock;
 mod openapi;
 mod rules;
 mod server;
+mod shapes;
 
 use std::collections::BTreeMap;
 
@@ -100,6 +101,7 @@ pub(crate) fn rust(
         server::emit(service, products, &mut code);
     }
     errors::emit(service, &mut code);
+    shapes::emit(service, &mut code);
     if products.client {
         client::emit(service, products, &mut code);
     }

@@ -3,6 +3,7 @@
 //! Every name that goes over the wire is computed here, once; the emitters only read.
 
 pub(crate) mod annotation;
+pub(crate) mod buffering;
 pub(crate) mod names;
 mod path;
 mod rules;
@@ -43,6 +44,8 @@ pub struct Service {
     pub types: Vec<TypeDef>,
     /// The error types of the methods, in the order in which the methods reach them.
     pub errors: Vec<ErrorDef>,
+    /// For each of `types`, whether decoding it needs the work limit.
+    pub(crate) costly_types: Vec<bool>,
 }
 
 impl Service {

@@ -96,15 +96,17 @@ pub(crate) fn parse(
             methods,
             types: Vec::new(),
             errors: Vec::new(),
+            costly_types: Vec::new(),
         });
     }
     types.finish_names();
     let Types { modules, mut defs, errors, ruled, .. } = types;
     defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled);
+    let costly_types = crate::model::buffering::costly_types(&defs);
     Ok(Parsed {
         sources: modules.sources,
         diagnostics: modules.diagnostics,
         broken: modules.broken,
-        service: service.map(|service| Service { types: defs, errors, ..service }),
+        service: service.map(|service| Service { types: defs, errors, costly_types, ..service }),
     })
 }

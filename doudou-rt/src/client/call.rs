@@ -2,6 +2,7 @@
 
 use super::exchange::{self, Extent};
 use super::{Answer, ClientError, Request};
+use crate::codec::Shape;
 use crate::{Problem, ProblemType};
 use std::fmt;
 use std::hash::Hash;
@@ -25,6 +26,7 @@ pub(super) type Exchange =
 #[must_use = "a call does nothing until it is awaited"]
 pub struct Call<T, E> {
     state: State,
+    shape: Option<&'static Shape>,
     read: fn(Answer) -> Result<T, ClientError<E>>,
 }
 
@@ -40,7 +42,7 @@ impl<T, E> Call<T, E> {
         extent: Extent,
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
-        Self { state: State::Waiting(Some(request), extent), read }
+        Self { state: State::Waiting(Some(request), extent), shape: None, read }
     }
 
     /// How long the call may take, as [`Request::timeout`] says it.
@@ -56,6 +58,12 @@ impl<T, E> Call<T, E> {
     /// Whether the call may be carried out twice, as [`Request::idempotent`] says it.
     pub fn idempotent(self, idempotent: bool) -> Self {
         self.change(|request| request.idempotent(idempotent))
+    }
+
+    /// Decodes the response under the work limit. For generated code.
+    #[doc(hidden)]
+    pub fn limit_work(self, shape: &'static Shape) -> Self {
+        Self { shape: Some(shape), ..self }
     }
 
     fn change(mut self, change: impl FnOnce(Request) -> Request) -> Self {
@@ -77,7 +85,10 @@ impl<T, E: ProblemType> Future for Call<T, E> {
             }
         }
         let State::Running(exchange) = &mut self.state else { return Poll::Pending };
-        let answer = ready!(exchange.as_mut().poll(context));
+        let mut answer = ready!(exchange.as_mut().poll(context));
+        if let Ok(answer) = &mut answer {
+            answer.shape = self.shape;
+        }
         Poll::Ready(answer.map_err(ClientError::typed).and_then(self.read))
     }
 }

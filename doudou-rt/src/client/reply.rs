@@ -1,7 +1,7 @@
 //! The answer of a service to a call.
 
 use super::ClientError;
-use crate::codec::text;
+use crate::codec::{Shape, shape, text};
 use crate::{Body, Download, EventStream};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue};
@@ -20,6 +20,8 @@ pub struct Answer {
     /// The headers of the answer.
     pub headers: HeaderMap,
     content: Content,
+    /// Set if the content is decoded under the work limit.
+    pub(super) shape: Option<&'static Shape>,
 }
 
 #[derive(Debug)]
@@ -30,11 +32,11 @@ enum Content {
 
 impl Answer {
     pub(super) fn whole(status: StatusCode, headers: HeaderMap, bytes: Bytes) -> Self {
-        Self { status, headers, content: Content::Whole(bytes) }
+        Self { status, headers, content: Content::Whole(bytes), shape: None }
     }
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
-        Self { status, headers, content: Content::Stream(body) }
+        Self { status, headers, content: Content::Stream(body), shape: None }
     }
 
     /// Reads the JSON that the answer is.
@@ -47,7 +49,7 @@ impl Answer {
             Content::Whole(bytes) => &bytes[..],
             Content::Stream(_) => &[],
         };
-        serde_json::from_slice(bytes).map_err(|source| self.wrong(source))
+        shape::decode(bytes, self.shape).map_err(|source| self.wrong(source))
     }
 
     /// Reads a header. An `Option` may be absent, a list takes all lines and what stands between
@@ -88,10 +90,11 @@ impl Answer {
             let wrong = Error::custom(format_args!("it is `{found}`, not `{EVENTS}`"));
             return Err(self.wrong(wrong));
         }
-        Ok(EventStream::received(match self.content {
+        let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
             Content::Stream(body) => body,
-        }))
+        };
+        Ok(EventStream::received(body, self.shape))
     }
 
     fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {

@@ -2,7 +2,7 @@
 
 use super::disposition::Disposition;
 use super::pointer::InBody;
-use super::{BodyError, Rejection, shorten, strict};
+use super::{BodyError, Rejection, Shape, shorten, strict};
 use crate::{Body, BoxError, Problem};
 use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
@@ -99,6 +99,16 @@ pub fn read(
 /// 400, with a JSON pointer, if the body is empty or isn't a `T`.
 pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     strict::read(bytes).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
+}
+
+/// Like [`from_json`], for a type that needs the work limit.
+///
+/// # Errors
+///
+/// Also 400 if the body exceeds the work limit.
+pub fn from_json_limited<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Result<T, Rejection> {
+    shape.check(bytes).map_err(|error| not_json(bytes, &error, ""))?;
+    from_json(bytes)
 }
 
 /// Reads a text.

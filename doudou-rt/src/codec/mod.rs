@@ -20,6 +20,7 @@ mod pointer;
 mod rejection;
 mod reply;
 mod route;
+pub(crate) mod shape;
 mod shorten;
 mod strict;
 pub(crate) mod text;
@@ -31,7 +32,7 @@ pub use ::bytes::Bytes;
 #[doc(hidden)]
 pub use authenticate::{admit, authenticate, known};
 #[doc(hidden)]
-pub use body::{BodyKind, form_pairs, from_json, from_text, read};
+pub use body::{BodyKind, form_pairs, from_json, from_json_limited, from_text, read};
 #[doc(hidden)]
 pub use download::download;
 #[doc(hidden)]
@@ -52,6 +53,8 @@ pub use rejection::{BodyError, Rejection, RouteError};
 pub use reply::{answer, answer_empty, empty, reply};
 #[doc(hidden)]
 pub use route::canonical;
+#[doc(hidden)]
+pub use shape::{Shape, member_limited};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
 pub use valid::{Findings, Name, Names};

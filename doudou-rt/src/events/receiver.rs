@@ -2,6 +2,7 @@
 
 use super::parser::{Event, Parser};
 use super::{EventStream, StreamError};
+use crate::codec::shape::{Shape, decode};
 use crate::{Body, BoxError, Problem};
 use futures_util::stream;
 use http_body_util::BodyExt;
@@ -40,12 +41,12 @@ fn error(data: &str) -> StreamError {
 }
 
 impl<T: DeserializeOwned> EventStream<T> {
-    /// Creates a stream from a response body.
-    pub(crate) fn received(body: Body) -> Self {
+    /// Creates a stream from a response body. With a `shape`, each event has a work limit.
+    pub(crate) fn received(body: Body, shape: Option<&'static Shape>) -> Self {
         let receiver = Receiver { body, parser: Parser::default() };
-        Self::of(stream::unfold(receiver, async |mut receiver| {
+        Self::of(stream::unfold(receiver, move |mut receiver| async move {
             let item = match receiver.next().await.transpose()? {
-                Ok(data) => serde_json::from_str(&data).map_err(StreamError::Decode),
+                Ok(data) => decode(data.as_bytes(), shape).map_err(StreamError::Decode),
                 Err(error) => Err(error),
             };
             Some((item, receiver))

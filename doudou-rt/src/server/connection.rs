@@ -33,7 +33,7 @@ use super::socket::Socket;
 use super::tls::Tls;
 use super::worker::Gate;
 use super::{Incoming, Stack, framing};
-use crate::codec::{Failure, Miss};
+use crate::codec::{Rejection, RouteError};
 use crate::layer::{Current, Front, ID_NAME, Watch, X_REQUEST_ID};
 use crate::manage::{Health, Manage};
 use crate::{BoxError, Config, Peer, Problem};
@@ -252,7 +252,7 @@ fn answer<S: Stack>(
         let root = &shared.config.route_root_path;
         let refusal = framing::refusal(&request);
         let refused = refusal.is_some();
-        let mut outcome = Outcome::Failed(Miss::NotFound.into());
+        let mut outcome = Outcome::Failed(RouteError::NotFound.into());
         if let Some(problem) = refusal {
             connection.activity.leave_unread();
             outcome = Outcome::Failed(problem.into());
@@ -348,7 +348,7 @@ enum Outcome<B> {
     Service(Response<B>),
     /// The response of the management.
     Ours(Response<crate::Body>),
-    Failed(Failure),
+    Failed(Rejection),
 }
 
 /// The path of a request, kept for the log while the service has the request.
@@ -372,7 +372,7 @@ impl Settle<'_> {
         &self,
         done: Result<Result<T, E>, Panic>,
         request: &Current,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, Rejection> {
         match done {
             Ok(Ok(value)) => Ok(value),
             Ok(Err(error)) => Err(self.fail(request, "a layer failed", &error.into())),
@@ -382,7 +382,7 @@ impl Settle<'_> {
 
     /// Logs a failure, and answers 500 without its text.
     #[cold]
-    fn fail(&self, request: &Current, what: &str, error: &(impl Display + ?Sized)) -> Failure {
+    fn fail(&self, request: &Current, what: &str, error: &(impl Display + ?Sized)) -> Rejection {
         let Self { method, path } = self;
         tracing::error!(
             request_id = request.request_id(),

@@ -5,7 +5,7 @@ mod reader;
 use super::body::{check_encoding, content_type, unsupported};
 use super::disposition::Disposition;
 use super::parameter::{invalid, missing, not_utf8, refuse};
-use super::{Place, Rejection, strict};
+use super::{Place, Rejection, Shape, strict};
 use crate::content::Spool;
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
@@ -192,6 +192,19 @@ impl Multipart {
             Value::Text(text) => Some(Cow::Owned(text)),
             Value::File(_) | Value::Json(_) => None,
         })
+    }
+
+    /// Checks a JSON part against the work limit before it is read.
+    ///
+    /// # Errors
+    ///
+    /// 400 if the part is malformed or exceeds the limit.
+    pub fn limit_work(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
+        if let Some((_, Value::Json(bytes))) = self.parts.iter().rfind(|(found, _)| *found == name)
+        {
+            shape.check(bytes).map_err(|error| invalid(Place::Part, name, &error.to_string()))?;
+        }
+        Ok(self)
     }
 
     /// Reads a required JSON part.

@@ -1,0 +1,83 @@
+//! A work limit for JSON that serde would decode in more than linear time or memory.
+//!
+//! serde buffers an untagged enum or a flattened field and may read the buffer several times. In a
+//! recursive type, this multiplies with each level. A deserializer can neither observe nor stop
+//! that work. So the generator describes such types as [`Shape`]s, and the cost of a document is
+//! estimated before serde sees it.
+
+mod cost;
+mod node;
+
+use crate::Problem;
+use serde::de::{DeserializeOwned, Error};
+
+/// The structure of a type, as far as it determines the cost of decoding.
+#[non_exhaustive]
+pub enum Shape {
+    /// A type without nested values.
+    Scalar,
+    /// A type that reads any JSON value once.
+    Any,
+    /// An `Option`.
+    Optional(&'static Self),
+    /// A newtype.
+    Newtype(&'static Self),
+    /// A list of elements.
+    List(&'static Self),
+    /// A map with values of this shape.
+    Map(&'static Self),
+    /// A struct: its named fields and its flattened fields.
+    Struct(&'static [Member], &'static [&'static Self]),
+    /// A struct variant of an untagged enum. Unlike a struct, it isn't read from an array.
+    ObjectOnly(&'static Self),
+    /// An externally tagged enum.
+    External(&'static [Member]),
+    /// An internally tagged enum: the key of the tag, and the variants.
+    Internal(&'static str, &'static [Member]),
+    /// An adjacently tagged enum: the keys of the tag and the content, and the variants.
+    Adjacent(&'static str, &'static str, &'static [Member]),
+    /// An untagged enum.
+    Untagged(&'static [&'static Self]),
+}
+
+/// A field or variant: its name and aliases, and its shape. Without names, it matches any name.
+type Member = (&'static [&'static str], &'static Shape);
+
+impl Shape {
+    /// Fails if decoding `json` could exceed the work limit.
+    ///
+    /// Malformed JSON fails too, because serde would decode everything before the syntax error.
+    pub(crate) fn check(&self, json: &[u8]) -> Result<(), serde_json::Error> {
+        cost::check(self, &serde_json::from_slice(json)?, json.len() as u64).map_err(Error::custom)
+    }
+}
+
+impl std::fmt::Debug for Shape {
+    /// Omits the content, which is usually cyclic.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Shape(..)")
+    }
+}
+
+/// Like [`Problem::get`], but returns `None` if the member exceeds the work limit.
+pub fn member_limited<T: DeserializeOwned>(
+    problem: &Problem,
+    name: &str,
+    shape: &Shape,
+) -> Option<T> {
+    let value: serde_json::Value = problem.get(name)?;
+    shape.check(value.to_string().as_bytes()).ok()?;
+    T::deserialize(value).ok()
+}
+
+/// Decodes JSON that a client received. With a `shape`, the work limit applies.
+#[cfg(any(feature = "client", test))]
+pub(crate) fn decode<T: DeserializeOwned>(
+    json: &[u8],
+    shape: Option<&Shape>,
+) -> serde_json::Result<T> {
+    if let Some(shape) = shape {
+        shape.check(json)?;
+    }
+    serde_json::from_slice(json)
+}

@@ -35,7 +35,8 @@ pub mod syntax {
     pub use crate::model::names::{closest, ident_text};
     pub use crate::parse::attributes::docs;
     pub use crate::parse::cfg::hold;
-    pub use crate::parse::contract::{Finding, check, strip_attributes};
+    pub use crate::parse::contract::{check, strip_attributes};
+    pub use crate::parse::finding::Finding;
     pub use crate::parse::modules::{ItemId, ModuleId, Modules, Resolved, encoding, segments_of};
     pub use crate::source::{Sources, Unreadable};
     pub use crate::write::write_if_changed;

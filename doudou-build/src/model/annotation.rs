@@ -1,14 +1,14 @@
-//! The annotations that mean something to clients and servers themselves.
+//! The annotations that generated clients and the runtime interpret.
 
 use super::Method;
 
-/// How long a call of the method may take, in milliseconds.
+/// Key of the annotation that limits the duration of a call.
 const TIMEOUT: &str = "timeout";
 
-/// Whether a call of the method may be carried out twice.
+/// Key of the annotation that marks a method as safe to retry.
 const IDEMPOTENT: &str = "idempotent";
 
-/// What should stand there instead of this value.
+/// Describes the expected value if `value` is invalid for `key`.
 pub(crate) fn refusal(key: &str, value: &str) -> Option<&'static str> {
     match key {
         TIMEOUT if millis(value).is_none() => {
@@ -20,12 +20,12 @@ pub(crate) fn refusal(key: &str, value: &str) -> Option<&'static str> {
 }
 
 impl Method {
-    /// How long a call may take, in milliseconds, if it is said.
+    /// Returns the annotated call timeout in milliseconds.
     pub(crate) fn timeout(&self) -> Option<u64> {
         millis(self.annotation(TIMEOUT)?)
     }
 
-    /// Whether a call may be carried out twice, if it is said.
+    /// Returns the value of the `idempotent` annotation.
     pub(crate) fn idempotent(&self) -> Option<bool> {
         flag(self.annotation(IDEMPOTENT)?)
     }

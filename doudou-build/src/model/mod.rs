@@ -1,6 +1,6 @@
-//! The checked service as plain data: routes, parameters, types and errors, with their places.
+//! The checked service as plain data: routes, parameters, types and errors, with source spans.
 //!
-//! Every name that goes over the wire is computed here, once; the emitters only read.
+//! Wire names are computed once and stored here, so all emitters agree on them.
 
 pub(crate) mod annotation;
 pub(crate) mod buffering;
@@ -28,9 +28,9 @@ pub struct Service {
     pub name: String,
     /// The trait in the user's crate: `crate::svc::Usersvc`.
     pub rust: String,
-    /// Where the trait's name stands.
+    /// Span of the trait's name.
     pub span: Span,
-    /// Where the whole trait stands.
+    /// Span of the whole trait.
     pub extent: Span,
     /// The trait's doc comment.
     pub docs: String,
@@ -40,28 +40,28 @@ pub struct Service {
     pub package: Package,
     /// The methods, in the order of the trait.
     pub methods: Vec<Method>,
-    /// The types on the wire, in the order in which the methods reach them.
+    /// The request and response types, in order of first use.
     pub types: Vec<TypeDef>,
-    /// The error types of the methods, in the order in which the methods reach them.
+    /// The error types, in order of first use.
     pub errors: Vec<ErrorDef>,
     /// For each of `types`, whether decoding it needs the work limit.
     pub(crate) costly_types: Vec<bool>,
 }
 
 impl Service {
-    /// The type behind an id.
+    /// Returns the definition of a type.
     #[must_use]
     pub fn type_def(&self, id: TypeId) -> &TypeDef {
         &self.types[id.0]
     }
 
-    /// Whether a value is written as one text in a path, a query or a header.
+    /// Whether the type is a scalar: one string in a path, query or header.
     #[must_use]
     pub fn is_text(&self, ty: &Type) -> bool {
         types::is_text(ty, &self.types)
     }
 
-    /// Whether a part of a multipart form is JSON, and not one text, several texts or files.
+    /// Whether a multipart parameter of this type is sent as JSON rather than as text or files.
     #[must_use]
     pub fn is_json_part(&self, ty: &Type) -> bool {
         match ty {
@@ -70,7 +70,7 @@ impl Service {
         }
     }
 
-    /// Whether the rules of garde say something about a value of this type, wherever it stands.
+    /// Whether the type, or a type nested in it, has validation rules.
     #[must_use]
     pub fn has_rules(&self, ty: &Type) -> bool {
         let mut ruled = false;
@@ -78,29 +78,28 @@ impl Service {
         ruled
     }
 
-    /// Whether something in it is deprecated, so that generated code may use what others
-    /// shouldn't.
+    /// Whether any method or type is deprecated.
     #[must_use]
     pub fn is_deprecated(&self) -> bool {
         self.methods.iter().any(|method| method.deprecated)
             || self.types.iter().any(|ty| ty.deprecated)
     }
 
-    /// The type of the callers that the methods want to know, if they do.
+    /// Returns the principal type `P` if any method takes a `Context<P>`.
     #[must_use]
     pub fn caller(&self) -> Option<&str> {
         let mut callers = self.methods.iter().filter_map(|method| method.context.as_deref());
         callers.find(|caller| *caller != "()")
     }
 
-    /// Whether a caller must say who they are, for any of the methods.
+    /// Whether any method requires authentication.
     #[must_use]
     pub fn is_secured(&self) -> bool {
         self.methods.iter().any(|method| !method.security.is_empty())
     }
 }
 
-/// What the manifest of the user's package says of it.
+/// Metadata from the manifest of the user's package.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Package {
@@ -120,53 +119,51 @@ pub struct Package {
 pub struct Method {
     /// The name, which is the `operationId` too.
     pub name: String,
-    /// The name in the text of Rust code: `r#match`.
+    /// The name as a Rust identifier, such as `r#match`.
     pub ident: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
     /// The doc comment.
     pub docs: String,
-    /// The summary that was given; otherwise it is the beginning of the doc comment.
+    /// The value of `#[summary]`. Without it, the first paragraph of the doc comment is used.
     pub summary: Option<String>,
     /// The tags, the service's name when none was given.
     pub tags: Vec<String>,
-    /// Whether the document is silent about it.
+    /// Whether the method is omitted from the OpenAPI document.
     pub hidden: bool,
     /// Whether it carries `#[deprecated]`.
     pub deprecated: bool,
-    /// The verb of HTTP.
+    /// The HTTP method.
     pub verb: Verb,
     /// The path.
     pub path: PathTemplate,
-    /// Where the route was written, or the name that it follows from.
+    /// Span of the route attribute's path, or of the method name if there is no attribute.
     pub route_span: Span,
-    /// The principal's type in generated code when the method takes a `Context`: `()` when
-    /// nobody has to say who they are.
+    /// The principal type if the method takes a `Context`; `()` for a plain `Context`.
     pub context: Option<String>,
-    /// The parameters behind `&self` and the context.
+    /// The parameters, excluding `&self` and the context.
     pub params: Vec<Param>,
-    /// The status of a success.
+    /// The HTTP status of a successful response.
     pub status: u16,
-    /// What a success carries; `None` is `()`.
+    /// The success type; `None` for `()`.
     pub output: Option<TypeRef>,
     /// The error type: an index into [`Service::errors`], `None` is `doudou_rt::Error`.
     pub error: Option<usize>,
-    /// The ways in which a caller can say who they are, any of which is enough; none when
-    /// everybody may call.
+    /// The accepted authentication schemes. Any one is enough; empty if the method is public.
     pub security: Vec<Scheme>,
-    /// The roles, any of which the caller must have; none when every caller may call.
+    /// The accepted roles. Any one is enough; empty if no role is required.
     pub roles: Vec<String>,
-    /// Keys and values for layers.
+    /// The `#[annotation]` pairs, which middleware can read from the route.
     pub annotations: Vec<(String, String)>,
 }
 
 impl Method {
-    /// The parameters that are taken from one place.
+    /// Returns the parameters in one location.
     pub fn params_in(&self, place: Place) -> impl Iterator<Item = &Param> {
         self.params.iter().filter(move |param| param.place == place)
     }
 
-    /// The result, when its fields are headers of the answer.
+    /// Returns the result type if it is a struct with response headers.
     #[must_use]
     pub fn reply<'a>(&self, service: &'a Service) -> Option<&'a Reply> {
         let Some(TypeRef { ty: Type::Named(id), .. }) = self.output else { return None };
@@ -177,7 +174,7 @@ impl Method {
     }
 }
 
-/// A way in which a caller says who they are.
+/// An authentication scheme.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Scheme {
@@ -185,16 +182,16 @@ pub enum Scheme {
     Basic,
     /// A token (RFC 6750).
     Bearer,
-    /// A key.
+    /// An API key.
     ApiKey {
-        /// Where it stands: `header`, `query` or `cookie`.
+        /// The key's location: `header`, `query` or `cookie`.
         place: &'static str,
-        /// The name of the header, of the key of the query or of the cookie.
+        /// The name of the header, query parameter or cookie.
         name: String,
     },
 }
 
-/// A verb of HTTP.
+/// An HTTP method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Verb {
     /// `GET`, which answers `HEAD` too.
@@ -212,7 +209,7 @@ pub enum Verb {
 }
 
 impl Verb {
-    /// Every verb, with the name of the attribute that asks for it.
+    /// All methods with the names of their route attributes.
     pub(crate) const ALL: [(&'static str, Self); 6] = [
         ("get", Self::Get),
         ("post", Self::Post),
@@ -222,12 +219,12 @@ impl Verb {
         ("head", Self::Head),
     ];
 
-    /// The verb that an attribute's name asks for.
+    /// Returns the method for a route attribute such as `get`.
     pub(crate) fn from_attribute(name: &str) -> Option<Self> {
         Self::ALL.iter().find(|(attribute, _)| *attribute == name).map(|(_, verb)| *verb)
     }
 
-    /// The verb as it stands in a request.
+    /// Returns the upper-case method name.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -253,36 +250,36 @@ impl Verb {
 pub struct Param {
     /// The name in Rust, without `r#`.
     pub name: String,
-    /// The name in the text of Rust code.
+    /// The name as a Rust identifier, including any `r#`.
     pub ident: String,
     /// The name on the wire.
     pub wire: String,
-    /// Where the parameter stands.
+    /// Span of the name.
     pub span: Span,
     /// The doc comment.
     pub docs: String,
-    /// Where the value is taken from.
+    /// The parameter's location in the request.
     pub place: Place,
     /// The type.
     pub ty: TypeRef,
-    /// What holds for the value.
+    /// The validation rules.
     pub rules: Rules,
-    /// The most bytes that its body or its part of a form may have.
+    /// Maximum size of the body or multipart part, in bytes.
     pub limit: Option<u64>,
-    /// A value to show.
+    /// The value of `#[example]`.
     pub example: Option<serde_json::Value>,
     /// Whether it carries `#[deprecated]`.
     pub deprecated: bool,
 }
 
-/// Where a parameter's value is taken from.
+/// The location of a parameter in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
     /// A segment of the path.
     Path,
     /// The query.
     Query,
-    /// A struct, each of its fields a key of the query.
+    /// A struct whose fields are query parameters.
     QueryFields,
     /// A header.
     Header,
@@ -292,9 +289,9 @@ pub enum Place {
     Form,
     /// The JSON body.
     Body,
-    /// The body, a text.
+    /// A plain-text body.
     Text,
-    /// The body, bytes.
+    /// A binary body.
     Bytes,
     /// A part of a multipart form.
     Part,
@@ -304,21 +301,21 @@ pub enum Place {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ErrorDef {
-    /// Its name: `UserError`.
+    /// The enum's name, such as `UserError`.
     pub name: String,
     /// The type in the user's crate.
     pub rust: String,
     /// The doc comment.
     pub docs: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
-    /// The variants that go over the wire, in order.
+    /// The variants that have a `#[status]`, in declaration order.
     pub variants: Vec<ErrorVariant>,
-    /// Whether it has variants without a status: those answer 500 and tell the caller nothing.
+    /// Whether any variant lacks a `#[status]`. Such variants are sent as a 500 without details.
     pub has_internal: bool,
 }
 
-/// A variant of an error enum that goes over the wire.
+/// An error variant that is sent to the client as problem details.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ErrorVariant {
@@ -326,15 +323,15 @@ pub struct ErrorVariant {
     pub ident: String,
     /// The name of its schema: `UserErrorNotFound`.
     pub schema: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
     /// The member `code` of the problem.
     pub code: String,
-    /// The status of the answer.
+    /// The HTTP status of the response.
     pub status: u16,
     /// The doc comment.
     pub docs: String,
-    /// Whether it is written with braces; it has no fields otherwise.
+    /// Whether this is a struct variant rather than a unit variant.
     pub braces: bool,
     /// The fields: members of the problem.
     pub fields: Vec<Field>,

@@ -1,6 +1,6 @@
-//! How names are written: in Rust, on the wire, and the one that was probably meant.
+//! Case conversion and spelling suggestions.
 
-/// How names of parameters are written on the wire.
+/// The case of parameter names on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Case {
     /// `pageNo`
@@ -11,7 +11,7 @@ pub enum Case {
 }
 
 impl Case {
-    /// The name on the wire of what Rust calls `name`, in snake case.
+    /// Converts a snake-case Rust name to this case.
     #[must_use]
     pub fn apply(self, name: &str) -> String {
         match self {
@@ -21,7 +21,7 @@ impl Case {
     }
 }
 
-/// `page_no` → `pageNo`. Leading underscores stay away.
+/// Converts `page_no` to `pageNo`. Leading underscores are dropped.
 #[must_use]
 pub fn lower_camel(name: &str) -> String {
     let mut words = name.split('_').filter(|word| !word.is_empty());
@@ -54,7 +54,7 @@ fn push_capitalised(out: &mut String, word: &str) {
     out.push_str(chars.as_str());
 }
 
-/// The candidate that was probably meant: at most a third of its letters differ.
+/// Returns the most similar candidate, if at most a third of its characters differ.
 pub fn closest<'a>(
     written: &str,
     candidates: impl IntoIterator<Item = &'a str>,
@@ -67,8 +67,7 @@ pub fn closest<'a>(
         .map(|(_, candidate)| candidate)
 }
 
-/// How many letters must be added, taken away, replaced or swapped with their neighbour
-/// (the optimal string alignment distance).
+/// Returns the optimal string alignment distance between two strings.
 fn distance(a: &str, b: &str) -> usize {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];

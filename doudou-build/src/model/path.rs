@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Range;
 
-/// A path whose segments are fixed texts or parameters.
+/// A path made of literal segments and parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PathTemplate {
     /// The segments between the slashes; `/` has none.
@@ -13,13 +13,13 @@ pub struct PathTemplate {
 /// One segment of a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Segment {
-    /// A text that stands as it is.
+    /// A literal segment, percent-encoded.
     Literal(String),
-    /// A value that is named.
+    /// A named parameter.
     Param(String),
 }
 
-/// Why a text is no path, and the bytes of it that are to blame.
+/// A syntax error in a path, with the byte range that caused it.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct PathProblem {
     pub(crate) message: String,
@@ -27,7 +27,7 @@ pub(crate) struct PathProblem {
 }
 
 impl PathTemplate {
-    /// A path of fixed texts.
+    /// Builds a path from literal segments, percent-encoding them.
     pub(crate) fn literal<S: Into<String>>(segments: impl IntoIterator<Item = S>) -> Self {
         let segments = segments.into_iter().map(|text| Segment::Literal(text.into())).collect();
         Self { segments }
@@ -37,7 +37,7 @@ impl PathTemplate {
     pub(crate) fn parse(text: &str) -> Result<Self, PathProblem> {
         let problem = |message: String, range| Err(PathProblem { message, range });
         if !text.starts_with('/') {
-            return problem("a path starts with `/`".into(), 0..text.len());
+            return problem("a path must start with `/`".into(), 0..text.len());
         }
         let mut template = Self { segments: Vec::new() };
         let mut at = 1;
@@ -55,10 +55,10 @@ impl PathTemplate {
             }
             if let Some(name) = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
                 if !is_name(name) {
-                    return problem(format!("`{name}` is no name of a parameter"), range);
+                    return problem(format!("`{name}` isn't a valid parameter name"), range);
                 }
                 if template.params().any(|other| other == name) {
-                    return problem(format!("`{{{name}}}` stands in the path twice"), range);
+                    return problem(format!("`{{{name}}}` appears in the path twice"), range);
                 }
                 template.segments.push(Segment::Param(name.to_owned()));
                 continue;
@@ -70,7 +70,7 @@ impl PathTemplate {
                 Ok(text) => template.segments.push(Segment::Literal(text)),
                 Err((at, bad)) => {
                     let start = range.start + at;
-                    let message = format!("`{bad}` can't stand in a path");
+                    let message = format!("`{bad}` isn't allowed in a path");
                     return problem(message, start..start + bad.len_utf8());
                 }
             }
@@ -86,7 +86,7 @@ impl PathTemplate {
         })
     }
 
-    /// The same path with other names for its parameters.
+    /// Renames the parameters for which `rename` returns a name.
     pub(crate) fn renamed(self, rename: impl Fn(&str) -> Option<String>) -> Self {
         let segments = self.segments.into_iter().map(|segment| match segment {
             Segment::Param(name) => Segment::Param(rename(&name).unwrap_or(name)),
@@ -95,7 +95,7 @@ impl PathTemplate {
         Self { segments: segments.collect() }
     }
 
-    /// Whether no request can tell the two apart: the same texts in the same places.
+    /// Whether both templates match the same paths.
     pub(crate) fn collides_with(&self, other: &Self) -> bool {
         self.segments.len() == other.segments.len()
             && self.segments.iter().zip(&other.segments).all(|pair| match pair {
@@ -123,8 +123,8 @@ fn is_name(name: &str) -> bool {
         && name.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-')
 }
 
-/// A segment as requests have it in their canonical form (RFC 3986 §6.2.2): encoded where it must
-/// be, and nowhere else. Otherwise the place of what can't stand in a path.
+/// Returns the canonical percent-encoding of a segment (RFC 3986 §6.2.2), or the first invalid
+/// character and its offset.
 fn canonical(segment: &str) -> Result<String, (usize, char)> {
     let mut text = String::with_capacity(segment.len());
     let mut chars = segment.char_indices();
@@ -142,7 +142,7 @@ fn canonical(segment: &str) -> Result<String, (usize, char)> {
             c.encode_utf8(&mut [0; 4]).bytes().for_each(|byte| push_byte(byte, &mut text));
         }
     }
-    // A client leaves these out of a path before it sends it (RFC 3986 §5.2.4).
+    // Clients remove dot segments before sending (RFC 3986 §5.2.4).
     if text == "." || text == ".." { Err((0, '.')) } else { Ok(text) }
 }
 
@@ -153,7 +153,7 @@ fn push_byte(byte: u8, text: &mut String) {
     }
 }
 
-/// What RFC 3986 lets stand in a segment as it is (`pchar`, without percent-encoding).
+/// Whether a segment may contain the character unencoded (RFC 3986, `pchar`).
 fn is_path_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-._~!$&'()*+,;=:@".contains(c)
 }

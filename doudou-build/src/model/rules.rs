@@ -1,4 +1,4 @@
-//! What holds for a value beyond its type: the rules of garde, as they are enforced and described.
+//! Validation rules from `#[garde(…)]`.
 
 use crate::diagnostics::Span;
 
@@ -13,13 +13,13 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// Whether an `Option` must hold something.
+    /// Whether the rules reject `None`.
     #[must_use]
     pub fn is_required(&self) -> bool {
         self.all.iter().any(|rule| rule.kind == RuleKind::Required)
     }
 
-    /// Whether a text must have something in it.
+    /// Whether the rules reject an empty string.
     #[must_use]
     pub fn refuse_empty_text(&self) -> bool {
         let refuses = |rule: &Rule| match &rule.kind {
@@ -33,7 +33,7 @@ impl Rules {
         self.all.iter().any(refuses)
     }
 
-    /// Whether a list must have something in it.
+    /// Whether the rules reject an empty list.
     #[must_use]
     pub fn refuse_empty(&self) -> bool {
         let refuses = |rule: &Rule| {
@@ -43,63 +43,63 @@ impl Rules {
     }
 }
 
-/// A rule of garde.
+/// A garde validation rule.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Rule {
-    /// Its name: `length`.
+    /// The rule's name, such as `length`.
     pub name: String,
-    /// Its arguments as they are written: `chars, min = 1`.
+    /// The source text of the arguments, such as `chars, min = 1`.
     pub arguments: String,
-    /// Where it stands.
+    /// Span of the name.
     pub span: Span,
-    /// What it asks for.
+    /// The parsed constraint.
     pub kind: RuleKind,
 }
 
-/// What a rule asks for.
+/// The constraint that a rule imposes.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum RuleKind {
     /// A length between two bounds.
     Length {
-        /// What is counted.
+        /// The unit of the bounds.
         unit: LengthUnit,
-        /// The least length.
+        /// The inclusive minimum.
         min: Option<u64>,
-        /// The greatest length.
+        /// The inclusive maximum.
         max: Option<u64>,
     },
-    /// A number between two bounds, as they are written.
+    /// A number between two bounds.
     Range {
-        /// The least number.
+        /// The inclusive minimum.
         min: Option<serde_json::Number>,
-        /// The greatest number.
+        /// The inclusive maximum.
         max: Option<serde_json::Number>,
     },
-    /// A text that a regular expression finds something in, as ECMA-262 writes it; `None` when it
-    /// can't be seen, or when ECMA-262 would find something else.
+    /// A regular expression in ECMA-262 syntax. `None` if the pattern is not a literal or has no
+    /// equivalent in that syntax.
     Pattern(Option<String>),
-    /// A text of a format of JSON Schema: `email`, `uri`, `ipv4`, `ipv6`; `ip` is either of the
-    /// last two.
+    /// A JSON Schema string format: `email`, `uri`, `ipv4` or `ipv6`; `ip` is either of the last
+    /// two.
     Format(&'static str),
-    /// A text that contains another.
+    /// A required substring.
     Contains(String),
-    /// A text that begins with another.
+    /// A required prefix.
     Prefix(String),
-    /// A text that ends with another.
+    /// A required suffix.
     Suffix(String),
-    /// A text of ASCII characters.
+    /// An ASCII-only string.
     Ascii,
-    /// An `Option` that holds something.
+    /// An `Option` that must be `Some`.
     Required,
-    /// Rules for each item of a list.
+    /// Rules for each item of a list, or for the value of an `Option`.
     Inner(Vec<Rule>),
-    /// Enforced, and only to be told in words.
+    /// A rule without a JSON Schema equivalent. It is enforced and mentioned in the description.
     Other,
 }
 
-/// What a length counts.
+/// The unit of a length rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LengthUnit {
@@ -107,6 +107,6 @@ pub enum LengthUnit {
     Items,
     /// Characters (Unicode scalar values), as JSON Schema counts.
     Chars,
-    /// Bytes, graphemes or UTF-16 units of a text: JSON Schema has no word for them.
+    /// Bytes, graphemes or UTF-16 units, which JSON Schema cannot express.
     Other(&'static str),
 }

@@ -1,62 +1,62 @@
-//! The types that go over the wire, as serde writes and reads them.
+//! Request and response types, as serde serializes them.
 
 use serde_json::Value;
 
 use super::Rules;
 use crate::diagnostics::Span;
 
-/// The number of a type in [`Service::types`](super::Service::types).
+/// An index into [`Service::types`](super::Service::types).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct TypeId(pub(crate) usize);
 
-/// A type as a method or a field uses it.
+/// A use of a type in a method signature or field.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct TypeRef {
-    /// What it is on the wire.
+    /// The wire representation.
     pub ty: Type,
-    /// The type in the text of Rust code, with absolute paths.
+    /// The type as generated code spells it.
     pub rust: String,
-    /// Where it stands.
+    /// Span of the type.
     pub span: Span,
 }
 
-/// What a value is on the wire.
+/// The wire representation of a value.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Type {
     /// A boolean.
     Bool,
-    /// A whole number.
+    /// An integer.
     Integer(Integer),
-    /// A floating-point number of so many bits.
+    /// A floating-point number with its width in bits.
     Float(u16),
     /// One character.
     Char,
-    /// A text.
+    /// A string.
     String,
-    /// A value or `null`; the only thing that may be absent.
+    /// A value that may be `null` or absent.
     Option(Box<Self>),
     /// A list; with a length when that is fixed.
     List(Box<Self>, Option<usize>),
-    /// An object whose keys are free: the type of its keys, and that of its values.
+    /// A map with its key and value types.
     Map(Box<Self>, Box<Self>),
     /// One of the service's own types.
     Named(TypeId),
     /// A type of another crate.
     Extern(ExternType),
-    /// Bytes as they are: the whole body of a request.
+    /// A binary request body.
     Bytes,
-    /// A file that comes with a form.
+    /// A file in a multipart form.
     Upload,
-    /// A file that is the answer.
+    /// A file response.
     Download,
-    /// Server-sent events, each of this type: the answer.
+    /// A stream of server-sent events with its event type.
     Events(Box<Self>),
 }
 
 impl Type {
-    /// Calls a function with each declared type that this one names, keys of maps included.
+    /// Calls `found` for each declared type in this type, including map keys.
     pub fn each_named(&self, found: &mut impl FnMut(TypeId)) {
         match self {
             Self::Option(inner) | Self::List(inner, _) | Self::Events(inner) => {
@@ -72,7 +72,7 @@ impl Type {
     }
 }
 
-/// Whether a value is written as one text.
+/// Whether the type is a scalar that can be parsed from a single string.
 pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
     match ty {
         Type::Bool | Type::Integer(_) | Type::Float(_) | Type::Char | Type::String => true,
@@ -86,7 +86,7 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
     }
 }
 
-/// The range of a whole number.
+/// An integer type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Integer {
     /// 8, 16, 32, 64 or 128.
@@ -100,20 +100,20 @@ pub struct Integer {
 /// The schema of a type that is declared in another crate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternType {
-    /// Its name without the path, for the names of generics: `DateTime`.
+    /// The type's name without its path, used in the schema names of generics.
     pub(crate) name: String,
     /// `string`, `integer`, `number`, `boolean`, `array` or `object`; `None` is any value.
     pub(crate) kind: Option<&'static str>,
     /// OpenAPI's `format`: `date-time`, `uuid`, …
     pub(crate) format: Option<String>,
-    /// A regular expression that finds something in every text.
+    /// A regular expression that every value matches.
     pub(crate) pattern: Option<String>,
-    /// The whole schema, when a kind and a format don't tell; `Err` says what is wrong with it.
+    /// A complete schema that replaces the fields above, or the reason it is invalid.
     pub(crate) schema: Option<Box<Result<Value, String>>>,
 }
 
 impl ExternType {
-    /// The names of JSON Schema for the types of values.
+    /// The JSON Schema type names.
     pub(crate) const KINDS: [&'static str; 6] =
         ["string", "integer", "number", "boolean", "array", "object"];
 
@@ -127,13 +127,13 @@ impl ExternType {
         Self::of(None)
     }
 
-    /// A text.
+    /// A string.
     #[must_use]
     pub const fn string() -> Self {
         Self::of(Some("string"))
     }
 
-    /// A whole number.
+    /// An integer.
     #[must_use]
     pub const fn integer() -> Self {
         Self::of(Some("integer"))
@@ -151,16 +151,15 @@ impl ExternType {
         Self::of(Some("boolean"))
     }
 
-    /// An object with free keys.
+    /// An object with arbitrary keys.
     #[must_use]
     pub const fn object() -> Self {
         Self::of(Some("object"))
     }
 
-    /// A schema in the text of JSON, for what the others can't say. It stands in the document as
-    /// it is, whatever the document's version.
+    /// A complete schema, given as JSON. It is copied unchanged into either OpenAPI version.
     ///
-    /// A text that is no JSON object is reported where the type is used.
+    /// An invalid schema is reported where the type is used.
     #[must_use]
     pub fn schema(json: &str) -> Self {
         let schema = match serde_json::from_str(json) {
@@ -179,7 +178,7 @@ impl ExternType {
         Self { format: Some(format.into()), ..self }
     }
 
-    /// Adds a regular expression (ECMA-262) that finds something in every text.
+    /// Adds a regular expression (ECMA-262) that every value matches.
     #[must_use]
     pub fn with_pattern(self, pattern: impl Into<String>) -> Self {
         Self { pattern: Some(pattern.into()), ..self }
@@ -196,36 +195,36 @@ pub struct TypeDef {
     pub rust: String,
     /// The doc comment.
     pub docs: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
     /// Whether it carries `#[deprecated]`.
     pub deprecated: bool,
-    /// A value to show.
+    /// The value of `#[example]`.
     pub example: Option<Value>,
     /// Whether it derives garde's `Validate`, so that its rules can be checked.
     pub validates: bool,
-    /// Whether it has rules, or holds a type that has.
+    /// Whether the type, or a type nested in it, has validation rules.
     pub ruled: bool,
-    /// What it is made of.
+    /// The type's structure.
     pub kind: TypeKind,
 }
 
-/// What a declared type is made of.
+/// The structure of a declared type.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum TypeKind {
     /// An object.
     Struct(Fields),
-    /// A type of one field that is that field on the wire, with the rules of the field.
+    /// A type that is serialized as its only field, with that field's rules.
     Newtype(TypeRef, Rules),
     /// An enum.
     Enum(Enum),
-    /// A result whose fields are headers of the answer, and at most one its body.
+    /// A result made of response headers and at most one body.
     Reply(Box<Reply>),
 }
 
 impl TypeKind {
-    /// The fields that it has, those of all variants or of the answer included.
+    /// Returns all named fields, including those of enum variants.
     #[must_use]
     pub fn fields(&self) -> Vec<&Field> {
         match self {
@@ -242,7 +241,7 @@ impl TypeKind {
         }
     }
 
-    /// The types that it is made of, in order.
+    /// Returns the types of all fields and variant values, in declaration order.
     #[must_use]
     pub fn parts(&self) -> Vec<&TypeRef> {
         match self {
@@ -267,11 +266,11 @@ impl TypeKind {
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Fields {
-    /// The fields that go over the wire, in order.
+    /// The fields that serde does not skip, in declaration order.
     pub fields: Vec<Field>,
     /// Whether unknown fields are refused.
     pub closed: bool,
-    /// A key that serde writes and never looks at, and the text that it writes there.
+    /// Key and value of a struct's `#[serde(tag)]`. Serde writes it and ignores it when reading.
     pub tag: Option<(String, String)>,
 }
 
@@ -281,62 +280,62 @@ impl Fields {
     }
 }
 
-/// A field that goes over the wire.
+/// A serialized field.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Field {
     /// The name in Rust, without `r#`.
     pub name: String,
-    /// The name in the text of Rust code.
+    /// The name as a Rust identifier, including any `r#`.
     pub ident: String,
     /// The name on the wire.
     pub wire: String,
     /// The doc comment.
     pub docs: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
     /// The type.
     pub ty: TypeRef,
-    /// Whether a value must be there for serde to read it.
+    /// Whether the field must be present.
     pub required: bool,
-    /// Whether serde never writes it.
+    /// Whether the field has `#[serde(skip_serializing)]`.
     pub write_only: bool,
-    /// Whether serde never reads it.
+    /// Whether the field has `#[serde(skip_deserializing)]`.
     pub read_only: bool,
-    /// Whether the fields of its value stand in its place: `#[serde(flatten)]`.
+    /// Whether the field has `#[serde(flatten)]`.
     pub flatten: bool,
-    /// Other names that serde reads it by.
+    /// Alternative names accepted when deserializing.
     pub aliases: Vec<String>,
-    /// What serde takes when it isn't there, as far as that can be told.
+    /// The default value, if it is known at build time.
     pub default: Option<Value>,
-    /// A value to show.
+    /// The value of `#[example]`.
     pub example: Option<Value>,
     /// Whether it carries `#[deprecated]`.
     pub deprecated: bool,
-    /// What holds for its value.
+    /// The validation rules.
     pub rules: Rules,
 }
 
-/// An enum: what tells its variants apart, and the variants that go over the wire, in order.
+/// A serialized enum.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Enum {
-    /// What tells the variants apart.
+    /// The serde representation.
     pub tagging: Tagging,
     /// The variants, in order.
     pub variants: Vec<Variant>,
-    /// Whether unknown keys are refused beside a tag and its data.
+    /// Whether the enum has `#[serde(deny_unknown_fields)]`.
     pub closed: bool,
 }
 
 impl Enum {
-    /// Whether a key of the object tells the variants apart, each of which has a schema of its own.
+    /// Whether the enum is internally or adjacently tagged.
     #[must_use]
     pub fn has_tag(&self) -> bool {
         matches!(self.tagging, Tagging::Internal { .. } | Tagging::Adjacent { .. })
     }
 
-    /// Whether every variant is a text.
+    /// Whether every variant is serialized as a string.
     #[must_use]
     pub fn is_text(&self) -> bool {
         self.tagging == Tagging::External
@@ -344,25 +343,25 @@ impl Enum {
     }
 }
 
-/// What tells the variants of an enum apart (<https://serde.rs/enum-representations.html>).
+/// An enum representation (<https://serde.rs/enum-representations.html>).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Tagging {
-    /// The variant is the only key of an object, or a text when it has no data.
+    /// The variant name is the object's only key, or a string for a unit variant.
     External,
-    /// A key beside the fields.
+    /// The tag is a property next to the variant's fields.
     Internal {
-        /// The key.
+        /// The name of the tag property.
         tag: String,
     },
-    /// A key beside the one that has the data.
+    /// The tag and the content are two properties of one object.
     Adjacent {
-        /// The key of the name.
+        /// The name of the tag property.
         tag: String,
-        /// The key of the data.
+        /// The name of the content property.
         content: String,
     },
-    /// Nothing: the first variant that fits is it.
+    /// No tag: the first variant that deserializes is used.
     Untagged,
 }
 
@@ -370,37 +369,37 @@ pub enum Tagging {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Variant {
-    /// The name in the text of Rust code.
+    /// The name as a Rust identifier.
     pub ident: String,
     /// The name on the wire.
     pub wire: String,
-    /// Other names that serde reads it by.
+    /// Alternative names accepted when deserializing.
     pub aliases: Vec<String>,
-    /// The name of its schema, when a tag tells the variants apart: `ShapeCircle`.
+    /// The variant's schema name in a tagged enum, such as `ShapeCircle`.
     pub schema: String,
     /// The doc comment.
     pub docs: String,
-    /// Where the name stands.
+    /// Span of the name.
     pub span: Span,
     /// Whether serde reads every unknown name as this variant.
     pub other: bool,
-    /// What it carries.
+    /// The payload.
     pub data: Data,
 }
 
-/// What a variant carries.
+/// The payload of a variant.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Data {
-    /// Nothing.
+    /// A unit variant.
     None,
-    /// One value.
+    /// A newtype variant.
     Value(TypeRef),
-    /// Fields.
+    /// A struct variant.
     Fields(Fields),
 }
 
-/// A result whose fields are headers of the answer.
+/// A result struct with response headers.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Reply {

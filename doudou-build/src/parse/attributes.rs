@@ -1,13 +1,13 @@
-//! Every attribute that svc.rs may carry, in one table, and how those of routes and places are read.
+//! The table of svc.rs attributes, and parsers for route and parameter attributes.
 
 use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::{Attribute, LitInt, LitStr, Meta};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use crate::model::{PathTemplate, Verb, closest};
 
-/// What an attribute stands on.
+/// A kind of item that an attribute can be applied to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Target {
@@ -19,7 +19,7 @@ pub enum Target {
     Parameter,
     /// A variant of an error enum.
     Variant,
-    /// A struct or an enum that goes over the wire.
+    /// A struct or enum used in a request or response.
     Type,
     /// A field of such a struct.
     Field,
@@ -38,17 +38,17 @@ impl Target {
     }
 }
 
-/// One attribute of the schema language.
+/// An attribute of the service language.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct AttributeSpec {
-    /// Its name.
+    /// The attribute's name.
     pub name: &'static str,
-    /// What it may stand on.
+    /// The items it can be applied to.
     pub targets: &'static [Target],
-    /// How it is written.
+    /// An example of its syntax.
     pub form: &'static str,
-    /// What it does.
+    /// A short description.
     pub doc: &'static str,
 }
 
@@ -61,101 +61,101 @@ const fn spec(
     AttributeSpec { name, targets, form, doc }
 }
 
-/// The attributes of the schema language.
+/// All attributes of the service language.
 pub const ATTRIBUTES: &[AttributeSpec] = &[
     spec(
         "get",
         &[Target::Method],
         "#[get(\"/users/{id}\")]",
-        "The method answers `GET` (and `HEAD`) on this path.",
+        "Routes `GET` and `HEAD` requests for this path to the method.",
     ),
     spec(
         "post",
         &[Target::Method],
         "#[post(\"/users\")]",
-        "The method answers `POST` on this path.",
+        "Routes `POST` requests for this path to the method.",
     ),
     spec(
         "put",
         &[Target::Method],
         "#[put(\"/users/{id}\")]",
-        "The method answers `PUT` on this path.",
+        "Routes `PUT` requests for this path to the method.",
     ),
     spec(
         "delete",
         &[Target::Method],
         "#[delete(\"/users/{id}\")]",
-        "The method answers `DELETE` on this path.",
+        "Routes `DELETE` requests for this path to the method.",
     ),
     spec(
         "patch",
         &[Target::Method],
         "#[patch(\"/users/{id}\")]",
-        "The method answers `PATCH` on this path.",
+        "Routes `PATCH` requests for this path to the method.",
     ),
     spec(
         "head",
         &[Target::Method],
         "#[head(\"/users/{id}\")]",
-        "The method answers `HEAD` on this path.",
+        "Routes `HEAD` requests for this path to the method.",
     ),
     spec(
         "status",
         &[Target::Method, Target::Variant],
         "#[status(201)]",
-        "The status of a success, or of the error that a variant stands for.",
+        "The HTTP status of a successful response, or of an error variant.",
     ),
     spec(
         "summary",
         &[Target::Method],
         "#[summary(\"Finds a user\")]",
-        "The summary in the document, in place of the first sentence of the doc comment.",
+        "The OpenAPI summary. Default: the first paragraph of the doc comment.",
     ),
     spec(
         "tag",
         &[Target::Trait, Target::Method],
         "#[tag(\"accounts\")]",
-        "A group in the document, in place of the service's name; may be repeated.",
+        "An OpenAPI tag; may be repeated. Default: the service's name.",
     ),
     spec(
         "hidden",
         &[Target::Method],
         "#[hidden]",
-        "The method is served and called, but the document is silent about it.",
+        "Omits the method from the OpenAPI document. The server and client still have it.",
     ),
     spec(
         "security",
         &[Target::Trait, Target::Method],
         "#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]",
-        "How a caller says who they are; any one is enough. On the trait it holds for every method, \
-         `#[security(none)]` opens one again.",
+        "The accepted authentication schemes. On the trait it applies to every method; \
+         `#[security(none)]` makes a method public.",
     ),
     spec(
         "roles",
         &[Target::Trait, Target::Method],
         "#[roles(\"ADMIN\", \"OPERATOR\")]",
-        "The roles, any one of which the caller must have; otherwise the answer is a 403.",
+        "The caller needs at least one of these roles; otherwise the response is a 403.",
     ),
     spec(
         "annotation",
         &[Target::Trait, Target::Method],
         "#[annotation(audit = \"full\")]",
-        "A value that layers find in the metadata of the route. `timeout = \"2s\"` says how long a call \
-         may take, `idempotent = \"true\"` that it may be carried out twice.",
+        "Route metadata for middleware. `timeout = \"2s\"` limits the duration of a call; \
+         `idempotent = \"true\"` allows retries.",
     ),
     spec(
         "path",
         &[Target::Parameter],
         "#[path(\"user-id\")]",
-        "A segment of the path; only needed to name it otherwise than the parameter.",
+        "A path parameter. Needed only if the placeholder has a different name.",
     ),
-    spec("query", &[Target::Parameter], "#[query(\"q\")]", "A key of the query."),
+    spec("query", &[Target::Parameter], "#[query(\"q\")]", "A query parameter."),
     spec(
         "header",
         &[Target::Parameter, Target::Field],
         "#[header(\"x-tenant\")]",
-        "A header of the request, or of the answer when it stands on a field of a result; without \
-         a name `x_tenant` is `x-tenant`.",
+        "A request header, or a response header on a field of a result. Without \
+         a name, `x_tenant` becomes `x-tenant`.",
     ),
     spec("cookie", &[Target::Parameter], "#[cookie(\"session\")]", "A cookie."),
     spec("form", &[Target::Parameter], "#[form(\"name\")]", "A field of a urlencoded form."),
@@ -163,44 +163,43 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "body",
         &[Target::Parameter, Target::Field],
         "#[body]",
-        "The JSON body; `#[body(text)]` a `String`, `#[body(bytes)]` bytes as they come. On a field \
-         of a result: the JSON body of the answer.",
+        "The JSON body. `#[body(text)]` takes a `String`, `#[body(bytes)]` raw bytes. On a field \
+         of a result: the JSON response body.",
     ),
     spec(
         "limit",
         &[Target::Parameter],
         "#[limit(\"10MiB\")]",
-        "The most bytes that the body, or the part of a form, may have; more are a 413.",
+        "The maximum size of a body or multipart part. A larger one gets a 413.",
     ),
     spec(
         "garde",
         &[Target::Parameter, Target::Field],
         "#[garde(length(chars, min = 1))]",
-        "A rule of the crate garde: enforced with a 400 and described in the document.",
+        "A garde validation rule, enforced with a 400 and described in the document.",
     ),
     spec(
         "example",
         &[Target::Parameter, Target::Type, Target::Field],
         "#[example(\"ada@example.com\")]",
-        "A value, as JSON, that the document shows and the mock answers.",
+        "A JSON value that the document shows and the mock returns.",
     ),
     spec(
         "schema",
         &[Target::Field],
         "#[schema(type = \"string\", format = \"hex\")]",
-        "What the field is on the wire, where serde is told to write it otherwise.",
+        "The wire type of a field with a custom serializer.",
     ),
 ];
 
-/// What `#[get("…")]` and its kin say.
+/// A parsed route attribute such as `#[get("…")]`.
 pub(crate) struct Route {
     pub(crate) verb: Verb,
     pub(crate) path: PathTemplate,
     pub(crate) span: Span,
 }
 
-/// Whether the attribute belongs to the schema language on this target, so that it must be gone
-/// before rustc sees the item.
+/// Whether `#[service]` must remove the attribute before rustc sees the item.
 pub(crate) fn is_ours(attribute: &Attribute, target: Target) -> bool {
     lookup(attribute).is_some_and(|spec| spec.targets.contains(&target))
         || (target == Target::Parameter && attribute.path().is_ident("doc"))
@@ -210,7 +209,7 @@ fn lookup(attribute: &Attribute) -> Option<&'static AttributeSpec> {
     ATTRIBUTES.iter().find(|spec| attribute.path().is_ident(spec.name))
 }
 
-/// Says of an attribute that isn't ours whether it was meant to be.
+/// Reports a misplaced or misspelled attribute.
 pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
     if let Some(spec) = lookup(attribute) {
         let noun = spec.targets.iter().map(|target| target.noun()).collect::<Vec<_>>().join(" or ");
@@ -229,12 +228,12 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
     (!is_rustc(&name)).then_some(finding)
 }
 
-/// Names close to ours that rustc itself knows on these items.
+/// Whether the name is a built-in attribute, which must not be reported as a misspelling.
 fn is_rustc(name: &str) -> bool {
     ["allow", "cfg", "cold", "deny", "doc", "expect", "inline", "must_use", "warn"].contains(&name)
 }
 
-/// Reads `#[get("/path")]` and its kin.
+/// Parses a route attribute such as `#[get("/path")]`.
 pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding> {
     let text: LitStr = attribute.parse_args().map_err(|_| {
         let name = verb.as_str().to_lowercase();
@@ -261,13 +260,13 @@ pub(crate) fn status(
     })
 }
 
-/// What names of headers and of cookies are made of (RFC 9110 §5.6.2, `token`).
+/// Whether the name is a valid header or cookie name (RFC 9110 §5.6.2, `token`).
 pub(crate) fn is_token(name: &str) -> bool {
     !name.is_empty()
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b))
 }
 
-/// Reads `#[body]`, `#[body(text)]` or `#[body(bytes)]`: what the body is.
+/// Parses `#[body]`, `#[body(text)]` or `#[body(bytes)]` and returns the kind.
 pub(crate) fn body(attribute: &Attribute) -> Result<&'static str, Finding> {
     if matches!(attribute.meta, Meta::Path(_)) {
         return Ok("body");
@@ -282,7 +281,7 @@ pub(crate) fn body(attribute: &Attribute) -> Result<&'static str, Finding> {
     }
 }
 
-/// Reads `#[header]` or `#[header("x-tenant")]`: the name, when one is given.
+/// Parses the optional name in an attribute such as `#[header("x-tenant")]`.
 pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>, Finding> {
     if matches!(attribute.meta, Meta::Path(_)) {
         return Ok(None);
@@ -305,8 +304,7 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
     Ok(Some((value, text.span())))
 }
 
-/// The text of the doc comments among the attributes: a line each, the indentation that all
-/// share taken away.
+/// Returns the text of the doc comments, with their common indentation removed.
 pub fn docs<'a>(attributes: impl IntoIterator<Item = &'a Attribute>) -> String {
     let mut lines = Vec::new();
     for attribute in attributes {
@@ -332,7 +330,7 @@ pub(crate) fn is_deprecated(attributes: &[Attribute]) -> bool {
 /// The table of all attributes as Markdown, for the reference.
 #[cfg(test)]
 fn table() -> String {
-    let mut text = String::from("| attribute | on | what it does |\n|---|---|---|\n");
+    let mut text = String::from("| attribute | on | description |\n|---|---|---|\n");
     for AttributeSpec { targets, form, doc, .. } in ATTRIBUTES {
         let on: Vec<_> = targets.iter().map(|target| target.noun()).collect();
         let form = form.replace('|', "\\|");

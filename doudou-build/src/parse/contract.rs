@@ -1,11 +1,8 @@
-//! The rules that a trait alone can break, on its syntax.
+//! Syntax checks that need only the trait.
 //!
-//! Both the attribute `#[service]` and the build script read a trait through here: the first to
-//! underline what is wrong, the second to leave out what is wrong and to generate the rest.
+//! `#[service]` runs them to report errors. The build script runs them to skip invalid methods.
 
-use std::ops::Range;
-
-use proc_macro2::{Span, TokenStream};
+use proc_macro2::Span;
 use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{
@@ -14,51 +11,11 @@ use syn::{
 };
 
 use super::attributes::{self, Route, Target};
+use super::finding::Finding;
 use super::operation::{self, OperationSyntax};
 use crate::model::{Verb, closest, ident_text};
 
-/// Something that is wrong in a piece of syntax.
-#[derive(Debug)]
-pub struct Finding {
-    /// The place: the tokens to underline.
-    pub tokens: TokenStream,
-    /// Bytes behind the start of the place, when only a part of a literal is to blame.
-    pub(crate) within: Option<Range<usize>>,
-    /// What is wrong.
-    pub message: String,
-    /// What to say under the place; may be empty.
-    pub label: Box<str>,
-    /// What to do about it.
-    pub help: Option<String>,
-}
-
-impl Finding {
-    /// A finding at one token.
-    pub(crate) fn new(span: Span, message: impl Into<String>, label: impl Into<Box<str>>) -> Self {
-        // Only where the token is counts, not what it is.
-        Self::over(&Ident::new("here", span), message, label)
-    }
-
-    /// A finding at all of these tokens.
-    pub(crate) fn over(
-        tokens: &impl ToTokens,
-        message: impl Into<String>,
-        label: impl Into<Box<str>>,
-    ) -> Self {
-        let (message, label) = (message.into(), label.into());
-        Self { tokens: tokens.to_token_stream(), within: None, message, label, help: None }
-    }
-
-    pub(crate) fn with_help(self, help: impl Into<String>) -> Self {
-        Self { help: Some(help.into()), ..self }
-    }
-
-    pub(crate) fn within(self, range: Range<usize>) -> Self {
-        Self { within: Some(range), ..self }
-    }
-}
-
-/// A method as it is written, its attributes read.
+/// A method's syntax with its attributes parsed.
 pub(crate) struct MethodSyntax<'a> {
     pub(crate) function: &'a TraitItemFn,
     pub(crate) route: Option<Route>,
@@ -69,7 +26,7 @@ pub(crate) struct MethodSyntax<'a> {
     pub(crate) operation: OperationSyntax,
 }
 
-/// A parameter as it is written, its attribute read.
+/// A parameter's syntax with its attributes parsed.
 pub(crate) struct ParamSyntax<'a> {
     pub(crate) ident: &'a Ident,
     pub(crate) ty: &'a Type,
@@ -78,15 +35,15 @@ pub(crate) struct ParamSyntax<'a> {
     pub(crate) limit: Option<u64>,
 }
 
-/// Where an attribute says that a parameter is taken from.
+/// A parameter's location attribute.
 pub(crate) struct PlaceSyntax {
-    /// The attribute's name: `header`, `query`, …; `text` and `bytes` are bodies too.
+    /// The attribute's name, such as `header`; `text` or `bytes` for `#[body(…)]`.
     pub(crate) kind: &'static str,
     /// The name on the wire, when one is given.
     pub(crate) name: Option<(String, Span)>,
 }
 
-/// Everything that is wrong with a trait, as far as the trait alone can tell.
+/// Returns all errors that can be found without resolving types.
 #[must_use]
 pub fn check(item: &ItemTrait) -> Vec<Finding> {
     let mut findings = check_header(item);
@@ -98,7 +55,7 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
             }
             other => findings.push(Finding::over(
                 other,
-                "a service has methods and nothing else",
+                "a service can contain only methods",
                 "not a method",
             )),
         }
@@ -106,7 +63,7 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
     findings
 }
 
-/// What is wrong with the first line of a trait.
+/// Checks the trait's own attributes, generics and qualifiers.
 pub(crate) fn check_header(item: &ItemTrait) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !item.generics.params.is_empty() {
@@ -123,7 +80,7 @@ pub(crate) fn check_header(item: &ItemTrait) -> Vec<Finding> {
     findings
 }
 
-/// Takes the schema language's own attributes away, so that rustc accepts the trait.
+/// Removes the service language's attributes so that rustc accepts the trait.
 pub fn strip_attributes(item: &mut ItemTrait) {
     strip(&mut item.attrs, Target::Trait);
     for item in &mut item.items {
@@ -146,9 +103,9 @@ fn strip(attrs: &mut Vec<Attribute>, target: Target) {
     attrs.retain(|a| !attributes::is_ours(a, target) && attributes::stray(a, target).is_none());
 }
 
-/// Reads a method, or says everything that is wrong with it.
+/// Parses a method or returns all of its errors.
 ///
-/// `around` is what the trait says for all of its methods.
+/// `around` holds the attributes inherited from the trait.
 pub(crate) fn read_method<'a>(
     function: &'a TraitItemFn,
     around: &OperationSyntax,
@@ -201,9 +158,9 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
             Finding::over(
                 &sig.generics,
                 format!("`{}` is generic", sig.ident),
-                "a request can't choose this",
+                "a request can't choose type arguments",
             )
-            .with_help("name the types"),
+            .with_help("use concrete types"),
         );
     }
     let takes_self = sig.receiver().is_some_and(|receiver| {
@@ -213,7 +170,7 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
         let span = sig.receiver().map_or_else(|| sig.ident.span(), Spanned::span);
         findings.push(
             Finding::new(span, format!("`{}` doesn't take `&self`", sig.ident), "").with_help(
-                "requests run side by side: make `&self` the first parameter, and keep what changes behind a lock or in a database",
+                "requests run concurrently: make `&self` the first parameter, and keep mutable state behind a lock or in a database",
             ),
         );
     }
@@ -231,7 +188,11 @@ fn read_method_attributes(
         let Some(name) = attribute.path().get_ident().map(ToString::to_string) else { continue };
         if let Some(verb) = Verb::from_attribute(&name) {
             if route.is_some() {
-                findings.push(Finding::over(attribute, "a method has one route", "a second one"));
+                findings.push(Finding::over(
+                    attribute,
+                    "a method can have only one route",
+                    "a second one",
+                ));
             }
             match attributes::route(attribute, verb) {
                 Ok(read) => route = Some(read),
@@ -253,7 +214,7 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
     let Pat::Ident(pattern) = &*param.pat else {
         findings.push(
             Finding::over(&param.pat, "a parameter needs a name", "")
-                .with_help("it is the name of the parameter on the wire"),
+                .with_help("write `name: Type`; the name is used in the request"),
         );
         return None;
     };
@@ -272,14 +233,14 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
                 }
                 continue;
             }
-            // What these say depends on the type, see `service`.
+            // These depend on the parameter's type and are parsed in `places`.
             "garde" | "example" => continue,
             _ => {}
         }
         if place.is_some() {
             findings.push(Finding::over(
                 attribute,
-                "a parameter is taken from one place",
+                "a parameter can have only one location",
                 "a second one",
             ));
         }
@@ -295,8 +256,7 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
     Some(ParamSyntax { ident: &pattern.ident, ty: &param.ty, attrs: &param.attrs, place, limit })
 }
 
-/// Every parameter in the path needs an argument, and every argument said to be in the path
-/// must stand there.
+/// Checks that path placeholders and path parameters correspond one to one.
 fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Finding>) {
     let names: Vec<String> = params.iter().map(ParamSyntax::path_name).collect();
     for name in route.path.params() {
@@ -320,14 +280,14 @@ fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Find
                     format!("`{name}` isn't in the path `{}`", route.path),
                     "",
                 )
-                .with_help(format!("add `{{{name}}}` to the path, or take `#[path]` away")),
+                .with_help(format!("add `{{{name}}}` to the path, or remove `#[path]`")),
             );
         }
     }
 }
 
 impl ParamSyntax<'_> {
-    /// The name by which a path calls the parameter.
+    /// Returns the placeholder name that would refer to this parameter.
     pub(crate) fn path_name(&self) -> String {
         match &self.place {
             Some(PlaceSyntax { kind: "path", name: Some((name, _)) }) => name.clone(),
@@ -336,12 +296,14 @@ impl ParamSyntax<'_> {
     }
 }
 
-/// The two halves of `Result<T, E>`.
+/// Returns `T` and `E` of the method's `Result<T, E>`.
 fn result_types(function: &TraitItemFn) -> Result<(&Type, Option<&Type>), Finding> {
     let sig = &function.sig;
     let wrong = |at: &dyn ToTokens, label: &str| {
         Err(Finding::over(&at, format!("`{}` doesn't return a `Result`", sig.ident), label)
-            .with_help("write `-> Result<T>` or `-> Result<T, E>`; `Result<()>` when there is nothing to say"))
+            .with_help(
+                "write `-> Result<T>` or `-> Result<T, E>`; `Result<()>` for an empty response",
+            ))
     };
     let ReturnType::Type(_, ty) = &sig.output else { return wrong(&sig.ident, "") };
     let Type::Path(path) = &**ty else { return wrong(ty, "") };
@@ -349,7 +311,7 @@ fn result_types(function: &TraitItemFn) -> Result<(&Type, Option<&Type>), Findin
         return wrong(ty, "");
     };
     let PathArguments::AngleBracketed(arguments) = &last.arguments else {
-        return wrong(ty, "of what?");
+        return wrong(ty, "the success type is missing");
     };
     let mut types = arguments.args.iter().filter_map(|argument| match argument {
         GenericArgument::Type(ty) => Some(ty),
@@ -365,10 +327,10 @@ pub(crate) fn is_unit(ty: &Type) -> bool {
     matches!(ty, Type::Tuple(tuple) if tuple.elems.is_empty())
 }
 
-/// Refuses what no request or answer can carry, however deep it is hidden.
+/// Rejects types that cannot be serialized, at any nesting depth.
 fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
     let mut refuse = |label: &str, help: &str| {
-        findings.push(Finding::over(ty, "this type can't go over the wire", label).with_help(help));
+        findings.push(Finding::over(ty, "this type can't be serialized", label).with_help(help));
     };
     match ty {
         Type::Path(path) => {
@@ -390,15 +352,15 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
                 Type::Slice(_) => "take a `Vec`",
                 _ => "take the value itself",
             };
-            refuse("a reference has no owner on the other side", owned);
+            refuse("references can't be deserialized", owned);
         }
-        Type::ImplTrait(_) => refuse("`impl Trait` says nothing about the value", "name the type"),
-        Type::TraitObject(_) => refuse("`dyn Trait` says nothing about the value", "name the type"),
+        Type::ImplTrait(_) => refuse("`impl Trait` has no schema", "use a concrete type"),
+        Type::TraitObject(_) => refuse("`dyn Trait` has no schema", "use a concrete type"),
         Type::FnPtr(_) => refuse("code can't be sent", "send the data that the code would work on"),
-        Type::Tuple(_) => refuse("the parts of a tuple have no names", "write a struct"),
-        Type::Slice(_) => refuse("a slice has no owner", "take a `Vec`"),
-        Type::Ptr(_) => refuse("a pointer means nothing on the other side", "send the value"),
+        Type::Tuple(_) => refuse("tuples aren't supported", "write a struct"),
+        Type::Slice(_) => refuse("slices can't be deserialized", "take a `Vec`"),
+        Type::Ptr(_) => refuse("pointers are local to a process", "send the value"),
         Type::Never(_) => refuse("`!` has no value", "return `()`"),
-        _ => refuse("it isn't known here", "name the type"),
+        _ => refuse("unsupported kind of type", "use a concrete type"),
     }
 }

@@ -1,4 +1,4 @@
-//! What serde takes for a field that isn't there, as far as it can be told without running code.
+//! Build-time evaluation of constants and serde defaults.
 
 use serde_json::{Map, Value};
 use syn::punctuated::Punctuated;
@@ -9,24 +9,24 @@ use super::modules::{ModuleId, segments_of};
 use super::types::{Types, derives};
 use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, ident_text};
 
-/// How deep constants may name each other, and values lie in each other.
+/// Maximum depth of constants that refer to other constants.
 const DEEPEST: usize = 16;
 
-/// The most values that a default is made of, before it is too long to be read.
+/// Maximum number of values in a default. Larger defaults are not documented.
 const LONGEST: usize = 100;
 
-/// Where a type's `Default` comes from.
+/// The source of a type's `Default` implementation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum OfItem {
-    /// It is derived: that of each field.
+    /// Derived on a struct.
     Derived,
-    /// It is derived on an enum: this variant.
+    /// Derived on an enum, with the `#[default]` variant.
     Variant(String),
-    /// It is written by hand, or there is none.
+    /// Implemented manually or not at all.
     Unseen,
 }
 
-/// Where the value comes from that serde takes for a field.
+/// The source of a field's default value.
 pub(crate) enum Source {
     /// From the type's `Default`.
     Type(Type),
@@ -34,7 +34,7 @@ pub(crate) enum Source {
     Expression(Type, ModuleId, Box<Expr>),
 }
 
-/// Where an item's `Default` comes from.
+/// Returns the source of an item's `Default` implementation.
 pub(super) fn of_item(item: &Item) -> OfItem {
     match item {
         Item::Struct(item) if derives(&item.attrs).any(|name| name == "Default") => OfItem::Derived,
@@ -49,7 +49,7 @@ pub(super) fn of_item(item: &Item) -> OfItem {
 }
 
 impl Types<'_> {
-    /// The one expression that the body of a function is.
+    /// Returns a function's body if it is a single expression.
     pub(super) fn function_body(
         &mut self,
         module: ModuleId,
@@ -64,7 +64,7 @@ impl Types<'_> {
         }
     }
 
-    /// The value of a literal, or of a constant that is one.
+    /// Evaluates a literal, or a constant defined as a literal.
     pub(super) fn constant(&mut self, module: ModuleId, expression: &Expr) -> Option<Value> {
         self.constant_within(module, expression, 0)
     }
@@ -98,7 +98,7 @@ impl Types<'_> {
         }
     }
 
-    /// The value that serde takes, in the words of JSON.
+    /// Evaluates a default as JSON.
     pub(super) fn default_value(&mut self, source: &Source) -> Option<Value> {
         let mut room = LONGEST;
         match source {
@@ -109,7 +109,7 @@ impl Types<'_> {
         }
     }
 
-    /// What a type's `Default` is on the wire.
+    /// Returns a type's `Default` as JSON. `room` is the remaining number of values allowed.
     fn default_of(&self, ty: &Type, room: &mut usize) -> Option<Value> {
         *room = room.checked_sub(1)?;
         match ty {
@@ -153,7 +153,7 @@ impl Types<'_> {
         Some(Value::Object(members))
     }
 
-    /// The value of an expression that is little more than a literal.
+    /// Evaluates literals and simple constructors such as `Some(…)`, `vec![…]` and `.into()`.
     fn evaluate(
         &mut self,
         module: ModuleId,
@@ -237,7 +237,7 @@ fn is_path(expression: &Expr, names: &[&str]) -> bool {
             && path.path.segments.iter().zip(names).all(|(part, name)| part.ident == name))
 }
 
-/// A variant without data on the wire.
+/// Returns the JSON form of a unit variant.
 fn variant_value(item: &Enum, ident: &str) -> Option<Value> {
     let is_it = |variant: &&crate::model::Variant| ident_text(&variant.ident) == ident_text(&ident);
     let variant = item.variants.iter().find(is_it)?;

@@ -23,7 +23,7 @@ impl Types<'_> {
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             variants.extend(self.read_variant(module, variant, container, &tagging, number));
         }
-        // That none is left isn't the user's mistake then.
+        // All variants were rejected. Do not also report the enum as empty.
         if variants.is_empty() && self.modules.diagnostics.len() > found {
             return None;
         }
@@ -33,7 +33,7 @@ impl Types<'_> {
             && tagging == Tagging::External
             && carries
         {
-            let message = "a variant for unknown names, among those with data, can't be described";
+            let message = "`#[serde(other)]` needs a tag when other variants have data";
             let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
             self.report(other.span, message, help);
         }
@@ -54,8 +54,8 @@ impl Types<'_> {
             return None;
         }
         if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing) {
-            let message = "a variant that goes one way only can't be described";
-            let help = "write `skip`, or an enum for each way";
+            let message = "a variant can't be skipped in only one direction";
+            let help = "write `skip`, or use separate enums for requests and responses";
             return self.refuse(module, span, message, Some(help.into()));
         }
         let data = match &variant.fields {
@@ -68,7 +68,7 @@ impl Types<'_> {
                 self.read_variant_value(module, &unnamed.unnamed[0], tagging)?
             }
             syn::Fields::Unnamed(unnamed) => {
-                let message = format!("the parts of `{}` have no names", variant.ident);
+                let message = format!("the fields of `{}` have no names", variant.ident);
                 let help = "name them: `Variant { a: …, b: … }`";
                 return self.refuse(module, unnamed.span(), message, Some(help.into()));
             }
@@ -85,7 +85,7 @@ impl Types<'_> {
         })
     }
 
-    /// The one value that a variant carries.
+    /// Parses the value of a newtype variant.
     fn read_variant_value(
         &mut self,
         module: ModuleId,
@@ -97,7 +97,7 @@ impl Types<'_> {
         let meaningless = [serde.skip_serializing, serde.skip_deserializing, serde.flatten];
         if let Some(span) = meaningless.into_iter().flatten().next() {
             let message = "this attribute has no meaning on the value of a variant";
-            return self.refuse(module, span, message, Some("take it away".into()));
+            return self.refuse(module, span, message, Some("remove it".into()));
         }
         let value = self.read_wire(module, field, &serde)?;
         let rules = self.read_rules(module, &field.attrs, &value.ty);
@@ -129,7 +129,7 @@ fn tagging(container: &SerdeAttributes) -> Tagging {
     }
 }
 
-/// What serde is told of the fields of a variant.
+/// Returns the container attributes that apply to a variant's fields.
 pub(super) fn of_variant(
     variant: &SerdeAttributes,
     container: &SerdeAttributes,

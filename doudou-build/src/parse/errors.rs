@@ -1,4 +1,4 @@
-//! Enums of errors: which variants go over the wire, with which status and members.
+//! Error enums: the status, code and fields of each variant.
 
 use syn::spanned::Spanned;
 use syn::{Ident, Item};
@@ -13,7 +13,7 @@ use super::types::{Types, last_name};
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::{ErrorDef, ErrorVariant, Fields, ident_text};
 
-/// Members that problem details have already (RFC 9457 §3.1), and `code`, which names the variant.
+/// Reserved members of problem details: those of RFC 9457 §3.1, plus `code` and `errors`.
 const PROBLEM_MEMBERS: [&str; 7] =
     ["type", "title", "status", "detail", "instance", "code", "errors"];
 
@@ -43,7 +43,7 @@ impl Types<'_> {
             self.refuse::<()>(
                 module,
                 ty.span(),
-                "this is no error type",
+                "this isn't an error type",
                 Some("write an enum with a `#[status]` on each variant".into()),
             );
             return Err(());
@@ -68,7 +68,7 @@ impl Types<'_> {
             },
             Some(Resolved::Extern(full)) if full.len() > 1 => {
                 let message = format!(
-                    "`{}` is declared in another crate: its statuses can't be seen",
+                    "`{}` is declared in another crate: its statuses are unknown",
                     full.join("::")
                 );
                 let help = "write an enum here, with a `#[status]` on each variant and `#[from]` where it wraps";
@@ -112,7 +112,7 @@ impl Types<'_> {
         let around = std::mem::replace(&mut self.in_signature, false);
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             for attribute in &variant.attrs {
-                // Strays are the derives' business; only what was meant for us is reported here.
+                // Other attributes belong to derives. Report only misspellings of ours.
                 if let Some(finding) = attributes::stray(attribute, Target::Variant)
                     .filter(|_| !is_error_attribute(attribute))
                 {
@@ -161,7 +161,7 @@ impl Types<'_> {
             }
             syn::Fields::Unnamed(unnamed) => {
                 let message = format!("the fields of `{}` have no names", variant.ident);
-                let help = "name them: each becomes a member of the problem; or take `#[status]` away, then the variant answers 500 and tells the caller nothing";
+                let help = "name them: each becomes a member of the problem; or remove `#[status]` to send a 500 without details";
                 return self.refuse(module, unnamed.span(), message, Some(help.into()));
             }
         };
@@ -170,13 +170,12 @@ impl Types<'_> {
                 let help = "write the fields themselves, or a field that holds them";
                 self.report(
                     field.span,
-                    "the fields of an error stand in the problem by their own names",
+                    "`flatten` isn't supported on the fields of an error",
                     help,
                 );
             }
             if PROBLEM_MEMBERS.contains(&&*field.wire) {
-                let message =
-                    format!("problem details have a member `{}` of their own", field.wire);
+                let message = format!("`{}` is a reserved member of problem details", field.wire);
                 self.modules.diagnostics.push(
                     Diagnostic::error(message, field.span, "")
                         .with_help("give the field another name"),

@@ -1,10 +1,10 @@
-//! `#[example(…)]`: a value of JSON, written in the tokens of Rust.
+//! Parser for `#[example(…)]`, a JSON value written as Rust tokens.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use serde_json::{Map, Number, Value};
 use syn::{Attribute, Lit, Meta};
 
-use super::contract::Finding;
+use super::finding::Finding;
 
 /// Reads the attribute, if there is one.
 pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
@@ -17,13 +17,13 @@ pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
         _ => None,
     };
     read.map(Some).ok_or_else(|| {
-        Finding::over(attribute, "this is no value of JSON", "").with_help(
-            "write a text, a number, `true`, `false`, `null`, `[1, 2]` or `{\"key\": \"value\"}`: `#[example(\"jack\")]`",
+        Finding::over(attribute, "this isn't a JSON value", "").with_help(
+            "write a string, a number, `true`, `false`, `null`, `[1, 2]` or `{\"key\": \"value\"}`: `#[example(\"jack\")]`",
         )
     })
 }
 
-/// A value of JSON, out of tokens.
+/// Parses tokens as JSON.
 pub(crate) fn json(tokens: TokenStream) -> Option<Value> {
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     value(&tokens)
@@ -64,7 +64,7 @@ fn value(tokens: &[TokenTree]) -> Option<Value> {
                     });
                     members.collect::<Option<Map<_, _>>>().map(Value::Object)
                 }
-                // What a macro puts around a value.
+                // An invisible group from a macro expansion.
                 Delimiter::None => value(&inner),
                 Delimiter::Parenthesis => None,
             }
@@ -73,7 +73,7 @@ fn value(tokens: &[TokenTree]) -> Option<Value> {
     }
 }
 
-/// What stands between the commas; nothing behind the last one.
+/// Splits tokens at commas, allowing a trailing comma.
 fn parts(tokens: &[TokenTree]) -> impl Iterator<Item = &[TokenTree]> {
     let is_comma =
         |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
@@ -83,7 +83,7 @@ fn parts(tokens: &[TokenTree]) -> impl Iterator<Item = &[TokenTree]> {
     tokens.split(is_comma).take(count)
 }
 
-/// A literal of Rust as a value of JSON.
+/// Converts a Rust literal to JSON.
 pub(super) fn literal_value(literal: &Lit) -> Option<Value> {
     match literal {
         Lit::Str(text) => Some(Value::String(text.value())),
@@ -97,7 +97,7 @@ pub(super) fn literal_value(literal: &Lit) -> Option<Value> {
     }
 }
 
-/// A number with a minus in front of it.
+/// Negates a number. Returns `None` on overflow.
 pub(super) fn negative(number: &Number) -> Option<Value> {
     let whole = number.as_u64().and_then(|number| 0_i64.checked_sub_unsigned(number));
     let float = || number.as_f64().map(|number| -number).and_then(Number::from_f64);

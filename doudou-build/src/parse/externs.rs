@@ -1,10 +1,10 @@
-//! Types that the user doesn't declare: Rust's own, the runtime's, and those of other crates.
+//! Types from the standard library, the runtime and other crates.
 
 use serde_json::{Value, json};
 use syn::spanned::Spanned;
 use syn::{GenericArgument, PathArguments};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use super::generics::types_of;
 use super::modules::{ModuleId, Resolved, segments_of};
 use super::settle::Deferred;
@@ -12,11 +12,10 @@ use super::types::Types;
 use crate::diagnostics::{Reporter, Span};
 use crate::model::{ExternType, Integer, Type, TypeRef};
 
-/// Types of other crates that are known without being told: the ways in which they are named, and
-/// what they are.
+/// Returns the built-in schema of a well-known external type.
 ///
-/// The texts are what the crates' implementations of serde's traits write: chrono 0.4, uuid 1,
-/// url 2, `rust_decimal` 1, `serde_json` 1.
+/// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1 and
+/// `serde_json` 1.
 fn known(name: &str) -> Option<ExternType> {
     let text = |format: &str| Some(ExternType::string().with_format(format));
     match name {
@@ -45,8 +44,8 @@ fn of_schema(schema: &Value) -> ExternType {
     ExternType::schema(&schema.to_string())
 }
 
-/// What serde makes of `Decimal`: a text or a number, as the crate's features say. It reads both,
-/// as far as its 96 bits reach.
+/// The schema of `Decimal`. Crate features decide whether it is written as a string or a number;
+/// both are accepted up to 96 bits.
 fn decimal() -> Value {
     const MOST: f64 = 79_228_162_514_264_337_593_543_950_335.0;
     json!({
@@ -57,8 +56,7 @@ fn decimal() -> Value {
     })
 }
 
-/// What serde makes of `Duration`. It reads more nanoseconds too, and carries them over; but not
-/// beside the most seconds.
+/// The schema of `Duration`. Serde also accepts larger `nanos` unless the carry overflows `secs`.
 fn duration() -> Value {
     json!({
         "type": "object",
@@ -71,11 +69,11 @@ fn duration() -> Value {
     })
 }
 
-/// What a type of Rust's own makes of those that it holds.
+/// A standard container with one type argument.
 enum Holder {
     Option,
     List,
-    /// A pointer: nothing on the wire.
+    /// A smart pointer, which serde serializes as its target.
     Pointer,
 }
 
@@ -90,7 +88,7 @@ impl Types<'_> {
         let made = |ty, rust: String| Some(TypeRef { ty, rust, span });
         let last = full.last().cloned().unwrap_or_default();
         let name = canonical(full);
-        // The path as it is written may be a longer one of the same type.
+        // `extern_type` may use the written path or the canonical one.
         let rust = full.join("::");
         let told = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
         if let Some(told) = told.cloned().or_else(|| known(&name)) {
@@ -137,9 +135,9 @@ impl Types<'_> {
             _ if full.len() == 1 => return self.unknown(module, path),
             _ => {
                 let message =
-                    format!("`{name}` is declared in another crate: its schema can't be seen");
+                    format!("`{name}` is declared in another crate: its schema is unknown");
                 let help = format!(
-                    "tell build.rs what it is on the wire: `.extern_type(\"{name}\", ExternType::string())`"
+                    "give its schema in build.rs: `.extern_type(\"{name}\", ExternType::string())`"
                 );
                 return self.refuse(module, path.span(), message, Some(help));
             }
@@ -147,7 +145,7 @@ impl Types<'_> {
         self.read_held(module, path, span, &holder, &rust)
     }
 
-    /// Reads what an option, a list or a pointer holds.
+    /// Parses the type argument of an option, list or pointer.
     fn read_held(
         &mut self,
         module: ModuleId,
@@ -162,7 +160,7 @@ impl Types<'_> {
         };
         let lifetime = lifetime_of(path);
         if let Some(lifetime) = lifetime.filter(|lifetime| lifetime.ident != "static") {
-            let message = format!("what comes over the wire can't live for `{lifetime}`");
+            let message = format!("a deserialized value can't borrow for `{lifetime}`");
             let help = "write `Cow<'static, str>` or `String`";
             return self.refuse(module, lifetime.span(), message, Some(help.into()));
         }
@@ -180,7 +178,7 @@ impl Types<'_> {
                 let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
                 TypeRef { ty: Type::Extern(ty), rust: "::serde_json::value::RawValue".into(), span }
             }
-            // Files come one, none or many.
+            // `Upload` may be nested in these two containers.
             (Holder::Option | Holder::List, _) => {
                 let read = self.read_any(module, held)?;
                 let as_it_is =
@@ -226,7 +224,7 @@ impl Types<'_> {
                 Some(format!("write `{rust}<K, V>`")),
             );
         };
-        // Both are read before the first failure ends it, so that both are reported.
+        // Parse both before returning so that both errors are reported.
         let (key, value) = (self.read_part(module, key), self.read_part(module, value));
         let (key, value) = (key?, value?);
         self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
@@ -245,14 +243,14 @@ impl Types<'_> {
         let [held] = types_of(path)[..] else { return self.unknown(module, path) };
         let held = self.read_part(module, held)?;
         let Type::Integer(integer) = held.ty else {
-            let message = "only a whole number can be told not to be zero";
+            let message = "`NonZero` needs an integer type";
             return self.refuse(module, path.span(), message, Some("write `NonZero<u32>`".into()));
         };
         let ty = Type::Integer(Integer { nonzero: true, ..integer });
         Some(TypeRef { ty, rust: format!("{rust}<{}>", held.rust), span })
     }
 
-    /// A type of another crate, named for generics; what build.rs said of it must hold water.
+    /// Names an external type and validates the schema that build.rs gave for it.
     pub(super) fn extern_type(
         &mut self,
         module: ModuleId,
@@ -270,8 +268,8 @@ impl Types<'_> {
         Some(Type::Extern(ExternType { name: name.to_owned(), ..told.clone() }))
     }
 
-    /// The arguments of a type of another crate in the text of Rust code. They may be types that
-    /// never go over the wire themselves, like `Utc` in `DateTime<Utc>`: only their paths count.
+    /// Spells the type arguments of an external type. They need no schema: `Utc` in `DateTime<Utc>`
+    /// is never serialized itself.
     fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
         let mut texts = Vec::new();
         for ty in types_of(path) {
@@ -295,7 +293,7 @@ impl Types<'_> {
         Some(if texts.is_empty() { String::new() } else { format!("<{}>", texts.join(", ")) })
     }
 
-    /// The type of a field that goes over the wire as base64: bytes, or an `Option` of them.
+    /// Parses the type of a base64 field: bytes or optional bytes.
     pub(super) fn read_base64(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let span = self.modules.span(module, ty.span());
         let bytes = Type::Extern(ExternType {
@@ -314,7 +312,7 @@ impl Types<'_> {
             ty if is_bytes(ty) => bytes,
             Type::Option(inner) if is_bytes(inner) => Type::Option(Box::new(bytes)),
             _ => {
-                let finding = Finding::over(ty, "only bytes go over the wire as base64", "")
+                let finding = Finding::over(ty, "only bytes can be encoded as base64", "")
                     .with_help("write `Bytes`, `Vec<u8>` or an `Option` of them");
                 self.modules.found(module, finding, Reporter::Build);
                 return None;
@@ -324,7 +322,7 @@ impl Types<'_> {
     }
 }
 
-/// One name for each of the paths by which Rust's own types can be named, and the runtime's.
+/// Returns the canonical path of a type that has several, such as `core::` and `std::`.
 fn canonical(full: &[String]) -> String {
     let mut full: Vec<&str> = full.iter().map(|part| &**part).collect();
     if let [first @ ("alloc" | "core"), ..] = &mut full[..] {
@@ -349,7 +347,7 @@ fn lifetime_of(path: &syn::Path) -> Option<&syn::Lifetime> {
     })
 }
 
-/// Whether Rust itself knows a name without a path.
+/// Whether the name is a supported primitive or prelude type.
 pub(super) fn is_builtin(name: &str) -> bool {
     scalar(name).is_some() || ["Box", "Option", "Vec"].contains(&name)
 }

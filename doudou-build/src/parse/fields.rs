@@ -26,7 +26,7 @@ impl Types<'_> {
                 .iter()
                 .filter(|field| cfg::hold(&field.attrs))
                 .filter(|field| !serde::read(&field.attrs, On::Field, &mut Vec::new()).skips());
-            // serde itself reports anything but one field.
+            // Serde reports a wrong number of fields itself.
             let (Some(field), None) = (fields.next(), fields.next()) else { return None };
             return self.read_newtype(module, field);
         }
@@ -56,7 +56,7 @@ impl Types<'_> {
         }
     }
 
-    /// A tag on a struct: serde writes the struct's name there, and never looks at it.
+    /// Returns the key and value of a struct's `#[serde(tag)]`.
     fn struct_tag(
         &mut self,
         module: ModuleId,
@@ -66,28 +66,27 @@ impl Types<'_> {
         let (tag, _) = container.tag.as_ref()?;
         if let Some(span) = container.deny_unknown_fields {
             let message = format!("`{}` would refuse the tag that it writes", item.ident);
-            let help = "take `deny_unknown_fields` or `tag` away";
+            let help = "remove `deny_unknown_fields` or `tag`";
             return self.refuse(module, span, message, Some(help.into()));
         }
         let name = container.rename.clone().unwrap_or_else(|| ident_text(&item.ident));
         Some((tag.clone(), name))
     }
 
-    /// The one field that a type is on the wire.
+    /// Parses a struct that is serialized as its only field.
     fn read_newtype(&mut self, module: ModuleId, field: &syn::Field) -> Option<TypeKind> {
         let serde = self.read_serde(module, &field.attrs, On::Field);
         self.refuse_lost(module, &field.attrs, &["header", "body", "example"]);
         if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing).or(serde.flatten) {
             let message = "this attribute has no meaning on the only field of a type";
-            return self.refuse(module, span, message, Some("take it away".into()));
+            return self.refuse(module, span, message, Some("remove it".into()));
         }
         let inner = self.read_wire(module, field, &serde)?;
         let rules = self.read_rules(module, &field.attrs, &inner.ty);
         Some(TypeKind::Newtype(inner, rules))
     }
 
-    /// The parameters of a service are lowerCamel unless it was told otherwise; fields are what
-    /// serde makes of them, so the two can drift apart unseen.
+    /// Warns if a struct's fields are snake case while the service's parameters are lowerCamel.
     fn warn_of_case(
         &mut self,
         module: ModuleId,
@@ -123,7 +122,7 @@ impl Types<'_> {
         );
     }
 
-    /// Reads the fields of a struct or of a variant; `container` has what serde was told of it.
+    /// Parses the fields of a struct or variant. `container` holds its serde attributes.
     pub(super) fn read_fields(
         &mut self,
         module: ModuleId,
@@ -163,15 +162,16 @@ impl Types<'_> {
             && serde.skip_deserializing.is_none()
             && serde.flatten.is_none()
         {
-            let message =
-                format!("`{name}` is left out when it is written, and missed when it is read");
+            let message = format!(
+                "`{name}` may be omitted when serialized, but is required when deserialized"
+            );
             let help = "add `default` to the attribute, or make the field an `Option`";
             return self.refuse(module, at, message, Some(help.into()));
         }
         if let Some(at) = serde.flatten {
             if container.deny_unknown_fields.is_some() {
-                let message = "serde doesn't know which fields are unknown beside flattened ones";
-                let help = "take `deny_unknown_fields` away, or don't flatten";
+                let message = "serde doesn't support `flatten` together with `deny_unknown_fields`";
+                let help = "remove `deny_unknown_fields`, or don't flatten";
                 return self.refuse(module, at, message, Some(help.into()));
             }
             let span = self.modules.span(module, at);
@@ -202,7 +202,7 @@ impl Types<'_> {
         })
     }
 
-    /// Where the value comes from that serde takes for a field that isn't there.
+    /// Returns the source of a field's default value.
     fn default_source(
         &mut self,
         module: ModuleId,
@@ -215,7 +215,7 @@ impl Types<'_> {
             (Some(Default::Function(function)), _) => self
                 .function_body(module, function)
                 .map(|(module, body)| Source::Expression(ty.clone(), module, Box::new(body))),
-            // The default of the whole is that of its parts only when it is derived.
+            // A struct's default equals its fields' defaults only if it is derived.
             (None, Some(Default::Type)) => {
                 let origin = self.current.map(|current| &self.origins[current.0]);
                 origin
@@ -226,7 +226,7 @@ impl Types<'_> {
         }
     }
 
-    /// The type of a field on the wire: its own, or what `with` makes of it.
+    /// Returns a field's wire type: its own type, or its `#[schema]` if it has a custom serializer.
     pub(super) fn read_wire(
         &mut self,
         module: ModuleId,
@@ -244,8 +244,8 @@ impl Types<'_> {
         match (with, told) {
             (None, None) => self.read_part(module, &field.ty),
             (None, Some((_, span))) => {
-                let message = "the schema of a field follows from its type";
-                let help = "take `#[schema]` away; it belongs beside `#[serde(with = \"…\")]`, where nobody can see what is written";
+                let message = "`#[schema]` is only for fields with a custom serializer";
+                let help = "remove `#[schema]`: without `#[serde(with = \"…\")]`, the schema follows from the type";
                 self.refuse(module, span, message, Some(help.into()))
             }
             (Some(_), Some((told, _))) => {
@@ -264,8 +264,8 @@ impl Types<'_> {
                 {
                     return self.read_base64(module, &field.ty);
                 }
-                let message = "what this writes can't be seen";
-                let help = "say it on the field: `#[schema(type = \"string\", format = \"…\")]`, with `#[derive(doudou_rt::Schema)]` on the type";
+                let message = "the schema of a field with a custom serializer is unknown";
+                let help = "declare it on the field: `#[schema(type = \"string\", format = \"…\")]`, with `#[derive(doudou_rt::Schema)]` on the type";
                 self.refuse(module, span, message, Some(help.into()))
             }
         }

@@ -1,4 +1,4 @@
-//! `#[garde(…)]`: the rules of garde, as garde 0.23 reads them.
+//! Parser for `#[garde(…)]`, following the syntax of garde 0.23.
 
 use proc_macro2::TokenStream;
 use serde_json::{Number, Value};
@@ -7,14 +7,14 @@ use syn::parse::{ParseStream, Parser};
 use syn::spanned::Spanned;
 use syn::{Attribute, Expr, Ident, Token};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use super::modules::ModuleId;
 use super::pattern;
 use super::types::Types;
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, closest};
 
-/// The rules of garde.
+/// The rule names, for spelling suggestions.
 const RULES: [&str; 25] = [
     "adapt",
     "alphanumeric",
@@ -43,14 +43,14 @@ const RULES: [&str; 25] = [
     "url",
 ];
 
-/// A rule as it is written: its name and what stands in its brackets.
+/// A rule with unparsed arguments.
 struct Written {
     name: Ident,
     arguments: TokenStream,
 }
 
 impl Types<'_> {
-    /// Reads the rules of a field or of a parameter; what is wrong with them is reported.
+    /// Parses the rules of a field or parameter and reports syntax errors.
     pub(crate) fn read_rules(
         &mut self,
         module: ModuleId,
@@ -62,7 +62,7 @@ impl Types<'_> {
             match attribute.parse_args_with(parse_rules) {
                 Ok(written) => self.add_rules(module, written, ty, &mut rules),
                 Err(error) => {
-                    let finding = Finding::new(error.span(), "this is no rule of garde", "")
+                    let finding = Finding::new(error.span(), "this isn't a garde rule", "")
                         .with_help("write `#[garde(length(chars, min = 1))]`");
                     self.modules.found(module, finding, Reporter::Build);
                 }
@@ -72,7 +72,7 @@ impl Types<'_> {
     }
 
     fn add_rules(&mut self, module: ModuleId, written: Vec<Written>, ty: &Type, rules: &mut Rules) {
-        // Rules that another module applies in garde's place may mean anything.
+        // An adapter can redefine any rule, so adapted rules have no known schema.
         let adapted = written.iter().any(|written| written.name == "adapt");
         for written in written {
             let name = written.name.unraw().to_string();
@@ -129,8 +129,7 @@ impl Types<'_> {
                 self.add_rules(module, inner, item, &mut rules);
                 RuleKind::Inner(rules.all)
             }
-            // Letters are those of Unicode, which not every reader of a pattern knows; the others
-            // ask for what can't be seen.
+            // No portable JSON Schema equivalent. `alphanumeric` accepts all Unicode letters.
             "alphanumeric" | "custom" | "matches" | "credit_card" | "phone_number" | "if" => {
                 RuleKind::Other
             }
@@ -165,7 +164,7 @@ impl Types<'_> {
             let span = self.modules.span(module, written.name.span());
             self.modules.diagnostics.push(
                 Diagnostic::warning(
-                    format!("this counts {counted}, which the document can only say in words"),
+                    format!("this counts {counted}, which JSON Schema can't express"),
                     span,
                     "",
                 )
@@ -187,7 +186,7 @@ impl Types<'_> {
         })
     }
 
-    /// Reads `chars, min = 1, max = MAX`. `None`: a bound can't be seen from here.
+    /// Parses `chars, min = 1, max = MAX`. Returns `None` if a bound cannot be evaluated.
     fn read_bounds(&mut self, module: ModuleId, arguments: &TokenStream) -> Option<Bounds> {
         let mut bounds = Bounds::default();
         let parsed = parse_bounds.parse2(arguments.clone()).ok()?;
@@ -216,7 +215,7 @@ impl Types<'_> {
             Err((what, instead)) => {
                 let span = self.modules.span(module, literal.span());
                 let message = format!(
-                    "`{what}` means something else in JavaScript's regular expressions: the document can only say it in words"
+                    "`{what}` means something else in JavaScript's regular expressions: the pattern appears only in the description"
                 );
                 let warning = Diagnostic::warning(message, span, "");
                 self.modules.diagnostics.push(match instead {
@@ -228,7 +227,7 @@ impl Types<'_> {
         }
     }
 
-    /// A text, or a constant that is one.
+    /// Evaluates a string literal or constant.
     fn read_text(&mut self, module: ModuleId, arguments: &TokenStream) -> Option<String> {
         let expression: Expr = syn::parse2(arguments.clone()).ok()?;
         match self.constant(module, &expression)? {
@@ -238,7 +237,7 @@ impl Types<'_> {
     }
 }
 
-/// What a length or a range says.
+/// The arguments of `length` or `range`.
 #[derive(Default)]
 struct Bounds {
     mode: Option<String>,
@@ -274,7 +273,7 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<Written>> {
             }
             false => TokenStream::new(),
         };
-        // `cond = …` in an `if` is no rule, but it stands among them.
+        // Skip `cond = …`, which appears among the rules inside `if`.
         if input.parse::<Option<Token![=]>>()?.is_some() {
             input.parse::<Expr>()?;
         }
@@ -293,7 +292,7 @@ fn without_option(ty: &Type) -> &Type {
     }
 }
 
-/// Tokens as they are written: `chars, min = 1`.
+/// Returns the source text of the tokens on one line.
 fn spell(tokens: &TokenStream) -> String {
     let written = tokens.span().source_text().filter(|text| !text.contains('\n'));
     written.unwrap_or_else(|| tokens.to_string())

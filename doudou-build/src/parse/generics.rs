@@ -1,8 +1,8 @@
-//! Generic types: each use with other arguments is a type of its own, with a readable name.
+//! Generic types: each instantiation gets its own schema and name.
 //!
-//! `Page<User>` is called `PageUser`, `Page<Vec<User>>` `PageListUser` and `Page<Option<u32>>`
-//! `PageOptionUint32`. Types of one name in several modules are told apart by the shortest part of
-//! their modules' paths: `VoUser` and `AdminUser`, all of them, so that their order doesn't count.
+//! `Page<User>` is named `PageUser` and `Page<Vec<User>>` is named `PageListUser`. Types that share
+//! a name are all prefixed with the shortest distinguishing module path (`VoUser`, `AdminUser`), so
+//! names do not depend on declaration order.
 
 use std::collections::BTreeMap;
 
@@ -15,29 +15,29 @@ use super::modules::{ItemId, ModuleId};
 use super::types::{Types, last_name};
 use crate::model::{Integer, Type, TypeId, TypeRef, ident_text, pascal};
 
-/// How deep lists, maps and options may lie in each other.
+/// Maximum nesting depth of lists, maps and options.
 const DEEPEST: usize = 32;
 
-/// How often a generic type may lie in itself with other arguments.
+/// Maximum number of times a generic type may contain itself with different arguments.
 const MOST_TURNS: usize = 8;
 
-/// The longest text of a type in generated code, in bytes.
+/// Maximum length of a type in generated code, in bytes.
 const LONGEST: usize = 2_000;
 
-/// Where a type comes from.
+/// The declaration and type arguments behind a `TypeDef`.
 pub(crate) struct Origin {
     pub(super) item: ItemId,
-    /// Its name in Rust.
+    /// The declared name.
     pub(super) name: String,
     pub(super) arguments: Vec<Type>,
-    /// The type whose body named it first.
+    /// The type in whose body this type was first used.
     pub(super) parent: Option<TypeId>,
-    /// Whether serde sees through it: an `Option` inside may be absent.
+    /// Whether the type has `#[serde(transparent)]`, so a wrapped `Option` may be absent.
     pub(super) transparent: bool,
     pub(super) default: defaults::OfItem,
 }
 
-/// A type whose body is still to be read.
+/// A type whose body has not been parsed yet.
 pub(crate) struct Pending {
     pub(super) number: TypeId,
     pub(super) bound: BTreeMap<String, TypeRef>,
@@ -47,25 +47,25 @@ pub(crate) struct Pending {
 #[derive(Default)]
 pub(super) struct Arguments {
     pub(super) types: Vec<TypeRef>,
-    /// The same by the names of the parameters.
+    /// The arguments by type parameter name.
     pub(super) bound: BTreeMap<String, TypeRef>,
 }
 
 impl Arguments {
-    /// What tells two uses of a generic type apart: what the arguments are on the wire.
+    /// Identifies an instantiation by the wire types of its arguments.
     pub(super) fn key(&self) -> String {
         let types: Vec<&Type> = self.types.iter().map(|argument| &argument.ty).collect();
         if types.is_empty() { String::new() } else { format!("{types:?}") }
     }
 
-    /// The arguments in the text of Rust code.
+    /// Spells the arguments for generated code.
     pub(super) fn text(&self) -> String {
         let types: Vec<&str> = self.types.iter().map(|argument| &*argument.rust).collect();
         if types.is_empty() { String::new() } else { format!("<{}>", types.join(", ")) }
     }
 }
 
-/// The types among the arguments of a path's last name.
+/// Returns the type arguments of a path's last segment.
 pub(super) fn types_of(path: &syn::Path) -> Vec<&syn::Type> {
     let Some(PathArguments::AngleBracketed(arguments)) =
         path.segments.last().map(|last| &last.arguments)
@@ -80,7 +80,7 @@ pub(super) fn types_of(path: &syn::Path) -> Vec<&syn::Type> {
 }
 
 impl Types<'_> {
-    /// Reads the arguments that a path gives to an item.
+    /// Parses the type arguments of a path, filling in defaults.
     pub(super) fn read_arguments(
         &mut self,
         module: ModuleId,
@@ -97,14 +97,14 @@ impl Types<'_> {
             let refused = match param {
                 GenericParam::Lifetime(param) => Some((
                     format!(
-                        "`{name}` has the lifetime `{}`: what comes over the wire is owned",
+                        "`{name}` has the lifetime `{}`: deserialized values must be owned",
                         param.lifetime
                     ),
                     "write types that own their data, such as `String` and `Vec`",
                 )),
                 GenericParam::Const(param) => Some((
                     format!(
-                        "`{name}` is generic over the number `{}`: its uses have no readable names",
+                        "`{name}` has the const parameter `{}`: const generics aren't supported",
                         param.ident
                     ),
                     "write a struct for each number, or use a `Vec`",
@@ -129,7 +129,7 @@ impl Types<'_> {
                     self.refuse(module, path.span(), message, Some(help))
                 }
             };
-            // Every argument is read before the first failure ends it, so that all are reported.
+            // Continue after an error so that all errors are reported.
             match read {
                 Some(read) => {
                     arguments.bound.insert(ident_text(&param.ident), read.clone());
@@ -141,7 +141,7 @@ impl Types<'_> {
         sound.then_some(arguments)
     }
 
-    /// Refuses a type that grows without an end.
+    /// Rejects a generic type with infinitely many instantiations.
     pub(super) fn check_growth(
         &mut self,
         module: ModuleId,
@@ -167,11 +167,12 @@ impl Types<'_> {
         }
         self.endless.insert(id);
         let message = format!("`{}` contains itself with ever larger arguments", last_name(path));
-        let help = "name the same type inside of it, or write a type without parameters";
+        let help =
+            "use the same type arguments in the recursion, or write a type without parameters";
         self.refuse(module, path.span(), message, Some(help.into()))
     }
 
-    /// A type made of others, unless it is too deep to be read by anybody.
+    /// Returns `ty`, or reports that it is nested too deeply.
     pub(super) fn nested(&mut self, module: ModuleId, span: SynSpan, ty: Type) -> Option<Type> {
         let mut depth = 0;
         let mut inner = &ty;
@@ -183,7 +184,7 @@ impl Types<'_> {
             return Some(ty);
         }
         let help = "write a struct for a part of it";
-        self.refuse(module, span, "types lie too deep in each other here", Some(help.into()))
+        self.refuse(module, span, "this type is nested too deeply", Some(help.into()))
     }
 
     /// The name of a type with its arguments.
@@ -192,7 +193,7 @@ impl Types<'_> {
         std::iter::once(name.to_owned()).chain(arguments).collect()
     }
 
-    /// A type as a part of a name.
+    /// Spells a type argument for a schema name.
     fn spelled(&self, ty: &Type) -> String {
         match ty {
             Type::Bool => "Boolean".into(),
@@ -219,14 +220,14 @@ impl Types<'_> {
         }
     }
 
-    /// Gives every type its name, now that all are known.
+    /// Assigns the final schema names once all types are known.
     pub(crate) fn finish_names(&mut self) {
         let items = self.origins.iter().map(|origin| (origin.item, origin.name.clone()));
         let names = self.distinct_names(items.collect());
         for number in 0..self.defs.len() {
             let origin = &self.origins[number];
             let base = names.get(&origin.item).unwrap_or(&origin.name);
-            // The arguments were met before, so they have their names already.
+            // Arguments have lower ids, so their names are already final.
             self.defs[number].name = self.instance_name(base, &origin.arguments);
         }
         for def in &mut self.defs {
@@ -246,7 +247,7 @@ impl Types<'_> {
         }
     }
 
-    /// The names of items of which several are called the same, told apart by their modules.
+    /// Returns module-prefixed names for items that share a name.
     fn distinct_names(&self, items: Vec<(ItemId, String)>) -> BTreeMap<ItemId, String> {
         let mut groups: BTreeMap<String, Vec<ItemId>> = BTreeMap::new();
         for (item, name) in items {

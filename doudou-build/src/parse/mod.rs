@@ -9,6 +9,7 @@ mod errors;
 pub(crate) mod example;
 mod externs;
 mod fields;
+pub(crate) mod finding;
 mod garde;
 mod generics;
 pub(crate) mod modules;

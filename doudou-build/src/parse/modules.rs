@@ -8,7 +8,7 @@ use proc_macro2::Span as SynSpan;
 use syn::spanned::Spanned;
 use syn::{Attribute, Item, ItemMod, UseTree, Visibility};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use super::{attributes, cfg};
 use crate::diagnostics::{Diagnostic, Reporter, Severity, Span};
 use crate::model::ident_text;

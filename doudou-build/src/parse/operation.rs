@@ -1,4 +1,4 @@
-//! What a trait or a method says of itself beside its route: who may call, and how it is shown.
+//! Trait and method attributes for security, documentation and annotations.
 
 use proc_macro2::Span;
 use syn::parse::{Parse, ParseStream, Parser};
@@ -7,16 +7,16 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
 
 use super::attributes::is_token;
-use super::contract::Finding;
+use super::finding::Finding;
 use crate::model::{Scheme, annotation, closest, ident_text};
 
-/// What a trait says for all of its methods, or a method for itself.
+/// The parsed attributes of a trait or method.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct OperationSyntax {
-    /// `Some` of nothing: everybody may call.
+    /// The accepted schemes; empty for `#[security(none)]`.
     pub(crate) security: Option<Vec<Scheme>>,
     pub(crate) roles: Option<Vec<String>>,
-    /// Where the roles stand.
+    /// Span of `#[roles]`.
     pub(crate) roles_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) annotations: Vec<(String, String)>,
@@ -25,7 +25,7 @@ pub(crate) struct OperationSyntax {
 }
 
 impl OperationSyntax {
-    /// Reads the attributes, and says what is wrong with them.
+    /// Parses the attributes and appends errors to `findings`.
     pub(crate) fn read(attributes: &[Attribute], findings: &mut Vec<Finding>) -> Self {
         let mut said = Self::default();
         for attribute in attributes {
@@ -55,7 +55,7 @@ impl OperationSyntax {
                 for (key, value) in pairs(attribute)? {
                     let name = ident_text(&key);
                     if self.annotations.iter().any(|(known, _)| *known == name) {
-                        let message = format!("`{name}` is said twice");
+                        let message = format!("`{name}` is given twice");
                         return Err(Finding::new(key.span(), message, ""));
                     }
                     let text = value.value();
@@ -72,13 +72,13 @@ impl OperationSyntax {
                     self.hidden = true;
                     Ok(())
                 }
-                _ => Err(Finding::over(attribute, "`#[hidden]` takes nothing", "")),
+                _ => Err(Finding::over(attribute, "`#[hidden]` takes no arguments", "")),
             },
             _ => Ok(()),
         }
     }
 
-    /// What holds for a method of a trait that says `around`.
+    /// Merges a method's attributes with those of its trait, `around`.
     pub(crate) fn within(self, around: &Self) -> Self {
         let mut annotations = around.annotations.clone();
         annotations.retain(|(key, _)| self.annotations.iter().all(|(own, _)| own != key));
@@ -93,13 +93,17 @@ impl OperationSyntax {
         }
     }
 
-    /// Roles that nobody can have: no caller says who they are.
+    /// Rejects `#[roles]` without `#[security]`.
     pub(crate) fn check(&self, findings: &mut Vec<Finding>) {
         let open = self.security.as_ref().is_none_or(Vec::is_empty);
         if let Some(span) = self.roles_at.filter(|_| open) {
             findings.push(
-                Finding::new(span, "nobody says who they are, so nobody has a role", "")
-                    .with_help("put `#[security(bearer)]` above it, or on the trait"),
+                Finding::new(
+                    span,
+                    "`#[roles]` needs `#[security]`: unauthenticated callers have no roles",
+                    "",
+                )
+                .with_help("put `#[security(bearer)]` above it, or on the trait"),
             );
         }
     }
@@ -108,14 +112,14 @@ impl OperationSyntax {
 fn once<T>(place: &mut Option<T>, attribute: &Attribute, value: T) -> Result<(), Finding> {
     match place.replace(value) {
         None => Ok(()),
-        Some(_) => Err(Finding::over(attribute, "this is said twice", "")),
+        Some(_) => Err(Finding::over(attribute, "this is given twice", "")),
     }
 }
 
 /// Reads `#[tag("accounts")]`.
 fn text(attribute: &Attribute) -> Result<String, Finding> {
     let text = attribute.parse_args::<LitStr>().ok().map(|text| text.value());
-    text.filter(|text| !text.trim().is_empty()).ok_or_else(|| in_quotes(attribute, "a text"))
+    text.filter(|text| !text.trim().is_empty()).ok_or_else(|| in_quotes(attribute, "a string"))
 }
 
 /// Reads `#[roles("ADMIN", "OPERATOR")]`.
@@ -147,12 +151,12 @@ fn pairs(attribute: &Attribute) -> Result<Vec<(Ident, LitStr)>, Finding> {
         Ok(pairs) if !pairs.is_empty() => {
             Ok(pairs.into_iter().map(|Pair(key, value)| (key, value)).collect())
         }
-        _ => Err(Finding::over(attribute, "`#[annotation]` takes keys and texts", "")
+        _ => Err(Finding::over(attribute, "`#[annotation]` takes keys with string values", "")
             .with_help("write `#[annotation(key = \"value\")]`")),
     }
 }
 
-/// A scheme as it is written.
+/// The syntax of one authentication scheme.
 struct SchemeSyntax {
     name: Ident,
     key: Option<(Ident, LitStr)>,
@@ -183,13 +187,12 @@ fn security(attribute: &Attribute) -> Result<Vec<Scheme>, Finding> {
     let tokens = match &attribute.meta {
         Meta::List(list) => list.tokens.clone(),
         _ => {
-            return Err(
-                Finding::over(attribute, "`#[security]` takes ways to log in", "").with_help(form)
-            );
+            return Err(Finding::over(attribute, "`#[security]` takes authentication schemes", "")
+                .with_help(form));
         }
     };
     let written = parse.parse2(tokens).map_err(|error| {
-        Finding::new(error.span(), "this is no way to log in", "").with_help(form)
+        Finding::new(error.span(), "this isn't an authentication scheme", "").with_help(form)
     })?;
     if let [SchemeSyntax { name, key: None }] = &written.iter().collect::<Vec<_>>()[..]
         && name == "none"
@@ -200,7 +203,7 @@ fn security(attribute: &Attribute) -> Result<Vec<Scheme>, Finding> {
     for written in &written {
         let scheme = scheme(written)?;
         if schemes.contains(&scheme) {
-            return Err(Finding::new(written.name.span(), "this is said twice", ""));
+            return Err(Finding::new(written.name.span(), "this is given twice", ""));
         }
         schemes.push(scheme);
     }
@@ -216,32 +219,40 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
             let places = ["header", "query", "cookie"];
             let written = ident_text(place);
             let Some(place) = places.into_iter().find(|known| *known == written) else {
-                let finding =
-                    Finding::new(place.span(), format!("a key can't stand in a `{written}`"), "");
-                return Err(
-                    finding.with_help("it stands in a `header`, in the `query` or in a `cookie`")
+                let finding = Finding::new(
+                    place.span(),
+                    format!("an API key can't be sent in a `{written}`"),
+                    "",
                 );
+                return Err(finding.with_help("write `header`, `query` or `cookie`"));
             };
             let name = key.value();
             if name.is_empty() || (place != "query" && !is_token(&name)) {
-                return Err(Finding::new(key.span(), format!("this is no name of a {place}"), ""));
+                return Err(Finding::new(
+                    key.span(),
+                    format!("this isn't a valid {place} name"),
+                    "",
+                ));
             }
             Ok(Scheme::ApiKey { place, name })
         }
-        ("api_key", None) => Err(Finding::new(name.span(), "where does the key stand?", "")
+        ("api_key", None) => Err(Finding::new(name.span(), "`api_key` needs a location", "")
             .with_help("write `api_key(header = \"X-Api-Key\")`")),
         ("basic" | "bearer", Some((place, _))) => Err(Finding::new(
             place.span(),
-            format!("`{text}` stands in the header `Authorization`"),
+            format!("`{text}` always uses the `Authorization` header"),
             "",
         )
         .with_help(format!("write `{text}`"))),
-        ("none", _) => Err(Finding::new(name.span(), "`none` stands alone", "")),
+        ("none", _) => {
+            Err(Finding::new(name.span(), "`none` can't be combined with other schemes", ""))
+        }
         _ => {
             let meant = closest(&text, ["basic", "bearer", "api_key", "none"]);
-            let finding = Finding::new(name.span(), format!("`{text}` is no way to log in"), "");
+            let finding =
+                Finding::new(name.span(), format!("`{text}` isn't an authentication scheme"), "");
             Err(finding.with_help(meant.map_or_else(
-                || "there are `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
+                || "expected one of `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
                 |meant| format!("did you mean `{meant}`?"),
             )))
         }
@@ -299,22 +310,22 @@ mod tests {
         assert_eq!(said.security, Some(vec![Scheme::Basic, Scheme::Bearer, key]));
         assert_eq!(read("#[security(none)]").unwrap().security, Some(Vec::new()));
         for (wrong, expected) in [
-            ("#[security]", "takes ways to log in"),
-            ("#[security()]", "no way to log in"),
+            ("#[security]", "takes authentication schemes"),
+            ("#[security()]", "isn't an authentication scheme"),
             ("#[security(baerer)]", "did you mean `bearer`?"),
-            ("#[security(basic | none)]", "stands alone"),
-            ("#[security(basic | basic)]", "said twice"),
-            ("#[security(basic)] #[security(bearer)]", "said twice"),
-            ("#[security(api_key)]", "where does the key stand?"),
-            ("#[security(api_key(body = \"x\"))]", "can't stand in a `body`"),
-            ("#[security(api_key(header = \"x y\"))]", "no name of a header"),
-            ("#[security(bearer(header = \"x\"))]", "stands in the header `Authorization`"),
-            ("#[roles(\"ADMIN\")]", "nobody has a role"),
+            ("#[security(basic | none)]", "can't be combined with other schemes"),
+            ("#[security(basic | basic)]", "given twice"),
+            ("#[security(basic)] #[security(bearer)]", "given twice"),
+            ("#[security(api_key)]", "`api_key` needs a location"),
+            ("#[security(api_key(body = \"x\"))]", "can't be sent in a `body`"),
+            ("#[security(api_key(header = \"x y\"))]", "valid header name"),
+            ("#[security(bearer(header = \"x\"))]", "always uses the `Authorization` header"),
+            ("#[roles(\"ADMIN\")]", "have no roles"),
             ("#[security(bearer)] #[roles(ADMIN)]", "takes names in quotes"),
-            ("#[tag]", "takes a text in quotes"),
-            ("#[hidden(true)]", "takes nothing"),
-            ("#[annotation(a)]", "takes keys and texts"),
-            ("#[annotation(a = \"1\", a = \"2\")]", "`a` is said twice"),
+            ("#[tag]", "takes a string in quotes"),
+            ("#[hidden(true)]", "takes no arguments"),
+            ("#[annotation(a)]", "takes keys with string values"),
+            ("#[annotation(a = \"1\", a = \"2\")]", "`a` is given twice"),
             ("#[annotation(timeout = \"soon\")]", "must be a duration above zero"),
             ("#[annotation(idempotent = \"yes\")]", "must be `true` or `false`"),
         ] {

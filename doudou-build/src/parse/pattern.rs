@@ -1,11 +1,9 @@
-//! Regular expressions: from those of the crate `regex` to those of ECMA-262, which JSON Schema
-//! uses, where both find the same.
+//! Translates patterns from the syntax of the `regex` crate to ECMA-262, which JSON Schema uses.
 
-/// What a regular expression has that means something else in ECMA-262, and what to write
-/// instead.
+/// A construct without an ECMA-262 equivalent, and a suggested replacement.
 pub(super) type Otherwise = (String, Option<&'static str>);
 
-/// The same expression as ECMA-262 writes it (with its flag `u`, as validators read it).
+/// Translates a pattern to ECMA-262 with the `u` flag.
 pub(super) fn to_ecma(pattern: &str) -> Result<String, Otherwise> {
     let mut out = String::with_capacity(pattern.len());
     let mut chars = pattern.chars().peekable();
@@ -39,8 +37,8 @@ pub(super) fn to_ecma(pattern: &str) -> Result<String, Otherwise> {
                             out.extend(chars.next());
                         }
                     }
-                    // What ECMA-262 lets stand behind a backslash, with the flag `u`; both know the
-                    // white space of Unicode, and differ in two odd characters.
+                    // The escapes that the `u` flag allows. `\s` differs in only two rare
+                    // characters.
                     's' | 'S' | 't' | 'n' | 'r' | 'f' | 'v' | '^' | '$' | '\\' | '.' | '*'
                     | '+' | '?' | '(' | ')' | '[' | ']' | '{' | '}' | '|' | '/' => {
                         out.extend(['\\', next]);
@@ -57,7 +55,7 @@ pub(super) fn to_ecma(pattern: &str) -> Result<String, Otherwise> {
                 if chars.peek() == Some(&'^') {
                     out.extend(chars.next());
                 }
-                // A bracket that comes first is itself.
+                // A leading `]` is a literal.
                 if chars.peek() == Some(&']') {
                     chars.next();
                     out.push_str("\\]");
@@ -76,7 +74,7 @@ pub(super) fn to_ecma(pattern: &str) -> Result<String, Otherwise> {
                 match &*rest {
                     "?:" | "?<" => {}
                     "?P" => {
-                        // Only the name is written otherwise.
+                        // ECMA-262 writes named groups without the `P`.
                         chars.next();
                         chars.next();
                         out.push_str("(?");

@@ -1,4 +1,4 @@
-//! Where each parameter of a method is taken from.
+//! Assigns each parameter a location in the request.
 
 use super::Options;
 use super::attributes;
@@ -12,7 +12,7 @@ use crate::model::{
     ident_text, kebab,
 };
 
-/// Decides where each parameter is taken from.
+/// Builds a method's parameters. Returns `None` after reporting errors.
 pub(super) fn place_params(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -59,14 +59,14 @@ pub(super) fn place_params(
     sound.then_some(placed)
 }
 
-/// What the body of a request is, as far as its parameters say.
+/// The kind of request body that a method's parameters imply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Body {
-    /// The verb has none.
+    /// The HTTP method has no body.
     None,
-    /// Each parameter without another place is a field of a urlencoded form.
+    /// Parameters default to fields of a urlencoded form.
     Form,
-    /// Each parameter without another place is a part of a multipart form.
+    /// Parameters default to parts of a multipart form.
     Multipart,
     /// One parameter is the body.
     Whole,
@@ -130,20 +130,20 @@ fn place(
     }
 }
 
-/// What a value can be written as.
+/// The encoding class of a type, which decides the locations it supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Shape {
-    /// One text.
+    /// A scalar.
     Text,
-    /// One text or none.
+    /// An optional scalar.
     MaybeText,
-    /// Any number of texts.
+    /// A list of scalars.
     Texts,
     /// JSON only.
     Data,
-    /// A file, perhaps none, or several.
+    /// An upload, an optional upload or a list of uploads.
     File,
-    /// Bytes as they are.
+    /// Raw bytes.
     Bytes,
 }
 
@@ -163,7 +163,7 @@ fn shape(ty: &Type, defs: &[TypeDef]) -> Shape {
     }
 }
 
-/// Says what is wrong with taking a parameter of this type from this place.
+/// Rejects a type that its location cannot carry.
 fn misplaced(
     place: Place,
     ty: &TypeRef,
@@ -175,7 +175,7 @@ fn misplaced(
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
     let shape = shape(&ty.ty, defs);
     if let Some((what, help)) = answer_only(&ty.ty, defs) {
-        return refuse(format!("{what} is an answer: a request can't carry it"), help);
+        return refuse(format!("{what} can only be a result, not a parameter"), help);
     }
     match place {
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
@@ -187,27 +187,27 @@ fn misplaced(
             )
         }
         Place::Text if ty.ty != Type::String => {
-            refuse(format!("`{name}` is the text of the body"), "take a `String`")
+            refuse(format!("the text body `{name}` has an unsupported type"), "take a `String`")
         }
         Place::Bytes if !is_bytes(&ty.ty) => refuse(
-            format!("`{name}` is the bytes of the body"),
+            format!("the binary body `{name}` has an unsupported type"),
             "take a `bytes::Bytes` or a `Vec<u8>`",
         ),
         Place::Part | Place::Text | Place::Bytes => None,
         _ if shape == Shape::Bytes => refuse(
-            format!("`{name}` is bytes, which are a whole body"),
+            format!("`{name}` is `Bytes`, which can only be the whole body"),
             "write `#[body(bytes)]`, or take a `doudou_rt::Base64`",
         ),
         _ if shape == Shape::File => refuse(
-            format!("`{name}` is a file, which is a part of a form"),
-            "take its attribute away: the other parameters become parts beside it",
+            format!("`{name}` is a file, which can only be a part of a multipart form"),
+            "remove its attribute; the other parameters become parts of the same form",
         ),
         Place::Path if shape != Shape::Text => refuse(
-            format!("`{name}` stands in the path: it must be one text"),
-            "a number, a `String`, an enum without data or a newtype of these; never an `Option`",
+            format!("the path parameter `{name}` must be a scalar"),
+            "take a number, a `String`, an enum without data or a newtype of these; never an `Option`",
         ),
         Place::Cookie if shape == Shape::Texts || shape == Shape::Data => refuse(
-            format!("`{name}` is a cookie: it must be one text"),
+            format!("the cookie `{name}` must be a scalar"),
             "take a scalar or an `Option` of one",
         ),
         Place::Query | Place::Header | Place::Form if shape == Shape::Data => refuse(
@@ -215,7 +215,7 @@ fn misplaced(
             "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",
         ),
         Place::Body if matches!(ty.ty, Type::Option(_)) => refuse(
-            format!("the JSON body `{name}` can't be left out"),
+            format!("the JSON body `{name}` can't be optional"),
             "take the type itself and make its fields `Option`",
         ),
         Place::QueryFields => query_fields(ty, name, defs),
@@ -223,7 +223,7 @@ fn misplaced(
     }
 }
 
-/// What is wrong with a struct whose fields are keys of the query.
+/// Rejects a type that cannot be split into query parameters.
 fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic> {
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
@@ -236,7 +236,7 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
     };
     let Some(fields) = fields else {
         return refuse(
-            format!("`{name}` can't be written as keys of the query"),
+            format!("`{name}` can't be written as query parameters"),
             "take a struct of scalars, or choose POST",
         );
     };
@@ -244,12 +244,12 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
         ![Shape::Text, Shape::MaybeText, Shape::Texts].contains(&shape(&field.ty.ty, defs))
     })?;
     refuse(
-        format!("`{}` of `{name}` can't be written as a key of the query", data.name),
+        format!("`{}` of `{name}` can't be written as a query parameter", data.name),
         "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST",
     )
 }
 
-/// What only an answer can be, and what a request has in its place.
+/// Describes a response-only type and its replacement in requests.
 fn answer_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static str)> {
     match ty {
         Type::Download => Some(("a `Download`", "take an `Upload`")),
@@ -294,15 +294,15 @@ fn is_literal(arguments: &str) -> bool {
     syn::parse_str::<syn::LitStr>(arguments).is_ok()
 }
 
-/// A limit on what isn't a body.
+/// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.
 fn unlimited(place: Place, param: &ParamSyntax<'_>, span: Span) -> Option<Diagnostic> {
     let limited = matches!(place, Place::Body | Place::Text | Place::Bytes | Place::Part);
     param.limit.filter(|_| !limited).map(|_| {
         Diagnostic::error(
-            "a limit is one of a body or of a part of a form",
+            "`#[limit]` applies only to a body or a multipart part",
             span,
             "this is neither",
         )
-        .with_help("say how long a text may be by `#[garde(length(chars, max = 64))]`")
+        .with_help("limit the length of a string with `#[garde(length(chars, max = 64))]`")
     })
 }

@@ -1,8 +1,8 @@
-//! Results whose fields are headers of the answer: `#[header("x-total")]` on a field.
+//! Result structs with response headers: `#[header("x-total")]` on a field.
 
 use syn::spanned::Spanned;
 
-use super::contract::Finding;
+use super::finding::Finding;
 use super::modules::ModuleId;
 use super::settle::Deferred;
 use super::types::Types;
@@ -10,7 +10,7 @@ use super::{attributes, cfg};
 use crate::diagnostics::Reporter;
 use crate::model::{Field, Reply, Rules, Type, TypeKind, ident_text, kebab};
 
-/// Whether a field of the struct is a header of the answer.
+/// Whether any field of the struct has `#[header]`.
 pub(super) fn is_reply(item: &syn::ItemStruct) -> bool {
     item.fields.iter().any(|field| has(field, "header"))
 }

@@ -1,15 +1,15 @@
-//! `#[schema(…)]`: what a field is on the wire, where its type doesn't tell.
+//! Parser for `#[schema(…)]`, the wire type of a field with a custom serializer.
 
 use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::{Attribute, LitStr};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use crate::model::{ExternType, closest};
 
 const KEYS: [&str; 3] = ["type", "format", "pattern"];
 
-/// Reads the attribute, if there is one, and tells where it stands.
+/// Parses the attribute, if present, and returns it with its span.
 pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)>, Finding> {
     let mut of_this = attributes.iter().filter(|attribute| attribute.path().is_ident("schema"));
     let Some(attribute) = of_this.next() else { return Ok(None) };
@@ -21,7 +21,7 @@ pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)
         if !KEYS.contains(&&*name) {
             let help = match closest(&name, KEYS) {
                 Some(meant) => format!("did you mean `{meant}`?"),
-                None => format!("there are `{}`", KEYS.join("`, `")),
+                None => format!("expected one of `{}`", KEYS.join("`, `")),
             };
             let message = format!("`#[schema]` has no `{name}`");
             wrong.get_or_insert(Finding::new(span, message, "").with_help(help));
@@ -33,8 +33,8 @@ pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)
             "type" => match ExternType::KINDS.into_iter().find(|kind| *kind == value) {
                 Some(kind) => told.kind = Some(kind),
                 None => {
-                    let message = format!("`{value}` is no type of JSON Schema");
-                    let help = format!("there are `{}`", ExternType::KINDS.join("`, `"));
+                    let message = format!("`{value}` isn't a JSON Schema type");
+                    let help = format!("expected one of `{}`", ExternType::KINDS.join("`, `"));
                     wrong.get_or_insert(Finding::new(text.span(), message, "").with_help(help));
                 }
             },
@@ -46,7 +46,7 @@ pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)
     match (read, wrong) {
         (_, Some(wrong)) => Err(wrong),
         (Err(_), None) => {
-            Err(Finding::over(attribute, "`#[schema]` says what a field is on the wire", "")
+            Err(Finding::over(attribute, "`#[schema]` takes keys with string values", "")
                 .with_help("write `#[schema(type = \"string\", format = \"date\")]`"))
         }
         (Ok(()), None) => Ok(Some((told, attribute.span()))),

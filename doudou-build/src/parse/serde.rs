@@ -1,14 +1,14 @@
-//! What serde's attributes make of names, so that the document says what serde does.
+//! Parser for the attributes of serde and `serde_with`.
 
 use proc_macro2::Span;
 use syn::meta::ParseNestedMeta;
 use syn::spanned::Spanned;
 use syn::{Attribute, LitStr, Token};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use crate::model::closest;
 
-/// What an attribute of serde stands on.
+/// The kind of item that a serde attribute is applied to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum On {
     /// A struct or an enum.
@@ -19,7 +19,7 @@ pub(crate) enum On {
     Field,
 }
 
-/// What serde's attributes say of a struct, an enum, a field or a variant.
+/// The serde attributes of a struct, enum, field or variant.
 #[derive(std::default::Default)]
 pub(crate) struct SerdeAttributes {
     pub(crate) rename: Option<String>,
@@ -37,7 +37,7 @@ pub(crate) struct SerdeAttributes {
     pub(crate) untagged: bool,
     pub(crate) transparent: bool,
     pub(crate) other: bool,
-    /// `with`: its path.
+    /// The module path in `with`.
     pub(crate) with: Option<(String, Span)>,
     /// `serialize_with` or `deserialize_with`.
     pub(crate) one_way_with: Option<Span>,
@@ -51,7 +51,7 @@ pub(crate) struct SerdeAttributes {
 pub(crate) enum Default {
     /// The type's own default.
     Type,
-    /// What a function returns.
+    /// The result of a function.
     Function(LitStr),
 }
 
@@ -133,7 +133,7 @@ fn snake(name: &str) -> String {
     out
 }
 
-/// Attributes of serde that are understood, or that change nothing on the wire.
+/// The supported attributes, for spelling suggestions.
 const KNOWN: [&str; 26] = [
     "alias",
     "borrow",
@@ -163,8 +163,7 @@ const KNOWN: [&str; 26] = [
     "with",
 ];
 
-/// Reads serde's attributes; whatever changes the wire in a way that can't be described is
-/// refused by its name.
+/// Parses serde attributes and reports those whose effect the document cannot describe.
 pub(crate) fn read(
     attributes: &[Attribute],
     on: On,
@@ -178,7 +177,7 @@ pub(crate) fn read(
             findings.push(
                 Finding::new(
                     attribute.span(),
-                    "a serde attribute behind `cfg_attr` can't be followed",
+                    "serde attributes inside `cfg_attr` aren't supported",
                     "",
                 )
                 .with_help("write the attribute without a condition"),
@@ -187,7 +186,7 @@ pub(crate) fn read(
         if !attribute.path().is_ident("serde") {
             continue;
         }
-        // What serde itself can't read, serde reports.
+        // Serde reports syntax errors itself.
         let _ = attribute.parse_nested_meta(|meta| read_one(&meta, on, &mut read, findings));
     }
     read
@@ -235,7 +234,7 @@ fn read_one(
         ("untagged", On::Container) => read.untagged = true,
         ("untagged", On::Variant) => {
             findings.push(
-                Finding::new(span, "a variant without a tag among those with one can't be described", "")
+                Finding::new(span, "`#[serde(untagged)]` isn't supported on a single variant", "")
                     .with_help("put `#[serde(untagged)]` on the whole enum, or give the variant's data an enum of its own"),
             );
         }
@@ -250,7 +249,7 @@ fn read_one(
             read.from = Some((meta.value()?.parse()?, name == "try_from"));
         }
         ("into", On::Container) => read.into = Some(meta.value()?.parse()?),
-        // These change nothing that a document could say.
+        // These do not affect the wire format.
         ("bound" | "borrow" | "crate" | "expecting", _) => skip_value(meta)?,
         _ => {
             refuse(span, &name, on, findings);
@@ -276,8 +275,12 @@ fn text(meta: &ParseNestedMeta<'_>, findings: &mut Vec<Finding>) -> syn::Result<
         return Ok(names.pop());
     }
     findings.push(
-        Finding::new(meta.path.span(), "two names for one thing can't be described", "")
-            .with_help("give one name for both directions"),
+        Finding::new(
+            meta.path.span(),
+            "different names for serializing and deserializing aren't supported",
+            "",
+        )
+        .with_help("give one name for both directions"),
     );
     Ok(None)
 }
@@ -301,10 +304,8 @@ fn refuse(span: Span, name: &str, on: On, findings: &mut Vec<Finding>) {
     };
     let help = match closest(name, KNOWN) {
         Some(meant) if meant != name => format!("did you mean `{meant}`?"),
-        _ => {
-            "the document couldn't say what serde does with it; write the type as it is on the wire"
-                .into()
-        }
+        _ => "the document can't describe its effect; declare a type that matches the wire format"
+            .into(),
     };
     findings.push(
         Finding::new(span, format!("`#[serde({name})]` isn't supported on {place}"), "")
@@ -316,8 +317,7 @@ fn refuse(span: Span, name: &str, on: On, findings: &mut Vec<Finding>) {
 mod tests {
     use super::*;
 
-    // The expectations are what serde_derive 1.0.229 writes, see `tests/`, where its own output is
-    // compared with the document.
+    // The expected values are the output of serde_derive 1.0.229.
     #[test]
     fn names_follow_the_rules_of_serde() {
         for (rule, field, variant) in [

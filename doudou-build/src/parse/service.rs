@@ -1,10 +1,11 @@
-//! From the trait to the model's methods: routes, places of parameters, results.
+//! Builds the model's methods from the service trait.
 
 use syn::spanned::Spanned;
 use syn::{Item, ItemTrait, TraitItem};
 
-use super::contract::{self, Finding, MethodSyntax, ParamSyntax};
+use super::contract::{self, MethodSyntax, ParamSyntax};
 use super::externs::is_builtin;
+use super::finding::Finding;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::operation::OperationSyntax;
 use super::places::place_params;
@@ -13,7 +14,7 @@ use super::{Options, RouteStyle, attributes, cfg};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
 use crate::model::{Method, Param, PathTemplate, Verb, ident_text};
 
-/// The trait that carries `#[service]`. One file describes one service.
+/// Finds the file's one `#[service]` trait.
 pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, ItemTrait)> {
     let traits: Vec<(ItemId, ItemTrait)> = types
         .modules
@@ -28,9 +29,12 @@ pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, I
     let (services, others): (Vec<_>, Vec<_>) =
         traits.into_iter().partition(|(_, item)| is_service(item));
     for (_, second) in services.iter().skip(1) {
-        let finding =
-            Finding::new(second.ident.span(), "a file describes one service", "a second one")
-                .with_help("move it to a file of its own and call `compile` for that file too");
+        let finding = Finding::new(
+            second.ident.span(),
+            "a file can declare only one service",
+            "a second one",
+        )
+        .with_help("move it to a file of its own and call `compile` for that file too");
         types.modules.found(module, finding, Reporter::Build);
     }
     if services.is_empty() {
@@ -59,8 +63,7 @@ fn is_service(item: &ItemTrait) -> bool {
     })
 }
 
-/// Reads the methods of the trait. Those that break a rule are left out: `#[service]` underlines
-/// them.
+/// Parses the trait's methods. Invalid methods are skipped; `#[service]` reports them.
 pub(crate) fn read_methods(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -145,7 +148,7 @@ fn read_method(
     })
 }
 
-/// The type of the caller when the first parameter is a `Context`, and the other parameters.
+/// Splits off a leading `Context` and returns its principal type and the remaining parameters.
 fn read_context<'p, 'a>(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -153,8 +156,9 @@ fn read_context<'p, 'a>(
 ) -> (Result<Option<String>, ()>, &'p [ParamSyntax<'a>]) {
     let Some((first, rest)) = params.split_first() else { return (Ok(None), params) };
     if let Some(late) = rest.iter().find(|param| principal(types, module, param.ty).is_some()) {
-        let finding = Finding::new(late.ident.span(), "the context comes first", "")
-            .with_help("make it the one parameter behind `&self`");
+        let finding =
+            Finding::new(late.ident.span(), "the `Context` must be the first parameter", "")
+                .with_help("move it directly after `&self`");
         types.modules.found(module, finding, Reporter::Build);
         return (Err(()), &[]);
     }
@@ -165,7 +169,7 @@ fn read_context<'p, 'a>(
     }
 }
 
-/// Whether a type is `Context`, and the type of the caller in it.
+/// Returns `Some` if the type is `Context`, with its type argument if it has one.
 fn principal<'t>(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -191,13 +195,13 @@ fn arguments(path: &syn::Path) -> impl Iterator<Item = &syn::Type> {
 }
 
 impl Types<'_> {
-    /// A type that never goes over the wire, as generated code names it.
+    /// Spells a type that needs no schema for generated code.
     fn rust_text(&mut self, module: ModuleId, ty: &syn::Type) -> Option<String> {
         let syn::Type::Path(path) = ty else {
             return self.refuse(
                 module,
                 ty.span(),
-                "this type has no name",
+                "the principal must be a named type",
                 Some("write a struct".into()),
             );
         };
@@ -217,8 +221,8 @@ impl Types<'_> {
     }
 }
 
-/// The error type: the second half of `Result<T, E>`, that of the user's own `Result`, or the
-/// runtime's.
+/// Resolves a method's error type: `E` of `Result<T, E>` or of the user's `Result` alias, otherwise
+/// the runtime's.
 fn read_error(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -247,7 +251,7 @@ fn second_argument(ty: &syn::Type) -> Option<syn::Type> {
     arguments(&path.path).nth(1).cloned()
 }
 
-/// The route that follows from a name: `get_user_posts` is `GET /user/posts`.
+/// Derives a route from a method name: `get_user_posts` is `GET /user/posts`.
 fn route_of(service: &str, name: &str, style: RouteStyle) -> (Verb, PathTemplate) {
     let words: Vec<&str> = name.split('_').filter(|word| !word.is_empty()).collect();
     let verb = words.first().and_then(|first| match *first {

@@ -1,4 +1,4 @@
-//! What is checked when the bodies of all types that were met are known.
+//! Checks that run after the bodies of all referenced types are parsed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,27 +7,27 @@ use crate::diagnostics::Span;
 use crate::model::types::is_text;
 use crate::model::{Data, Field, Fields, Method, Tagging, Type, TypeDef, TypeId, TypeKind};
 
-/// The most fields of a struct, with those that stand among its own.
+/// Maximum number of fields in a struct, including flattened ones.
 const MOST_FIELDS: usize = 2_000;
 
-/// How many structs deep flattened fields may come from.
+/// Maximum nesting depth of flattened structs.
 const MOST_FLATTENED: usize = 16;
 
-/// Something to check of a type that may not be known yet.
+/// A check that waits until the body of a type is parsed.
 #[derive(Debug)]
 pub(crate) enum Deferred {
-    /// It is the key of a map.
+    /// The type must be usable as a map key.
     Key(Type, Span),
-    /// Its fields stand beside those of the struct around it.
+    /// The type must support `#[serde(flatten)]`.
     Flatten(Type, Span),
-    /// A tag of this name stands among its fields.
+    /// The type must be an object that can hold the named internal tag.
     Tagged(Type, String, Span),
-    /// It is a header.
+    /// The type must be usable as a response header.
     Header(Type, Span),
 }
 
 impl Types<'_> {
-    /// Reads the bodies that are still to be read, and checks the types that are new.
+    /// Parses all pending type bodies and checks the new types.
     pub(super) fn settle(&mut self) {
         while let Some(pending) = self.pending.pop() {
             self.read_body(pending);
@@ -63,8 +63,7 @@ impl Types<'_> {
         }
     }
 
-    /// A type that is nothing but itself, inside of lists and options: it has no end for those
-    /// who look for what it is.
+    /// Reports a cycle of newtypes and breaks it so that later passes terminate.
     fn break_circle(&mut self, start: TypeId) {
         let inside = |id: TypeId| match &self.defs[id.0].kind {
             TypeKind::Newtype(inner, _) => {
@@ -75,7 +74,7 @@ impl Types<'_> {
             _ => None,
         };
         let mut at = inside(start);
-        // A circle that `start` isn't a part of ends by the number of steps.
+        // The bound ends cycles that do not include `start`.
         for _ in 0..self.defs.len() {
             match at {
                 Some(id) if id == start => break,
@@ -87,12 +86,12 @@ impl Types<'_> {
             return;
         }
         let TypeDef { name, span, .. } = &self.defs[start.0];
-        let (message, span) = (format!("`{name}` is made of nothing but itself"), *span);
+        let (message, span) = (format!("`{name}` is a newtype that contains itself"), *span);
         self.report(span, message, "write a struct with a named field");
         self.defs[start.0].kind = TypeKind::Struct(Fields::default());
     }
 
-    /// A struct that stands among its own fields.
+    /// Reports and breaks a cycle of flattened structs.
     fn break_flattened_circle(&mut self, start: TypeId) {
         let mut seen = BTreeSet::new();
         let mut next = vec![start];
@@ -108,11 +107,11 @@ impl Types<'_> {
         if !seen.contains(&start) {
             return;
         }
-        let message = "a struct can't stand among its own fields";
-        self.drop_flattened(start, message, "take `flatten` away");
+        let message = "a struct can't be flattened into itself";
+        self.drop_flattened(start, message, "remove `flatten`");
     }
 
-    /// An enum that tries itself as one of its variants: serde would try for ever.
+    /// Reports and breaks a cycle of untagged enums, on which serde would recurse forever.
     fn break_untagged_circle(&mut self, start: TypeId) {
         let untagged = |id: TypeId| match &self.defs[id.0].kind {
             TypeKind::Enum(item) if item.tagging == Tagging::Untagged => Some(item),
@@ -147,8 +146,7 @@ impl Types<'_> {
         self.defs[start.0].kind = TypeKind::Struct(Fields::default());
     }
 
-    /// How many fields a struct has with those that stand among its own, and how many structs
-    /// deep they come from. Beyond what anybody could read they are refused.
+    /// Returns a struct's field count and flattening depth, and enforces their limits.
     fn limit_flattened(
         &mut self,
         id: TypeId,
@@ -168,8 +166,8 @@ impl Types<'_> {
             (size, depth) = (size + more, depth.max(deeper + 1));
         }
         if size > MOST_FIELDS || depth > MOST_FLATTENED {
-            let message = "too many structs stand among each other's fields";
-            self.drop_flattened(id, message, "hold them in fields of their own");
+            let message = "too many fields or levels are flattened into this struct";
+            self.drop_flattened(id, message, "remove `flatten` from some of them");
             (size, depth) = (own, 0);
         }
         sizes.insert(id, (size, depth));
@@ -188,11 +186,11 @@ impl Types<'_> {
         }
     }
 
-    /// What serde takes for fields that aren't there.
+    /// Fills in the default values of a type's fields.
     fn finish_fields(&mut self, id: TypeId) {
         let kind =
             std::mem::replace(&mut self.defs[id.0].kind, TypeKind::Struct(Fields::default()));
-        // The kind is away while its parts are looked at; a type's default never needs its own.
+        // Taking the kind out is safe: a type's default never depends on itself.
         let kind = match kind {
             TypeKind::Struct(fields) => TypeKind::Struct(self.finished(fields)),
             TypeKind::Enum(mut item) => {
@@ -211,9 +209,9 @@ impl Types<'_> {
     pub(super) fn finished(&mut self, mut fields: Fields) -> Fields {
         for field in &mut fields.fields {
             if let Some(source) = self.defaults.remove(&field.span) {
-                // That an `Option` is nothing when it isn't there goes without saying.
+                // `null` is the implicit default of an `Option`.
                 field.default = self.default_value(&source).filter(|value| !value.is_null());
-                // Another use of a generic type has the same field.
+                // Other instantiations of a generic type share the field.
                 self.defaults.insert(field.span, source);
             }
             let is_with = matches!(&field.ty.ty, Type::Extern(_));
@@ -244,7 +242,7 @@ impl Types<'_> {
                 if !self.is_key(ty) {
                     self.report(
                         *span,
-                        "the keys of a map must be texts on the wire",
+                        "map keys must be serializable as strings",
                         "use `String` keys, or a list of structs",
                     );
                 }
@@ -267,7 +265,7 @@ impl Types<'_> {
                 if !is_text(ty, &self.defs) {
                     self.report(
                         *span,
-                        "a header must be one text",
+                        "a response header must be a scalar",
                         "use a scalar, an enum without data, or an `Option` of one",
                     );
                 }
@@ -275,7 +273,7 @@ impl Types<'_> {
         }
     }
 
-    /// Whether serde writes a value as the key of an object.
+    /// Whether the type can be a JSON object key.
     fn is_key(&self, ty: &Type) -> bool {
         match ty {
             Type::String | Type::Char | Type::Integer(_) | Type::Bool => true,
@@ -289,7 +287,7 @@ impl Types<'_> {
         }
     }
 
-    /// Why the fields of a type can't stand beside those of another.
+    /// Returns a message and help if the type cannot be flattened.
     fn not_flat(&self, ty: &Type, optional: bool) -> Option<(&'static str, &'static str)> {
         let named = match ty {
             Type::Option(inner) if !optional => return self.not_flat(inner, true),
@@ -297,7 +295,7 @@ impl Types<'_> {
             Type::Map(..) if !optional => {
                 return Some((
                     "the keys of a flattened map must be of type `String`",
-                    "serde can't read others from what is left over",
+                    "use `String` keys, or don't flatten the map",
                 ));
             }
             Type::Extern(ty) if !optional && ty.kind == Some("object") && ty.schema.is_none() => {
@@ -306,7 +304,7 @@ impl Types<'_> {
             Type::Named(id) => &self.defs[id.0].kind,
             _ => {
                 return Some((
-                    "only the fields of a struct or the entries of a map can stand beside others",
+                    "this type can't be flattened",
                     "flatten a struct, an `Option` of one, a map or an enum with a tag",
                 ));
             }
@@ -314,32 +312,31 @@ impl Types<'_> {
         match named {
             TypeKind::Struct(fields) if fields.closed => Some((
                 "a struct that denies unknown fields can't be flattened",
-                "take `deny_unknown_fields` away from it, or don't flatten it",
+                "remove its `deny_unknown_fields`, or don't flatten it",
             )),
             TypeKind::Struct(_) => None,
             TypeKind::Enum(item) if !optional && !item.closed && item.has_tag() => None,
             TypeKind::Enum(_) => Some((
-                "only an open enum with a tag can stand among the fields of a struct",
+                "a flattened enum must be tagged, required and without `deny_unknown_fields`",
                 "put `#[serde(tag = \"type\")]` on the enum, or don't flatten it",
             )),
-            TypeKind::Newtype(..) | TypeKind::Reply(_) => Some((
-                "only the fields of a struct or the entries of a map can stand beside others",
-                "flatten what is inside of the type instead",
-            )),
+            TypeKind::Newtype(..) | TypeKind::Reply(_) => {
+                Some(("this type can't be flattened", "flatten the inner type instead"))
+            }
         }
     }
 
-    /// Why a tag can't stand among the fields of a type.
+    /// Returns a message and help if the type cannot hold an internal tag.
     fn not_tagged(&self, ty: &Type, tag: &str) -> Option<(String, &'static str)> {
         let no_room = || {
             Some((
-                format!("the tag `{tag}` needs an object to stand in, and this is none"),
+                format!("the tag `{tag}` needs a value that is serialized as an object"),
                 "name the value, `Variant { value: … }`, or add `content = \"…\"` to the tag",
             ))
         };
         let twice = || {
             Some((
-                format!("the tag `{tag}` would stand beside a field of the same name"),
+                format!("the tag `{tag}` collides with a field of the same name"),
                 "rename one of them",
             ))
         };
@@ -379,15 +376,15 @@ impl Types<'_> {
             })
     }
 
-    /// Marks the types for which something holds, and those that hold one of them. `marks` is
-    /// what was found before.
+    /// Extends `marks` to the new types. A type is marked if it satisfies `seed` or contains a
+    /// marked type.
     fn spread(&self, mut marks: Vec<bool>, seed: impl Fn(&Self, &TypeDef) -> bool) -> Vec<bool> {
         let old = marks.len();
         let new = self.defs[old..].iter().map(|def| seed(self, def));
         marks.extend(new);
         loop {
             let mut changed = false;
-            // What a type is made of is mostly met after it.
+            // Field types usually have higher ids, so reverse order converges faster.
             for number in (old..self.defs.len()).rev() {
                 if marks[number] {
                     continue;
@@ -404,8 +401,8 @@ impl Types<'_> {
         }
     }
 
-    /// Whether a type can be read from the text of JSON alone: serde keeps neither numbers of 128
-    /// bits nor keys that are no texts.
+    /// Whether serde's internal buffer cannot hold the type: 128-bit integers, non-string keys and
+    /// raw values.
     fn needs_text(&self, ty: &Type) -> bool {
         match ty {
             Type::Integer(integer) => integer.bits == 128,
@@ -433,7 +430,8 @@ impl Types<'_> {
         unbuffered
     }
 
-    /// What serde reads twice, it keeps in memory first, and that loses some types.
+    /// Rejects such types where serde buffers: in flattened fields and in untagged or internally
+    /// tagged enums.
     fn check_buffered(&mut self, id: TypeId) {
         let mut wrong = Vec::new();
         match &self.defs[id.0].kind {
@@ -464,20 +462,20 @@ impl Types<'_> {
         for span in wrong {
             self.report(
                 span,
-                "serde can't read this here: it loses numbers of 128 bits, and keys that aren't texts",
+                "serde can't read 128-bit integers or non-string map keys in this position",
                 "use `u64` or `String`; or don't flatten, and put `content = \"…\"` beside the tag of an enum",
             );
         }
     }
 
-    /// Whether a type has rules of garde, or holds one that has.
+    /// Whether the type, or a type nested in it, has validation rules.
     pub(crate) fn has_rules(&self, ty: &Type) -> bool {
         let mut ruled = false;
         ty.each_named(&mut |id| ruled |= self.ruled[id.0]);
         ruled
     }
 
-    /// Looks whether the rules of everything that a request may carry are checked.
+    /// Checks that the rules of every request type are enforced.
     pub(crate) fn check_requests(&mut self, methods: &[Method]) {
         let mut open = Vec::new();
         for param in methods.iter().flat_map(|method| &method.params) {
@@ -494,7 +492,7 @@ impl Types<'_> {
         }
     }
 
-    /// Rules that nobody asks for are never enforced.
+    /// Reports rules that garde never reaches for lack of `Validate` or `dive`.
     fn check_dives(&mut self, id: TypeId) {
         if !self.ruled[id.0] {
             return;
@@ -533,13 +531,13 @@ impl Types<'_> {
             TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
         }
         for (span, name) in lost {
-            let message = format!("the rules of what `{name}` holds are never checked");
+            let message = format!("the rules of the type of `{name}` are never checked");
             self.report(span, message, "put `#[garde(dive)]` on the field");
         }
     }
 }
 
-/// The declared type that a value is, in an `Option` or not.
+/// Returns the declared type inside any `Option`s.
 fn flat_named(ty: &Type) -> Option<&TypeId> {
     match ty {
         Type::Named(id) => Some(id),
@@ -548,7 +546,7 @@ fn flat_named(ty: &Type) -> Option<&TypeId> {
     }
 }
 
-/// Whether a type says itself what holds for its parts.
+/// Whether the type or one of its own fields has a rule.
 fn has_own_rules(def: &TypeDef) -> bool {
     let any = |fields: &Fields| fields.fields.iter().any(|field| !field.rules.all.is_empty());
     match &def.kind {

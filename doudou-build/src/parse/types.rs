@@ -1,7 +1,7 @@
-//! From Rust's types to the model's, each declared type once.
+//! Converts Rust types to model types.
 //!
-//! A declared type gets its number when it is met; its body is read later, from a list of what is
-//! still to be read. So a type may contain itself, and a long chain of types needs no deep stack.
+//! A declared type gets its id at first use, and its body is parsed later from a work list. This
+//! allows recursive types and keeps the stack shallow.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use proc_macro2::Span as SynSpan;
 use syn::spanned::Spanned;
 use syn::{Ident, Item};
 
-use super::contract::Finding;
+use super::finding::Finding;
 use super::generics::{Arguments, Origin, Pending};
 use super::modules::{ItemId, ModuleId, Modules, Resolved, segments_of};
 use super::settle::Deferred;
@@ -19,48 +19,49 @@ use crate::model::{
     ErrorDef, Fields, Reply, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, closest, ident_text,
 };
 
-/// The most steps that reading all types may take: a service of a thousand methods needs some
-/// ten thousand, aliases that double each other need as many as they like.
+/// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
+/// aliases can grow exponentially.
 const MOST_STEPS: usize = 300_000;
 
-/// The types met so far.
+/// The state of type parsing.
 pub(crate) struct Types<'a> {
     pub(crate) modules: Modules,
     pub(crate) defs: Vec<TypeDef>,
     pub(crate) errors: Vec<ErrorDef>,
     pub(super) options: &'a Options,
-    /// Whether what is read stands in a signature, so that generated code names it.
+    /// Whether the current type is in a method signature, so generated code must be able to name
+    /// it.
     pub(super) in_signature: bool,
-    /// Whether what is read goes over the wire as base64, so that it may be bytes.
+    /// Whether the current field is base64-encoded and may therefore be `Bytes`.
     pub(super) as_base64: bool,
-    /// The aliases that are being followed.
+    /// The aliases being expanded, for cycle detection.
     pub(super) aliases: Vec<ItemId>,
-    /// What the parameters of the generic type that is being read stand for.
+    /// The type arguments of the current generic type, by parameter name.
     pub(super) bound: BTreeMap<String, TypeRef>,
-    /// The types with their arguments, those of a generic one once for each use.
+    /// Type ids by declaration and type arguments.
     pub(super) known: BTreeMap<(ItemId, String), TypeId>,
-    /// Where each of `defs` comes from.
+    /// The origin of each entry in `defs`.
     pub(super) origins: Vec<Origin>,
-    /// Where each of `errors` comes from.
+    /// The declaration of each entry in `errors`.
     pub(super) error_items: Vec<ItemId>,
-    /// The types whose bodies are still to be read.
+    /// The types whose bodies have not been parsed yet.
     pub(super) pending: Vec<Pending>,
     /// The type whose body is being read.
     pub(super) current: Option<TypeId>,
-    /// Generic types that grow without an end, which was reported.
+    /// Generic types already reported as growing without bound.
     pub(super) endless: BTreeSet<ItemId>,
-    /// What can only be checked when the types that it is about are known.
+    /// Checks that wait for pending types.
     pub(super) deferred: Vec<Deferred>,
-    /// Whether each of `defs` that has been checked has rules, or holds a type that has.
+    /// For each checked type, whether it or a nested type has rules.
     pub(super) ruled: Vec<bool>,
-    /// Whether serde can't read each of them from what it keeps in memory.
+    /// For each checked type, whether serde's internal buffer cannot hold it.
     pub(super) unbuffered: Vec<bool>,
-    /// How many of `defs` have been checked.
+    /// The number of checked entries in `defs`.
     pub(super) settled: usize,
-    /// What serde takes for the field at a place when it isn't there.
+    /// The source of each field's default, by field span.
     pub(super) defaults: BTreeMap<Span, defaults::Source>,
     pub(super) known_errors: BTreeMap<ItemId, usize>,
-    /// The places of variants' values that garde looks into.
+    /// Spans of newtype variant values that have `#[garde(dive)]`.
     pub(super) dives: BTreeSet<Span>,
     steps: usize,
 }
@@ -93,15 +94,15 @@ impl<'a> Types<'a> {
         }
     }
 
-    /// Reads a type as it is written in the signature of a method, and every type that it is made
-    /// of. `None`: something is wrong with it, and was reported.
+    /// Parses a type in a method signature and all types it contains. Returns `None` after
+    /// reporting an error.
     pub(crate) fn read(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let read = self.read_any(module, ty);
         self.settle();
         read
     }
 
-    /// Reads a type that stands inside another: only what has a schema in JSON.
+    /// Parses a nested type, which must have a JSON representation.
     pub(super) fn read_part(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let read = self.read_any(module, ty)?;
         match self.only_whole(&read.ty) {
@@ -110,20 +111,20 @@ impl<'a> Types<'a> {
         }
     }
 
-    /// Why a type can't stand inside another, and what to write instead.
+    /// Returns a message and help if the type cannot be nested in another.
     pub(super) fn only_whole(&self, ty: &Type) -> Option<(String, String)> {
         let said = |message: &str, help: &str| Some((message.to_owned(), help.to_owned()));
         match ty {
             Type::Upload => said(
-                "an `Upload` can't stand inside another type",
+                "an `Upload` can't be nested in another type",
                 "take it as a parameter of its own: `Upload`, `Option<Upload>` or `Vec<Upload>`",
             ),
             Type::Download => said(
-                "a `Download` can't stand inside another type",
+                "a `Download` can't be nested in another type",
                 "return it as the whole result: `Result<Download>`",
             ),
             Type::Events(_) => said(
-                "an `EventStream` can't stand inside another type",
+                "an `EventStream` can't be nested in another type",
                 "return it as the whole result: `Result<EventStream<T>>`",
             ),
             Type::Bytes => said(
@@ -133,7 +134,7 @@ impl<'a> Types<'a> {
             Type::Option(inner) | Type::List(inner, _) => self.only_whole(inner),
             Type::Named(id) => match &self.defs[id.0] {
                 TypeDef { kind: TypeKind::Reply(_), name, .. } => Some((
-                    format!("`{name}` has headers: it can't stand inside another type"),
+                    format!("`{name}` has headers: it can't be nested in another type"),
                     format!("return it as the whole result: `Result<{name}>`"),
                 )),
                 _ => None,
@@ -145,13 +146,13 @@ impl<'a> Types<'a> {
     pub(super) fn read_any(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         self.steps += 1;
         if self.steps > MOST_STEPS {
-            // Said once: whatever comes after it is part of the same failure.
+            // Report the limit only once.
             return match self.steps == MOST_STEPS + 1 {
                 true => self.refuse(
                     module,
                     ty.span(),
-                    "the types grow beyond all bounds here",
-                    Some("write aliases and generics that name each other less".into()),
+                    "this type expands to too many types",
+                    Some("reduce the nesting of aliases and generics".into()),
                 ),
                 false => None,
             };
@@ -175,34 +176,34 @@ impl<'a> Types<'a> {
                 let help = match &*reference.elem {
                     syn::Type::Slice(_) => "write a `Vec`",
                     syn::Type::Path(path) if path.path.is_ident("str") => "write `String`",
-                    _ => "name a type that owns its data",
+                    _ => "use an owned type",
                 };
-                let message = "a reference can't go over the wire";
+                let message = "a reference can't be serialized";
                 self.refuse(module, ty.span(), message, Some(help.into()))
             }
             syn::Type::Tuple(tuple) if !tuple.elems.is_empty() => self.refuse(
                 module,
                 ty.span(),
-                "the parts of a tuple have no names",
+                "tuples aren't supported",
                 Some("write a struct with named fields".into()),
             ),
             _ => self.refuse(
                 module,
                 ty.span(),
-                "this type can't go over the wire",
-                Some("name a type".into()),
+                "this type can't be serialized",
+                Some("use a struct, an enum or a standard type".into()),
             ),
         }
     }
 
-    /// The length of an array: a number, or a constant that is one.
+    /// Evaluates an array length, which must be a literal or a constant.
     fn read_length(&mut self, module: ModuleId, length: &syn::Expr) -> Option<usize> {
         let value = self.constant(module, length).and_then(|value| value.as_u64());
         value.and_then(|length| usize::try_from(length).ok()).or_else(|| {
             self.refuse(
                 module,
                 length.span(),
-                "the length of an array must be a number, or a constant that is one",
+                "the length of an array must be a literal, or a constant defined as one",
                 Some("write the number itself, or use a `Vec`".into()),
             )
         })
@@ -233,7 +234,7 @@ impl<'a> Types<'a> {
             Item::Type(item) => (&item.ident, &item.generics),
             other => {
                 let kind = if matches!(other, Item::Trait(_)) { "a trait" } else { "a union" };
-                let message = format!("`{}` is {kind}: it can't go over the wire", last_name(path));
+                let message = format!("`{}` is {kind}: it can't be serialized", last_name(path));
                 return self.refuse(
                     module,
                     path.span(),
@@ -256,7 +257,12 @@ impl<'a> Types<'a> {
         if let Item::Type(alias) = &*item {
             if self.aliases.contains(&id) {
                 let message = format!("`{name}` is an alias of itself");
-                return self.refuse(module, path.span(), message, Some("name a type".into()));
+                return self.refuse(
+                    module,
+                    path.span(),
+                    message,
+                    Some("use a struct, an enum or a standard type".into()),
+                );
             }
             self.aliases.push(id);
             let bound = std::mem::replace(&mut self.bound, arguments.bound);
@@ -271,7 +277,7 @@ impl<'a> Types<'a> {
         Some(TypeRef { ty: Type::Named(ty), rust, span })
     }
 
-    /// The number of a declared type with these arguments.
+    /// Returns the id of a declared type with these arguments, registering it at first use.
     fn instance(
         &mut self,
         module: ModuleId,
@@ -295,7 +301,7 @@ impl<'a> Types<'a> {
         let types: Vec<Type> = arguments.types.iter().map(|argument| argument.ty.clone()).collect();
         let name = ident_text(ident);
         let kind = match item {
-            // That is known before its body is: it says where the type may stand.
+            // Needed before the body is parsed, because it restricts where the type may be used.
             Item::Struct(item) if super::reply::is_reply(item) => {
                 TypeKind::Reply(Box::new(Reply { headers: Vec::new(), body: None }))
             }
@@ -325,7 +331,7 @@ impl<'a> Types<'a> {
         Some(number)
     }
 
-    /// Reads the body of a type that was met.
+    /// Parses the body of a pending type.
     pub(super) fn read_body(&mut self, pending: Pending) {
         let Pending { number, mut bound } = pending;
         let id = self.origins[number.0].item;
@@ -362,7 +368,7 @@ impl<'a> Types<'a> {
         }
     }
 
-    /// A type that serde converts from and into another: that one is on the wire.
+    /// Parses a type with `#[serde(from, into)]`, which is serialized as the other type.
     fn read_conversion(
         &mut self,
         module: ModuleId,
@@ -371,7 +377,7 @@ impl<'a> Types<'a> {
         number: TypeId,
     ) -> Option<TypeKind> {
         let (Some((from, tried)), Some(into)) = (&container.from, &container.into) else {
-            let message = format!("`{ident}` goes another way than it comes");
+            let message = format!("`{ident}` is converted in only one direction");
             let help = "write both `from` (or `try_from`) and `into`, with one type";
             return self.refuse(module, ident.span(), message, Some(help.into()));
         };
@@ -379,7 +385,7 @@ impl<'a> Types<'a> {
             return None;
         };
         if quote::quote!(#ty).to_string() != quote::quote!(#other).to_string() {
-            let message = "two forms of one type can't be described";
+            let message = "`from` and `into` name different types";
             let help = "write the same type for both directions";
             return self.refuse(module, into.span(), message, Some(help.into()));
         }
@@ -387,7 +393,9 @@ impl<'a> Types<'a> {
         if *tried {
             let docs = &mut self.defs[number.0].docs;
             let gap = if docs.is_empty() { "" } else { "\n\n" };
-            docs.push_str(&format!("{gap}Not every value of this form is taken."));
+            docs.push_str(&format!(
+                "{gap}The server may reject some values that match this schema."
+            ));
         }
         Some(TypeKind::Newtype(inner, Rules::default()))
     }
@@ -406,14 +414,14 @@ impl<'a> Types<'a> {
         }
         let how = if by_repr { "as a number" } else { "by hand" };
         let path = self.modules.path_to(self.origins[number.0].item.0, &ident_text(ident));
-        let message = format!("`{ident}` is written {how}: its schema can't be seen");
+        let message = format!("`{ident}` is written {how}: its schema is unknown");
         let help = format!(
-            "derive `Serialize` and `Deserialize`, or tell build.rs what it is on the wire: `.extern_type(\"{path}\", ExternType::integer())`"
+            "derive `Serialize` and `Deserialize`, or give its schema in build.rs: `.extern_type(\"{path}\", ExternType::integer())`"
         );
         self.refuse::<()>(module, ident.span(), message, Some(help));
     }
 
-    /// Refuses attributes that would have no effect where they stand.
+    /// Rejects the attributes in `lost`, which would have no effect on this item.
     pub(super) fn refuse_lost(
         &mut self,
         module: ModuleId,
@@ -426,11 +434,9 @@ impl<'a> Types<'a> {
                 let message = format!("`#[{name}]` has no meaning here");
                 let help = match &*name {
                     "header" => "headers are the named fields of a struct that a method returns",
-                    "body" => {
-                        "it stands beside fields with `#[header]`, on the one that is the body"
-                    }
-                    "schema" => "it stands on a field, beside `#[serde(with = \"…\")]`",
-                    "garde" => "nobody checks what a service answers",
+                    "body" => "use it in a result struct that also has `#[header]` fields",
+                    "schema" => "put it on a field that has `#[serde(with = \"…\")]`",
+                    "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",
                 };
                 self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
@@ -454,7 +460,7 @@ impl<'a> Types<'a> {
         }
     }
 
-    /// The path by which generated code, which stands elsewhere in the crate, names an item.
+    /// Returns a path to the item that is visible to generated code, or reports that there is none.
     pub(crate) fn reach(
         &mut self,
         module: ModuleId,
@@ -505,17 +511,17 @@ impl<'a> Types<'a> {
         None
     }
 
-    /// Says what is wrong at a place that was met before.
+    /// Reports an error at a span from the model.
     pub(super) fn report(&mut self, span: Span, message: impl Into<String>, help: &str) {
         self.modules.diagnostics.push(Diagnostic::error(message, span, "").with_help(help));
     }
 }
 
-/// The last names of the traits that are derived.
+/// Returns the names of the derived traits, without their paths.
 pub(super) fn derives(attrs: &[syn::Attribute]) -> impl Iterator<Item = String> {
     let mut names = Vec::new();
     for attribute in attrs.iter().filter(|attribute| attribute.path().is_ident("derive")) {
-        // What can't be read, rustc reports.
+        // Rustc reports syntax errors itself.
         let _ = attribute.parse_nested_meta(|meta| {
             names.extend(meta.path.segments.last().map(|last| ident_text(&last.ident)));
             Ok(())

@@ -1,4 +1,4 @@
-//! Examples that are no values of their types.
+//! Checks that each `#[example]` matches its type.
 
 use std::cell::Cell;
 
@@ -9,7 +9,7 @@ use crate::model::{
     Data, Enum, Field, Fields, Integer, Service, Tagging, Type, TypeId, TypeKind, Variant,
 };
 
-/// The most steps that an example is looked at for: beyond them it is taken as it is.
+/// Work limit per example. An example that exceeds it is accepted.
 const MOST_STEPS: usize = 1_000;
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
@@ -17,8 +17,8 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         let fit = |example: &Value| fits(Fit { service, steps: &Cell::new(0) }, example);
         if let Some(example) = example.as_ref().filter(|example| !fit(example)) {
             diagnostics.push(
-                Diagnostic::error("the example is no value of this type", span, "")
-                    .with_help(format!("write another one than `{example}`")),
+                Diagnostic::error("the example doesn't match the type", span, "")
+                    .with_help(format!("replace `{example}` with a valid value")),
             );
         }
     };
@@ -39,7 +39,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Whether a value is one of a type, as far as it is cheap to tell.
+/// A best-effort type checker for JSON values.
 #[derive(Clone, Copy)]
 struct Fit<'a> {
     service: &'a Service,
@@ -88,7 +88,7 @@ impl Fit<'_> {
         }
     }
 
-    /// `beside` are keys that stand among the fields.
+    /// Checks an object. `beside` lists additional allowed keys, such as a tag.
     fn fields(self, value: &Value, fields: &Fields, beside: &[&str]) -> bool {
         let Some(members) = value.as_object() else { return false };
         let fits_field = |field: &Field| match members.get(&field.wire) {
@@ -125,7 +125,7 @@ impl Fit<'_> {
                 _ => false,
             },
             Tagging::Internal { tag } => tagged(tag).is_some_and(|variant| match &variant.data {
-                // The tag stands among what the value may not know.
+                // The inner type may reject the tag as an unknown field.
                 Data::Value(_) => true,
                 _ => data(variant, value, &[tag]),
             }),

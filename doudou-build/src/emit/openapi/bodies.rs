@@ -1,4 +1,4 @@
-//! The body of a request.
+//! Request body descriptions.
 
 use super::node::{Node, object};
 use super::schema::{About, Schemas};
@@ -37,7 +37,7 @@ pub(super) fn request_body(schemas: Schemas<'_>, method: &Method) -> Option<Node
             let Node::Object(types) = &mut content else { return None };
             types[0].1.set("example", example.clone());
         }
-        // Without a body a text is empty, and so are bytes.
+        // A missing text or binary body is read as empty.
         let needed = param.place == Place::Body || param.rules.refuse_empty_text();
         return Some(body.with("content", content).with("required", needed));
     }
@@ -45,7 +45,7 @@ pub(super) fn request_body(schemas: Schemas<'_>, method: &Method) -> Option<Node
         .or_else(|| form(schemas, method, Place::Form, FORM))
 }
 
-/// A form, each parameter of this place a field of it.
+/// Describes a form whose fields are the parameters in `place`.
 fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -> Option<Node> {
     let (mut properties, mut required, mut encoding) = (Vec::new(), Vec::new(), object());
     for param in method.params_in(place) {
@@ -58,7 +58,7 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
             deprecated: param.deprecated,
             ..About::default()
         };
-        // A part that isn't there is left out, never `null`.
+        // An absent part is omitted, never `null`.
         let property = text_schema(schemas, &param.ty.ty, &about);
         properties.push((param.wire.clone(), property));
         if is_json {
@@ -81,12 +81,12 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
     if encoding != object() {
         content.set("encoding", encoding);
     }
-    // Without a single part there is no multipart form (RFC 2046 §5.1.1).
+    // A multipart body needs at least one part (RFC 2046 §5.1.1).
     let needed = needed || place == Place::Part;
     Some(object().with("content", object().with(media_type, content)).with("required", needed))
 }
 
-/// What is said of a parameter, and how large it may be.
+/// Returns a parameter's description followed by its size limit.
 fn with_limit(param: &Param) -> String {
     let limit = param.limit.map(|bytes| format!("At most {}.", amount(bytes)));
     let docs = Some(param.docs.clone()).filter(|docs| !docs.is_empty());

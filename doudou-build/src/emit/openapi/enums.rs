@@ -4,7 +4,7 @@ use super::node::{Node, object};
 use super::schema::{About, Schemas, reference};
 use crate::model::{Data, Enum, Tagging, Type, TypeKind, Variant};
 
-/// The one type that all variants have in JSON.
+/// Returns the JSON type of the variants if they all have the same one.
 pub(super) fn kind(item: &Enum) -> Option<&'static str> {
     let is_text = |variant: &Variant| matches!(variant.data, Data::None);
     match item.tagging {
@@ -15,16 +15,16 @@ pub(super) fn kind(item: &Enum) -> Option<&'static str> {
     }
 }
 
-/// `null` and nothing else.
+/// Returns a schema that accepts only `null`.
 pub(super) fn null(schemas: Schemas<'_>) -> Node {
     match schemas.is_3_1() {
         true => object().with("type", "null"),
-        // OpenAPI 3.0 has no type for it, and takes it where there is none.
+        // OpenAPI 3.0 has no null type, but allows `null` in a schema without a type.
         false => object().with("enum", Node::list([Node::Value(serde_json::Value::Null)])),
     }
 }
 
-/// One of several schemas, told apart by the value of a property.
+/// Returns a `oneOf` with a discriminator property.
 pub(super) fn one_of<'a>(
     property: &str,
     named: impl Iterator<Item = (&'a str, &'a str)> + Clone,
@@ -39,7 +39,7 @@ pub(super) fn one_of<'a>(
 }
 
 impl Schemas<'_> {
-    /// The schema of an enum, and those of its variants that have names of their own.
+    /// Returns an enum's schema and the named schemas of its variants.
     pub(super) fn enum_schemas(self, item: &Enum) -> (Node, Vec<(String, Node)>) {
         match &item.tagging {
             Tagging::External => (self.external(item), Vec::new()),
@@ -62,7 +62,7 @@ impl Schemas<'_> {
         let mut schemas = Vec::new();
         if !texts.is_empty() {
             let mut node = object().with("type", "string");
-            // Every text is read, when there is a variant for those that are unknown.
+            // With `#[serde(other)]`, any string is accepted.
             if !texts.iter().any(|variant| variant.other) {
                 node.set("enum", Node::list(texts.iter().map(|one| Node::from(&one.wire))));
             }
@@ -110,7 +110,7 @@ impl Schemas<'_> {
             .iter()
             .map(|variant| {
                 let key = match variant.other {
-                    // Whatever isn't the name of another variant.
+                    // Matches any tag except those of the other variants.
                     true => object()
                         .with("type", "string")
                         .with("not", object().with("enum", Node::list(known.clone()))),
@@ -122,14 +122,14 @@ impl Schemas<'_> {
             .collect();
         let named = item.variants.iter().map(|variant| (&*variant.wire, &*variant.schema));
         let node = match item.variants.iter().any(|variant| variant.other) {
-            // A discriminator knows every value.
+            // A discriminator must list every value, which `other` makes impossible.
             true => either("oneOf", variants.iter().map(|(name, _)| reference(name)).collect()),
             false => one_of(tag, named),
         };
         (node, variants)
     }
 
-    /// A variant whose tag stands among its fields.
+    /// Returns the schema of an internally tagged variant.
     fn internal(self, variant: &Variant, tag: (String, Node)) -> Node {
         let tag_alone = |tag| self.object_schema(&crate::model::Fields::default(), vec![tag]);
         match &variant.data {
@@ -140,7 +140,7 @@ impl Schemas<'_> {
                     tag_alone(tag).with("additionalProperties", self.schema(value))
                 }
                 Type::Named(id) => match &self.service.type_def(*id).kind {
-                    // It would refuse the tag beside its fields, if it were referred to.
+                    // Inline the fields: the referenced schema would reject the tag.
                     TypeKind::Struct(fields) if self.is_whole(fields) => {
                         self.object_schema(fields, vec![tag])
                     }
@@ -153,12 +153,12 @@ impl Schemas<'_> {
         }
     }
 
-    /// Whether a struct refuses other keys, or says what they hold.
+    /// Whether a struct's schema restricts additional properties.
     fn is_whole(self, fields: &crate::model::Fields) -> bool {
         self.fields_schema(fields).has("additionalProperties")
     }
 
-    /// What a type is, newtypes taken off.
+    /// Unwraps newtypes.
     fn inside<'a>(&'a self, ty: &'a Type) -> &'a Type {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
@@ -169,12 +169,12 @@ impl Schemas<'_> {
         }
     }
 
-    /// A variant whose tag stands beside its data.
+    /// Returns the schema of an adjacently tagged variant.
     fn adjacent(self, variant: &Variant, tag: (String, Node), content: &str, item: &Enum) -> Node {
         let mut required = vec![Node::from(&tag.0)];
         let mut properties = vec![tag];
         let (data, needed) = match &variant.data {
-            // serde takes `null` there, and nothing else.
+            // Serde accepts only `null` as the content of a unit variant.
             Data::None => (null(self), false),
             Data::Value(value) => {
                 let optional = matches!(value.ty, Type::Option(_));
@@ -198,7 +198,7 @@ impl Schemas<'_> {
     }
 }
 
-/// One of several schemas, or the only one.
+/// Combines schemas under the keyword `word`; a single schema is returned as it is.
 fn either(word: &str, mut schemas: Vec<Node>) -> Node {
     match (schemas.len(), schemas.pop()) {
         (1, Some(only)) => only,
@@ -206,7 +206,7 @@ fn either(word: &str, mut schemas: Vec<Node>) -> Node {
     }
 }
 
-/// The docs of variants that are texts, as a list.
+/// Formats the docs of unit variants as a Markdown list.
 fn list(variants: &[&Variant]) -> String {
     let lines = variants.iter().filter_map(|variant| {
         let mut said = variant.docs.replace('\n', " ");
@@ -218,7 +218,7 @@ fn list(variants: &[&Variant]) -> String {
         }
         if variant.other {
             let gap = if said.is_empty() { "" } else { " " };
-            said.push_str(&format!("{gap}Every other text is read as it."));
+            said.push_str(&format!("{gap}Used for any unknown value."));
         }
         (!said.is_empty()).then(|| format!("- `{}`: {said}", variant.wire))
     });

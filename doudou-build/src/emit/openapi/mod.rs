@@ -1,4 +1,4 @@
-//! The OpenAPI document, in either of two versions.
+//! Generates the OpenAPI 3.0 or 3.1 document.
 
 mod bodies;
 mod enums;
@@ -19,12 +19,12 @@ use crate::model::{Field, Method, Param, Place, Rules, Service, Type, TypeKind};
 
 const JSON: &str = "application/json";
 
-/// Which methods a document tells of.
+/// Selects the methods that a document includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
-    /// Those that aren't hidden.
+    /// All methods without `#[hidden]`.
     Callers,
-    /// All of them: for the mock, which is made from the document.
+    /// All methods, because the mock derives its data from the document.
     Mock,
 }
 
@@ -80,8 +80,8 @@ fn info(service: &Service, version: OpenApiVersion) -> Node {
     info.with("version", &package.version)
 }
 
-/// A licence by its SPDX expression. What OpenAPI 3.0 has for it is the address of its text: that
-/// of a single one, or the list of all of them.
+/// Describes a licence by its SPDX expression. OpenAPI 3.0 takes only a URL, so a compound
+/// expression links to the SPDX list.
 fn license(expression: &str, version: OpenApiVersion) -> Node {
     let license = object().with("name", expression);
     if version == OpenApiVersion::V3_1 {
@@ -92,7 +92,7 @@ fn license(expression: &str, version: OpenApiVersion) -> Node {
     license.with("url", format!("https://spdx.org/licenses/{page}"))
 }
 
-/// The tags in the order in which the methods use them. That of the service is described by it.
+/// Lists the tags in order of first use. The service's own tag gets the trait's docs.
 fn tags(service: &Service, methods: &[&Method]) -> Node {
     let mut names: Vec<&String> = Vec::new();
     for tag in methods.iter().flat_map(|method| &method.tags) {
@@ -100,7 +100,7 @@ fn tags(service: &Service, methods: &[&Method]) -> Node {
             names.push(tag);
         }
     }
-    // An empty document still says what it is of.
+    // A service without methods still gets its own tag.
     if names.is_empty() {
         names.push(&service.name);
     }
@@ -155,7 +155,8 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     operation
 }
 
-/// The first paragraph of a doc comment without its full stop, when it is short; and the rest.
+/// Splits a doc comment into summary and description. The summary is the first paragraph without
+/// its full stop, unless that is too long.
 fn summary(docs: &str) -> (String, &str) {
     const LONGEST: usize = 120;
     let (first, rest) = docs.split_once("\n\n").unwrap_or((docs, ""));
@@ -166,7 +167,7 @@ fn summary(docs: &str) -> (String, &str) {
     }
 }
 
-/// The parameters of an operation that a parameter of a method stands for.
+/// Returns the OpenAPI parameters for one method parameter.
 fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
     let place = match param.place {
         Place::Path => "path",
@@ -191,7 +192,7 @@ fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
     vec![node]
 }
 
-/// Whether a text must be there: an empty list is no text at all.
+/// Whether a non-JSON parameter is required. An absent list is read as empty.
 fn is_required(ty: &Type, rules: &Rules) -> bool {
     match ty {
         Type::Option(_) => rules.is_required(),
@@ -237,7 +238,7 @@ fn parameter(name: &str, place: &str, docs: &str) -> Node {
     if docs.is_empty() { parameter } else { parameter.with("description", docs) }
 }
 
-/// The schema of a value that is written as text: what isn't there is left out, never `null`.
+/// Returns the schema of a non-JSON value, where `None` is omitted rather than `null`.
 fn text_schema(schemas: Schemas<'_>, ty: &Type, about: &About<'_>) -> Node {
     match ty {
         Type::Option(inner) => schemas.value(inner, about),

@@ -1,9 +1,9 @@
-//! JSON that keeps the order in which it was written, so that a document reads as the service.
+//! A JSON tree that keeps insertion order, so the document follows the order of svc.rs.
 
 use serde_core::ser::{Serialize, Serializer};
 use serde_json::Value;
 
-/// A piece of a document.
+/// A JSON value with ordered object members.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Node {
     Value(Value),
@@ -11,7 +11,7 @@ pub(super) enum Node {
     Object(Vec<(String, Self)>),
 }
 
-/// An object without members.
+/// Returns an empty object.
 pub(super) fn object() -> Node {
     Node::Object(Vec::new())
 }
@@ -21,7 +21,7 @@ impl Node {
         Self::List(items.into_iter().collect())
     }
 
-    /// The object with one member more.
+    /// Builder form of [`Node::set`].
     pub(super) fn with(mut self, name: &str, value: impl Into<Self>) -> Self {
         self.set(name, value);
         self
@@ -50,7 +50,7 @@ impl Node {
         members.iter_mut().find(|(known, _)| known == name).map(|(_, value)| value)
     }
 
-    /// The object with the members of another behind its own.
+    /// Appends the members of another object.
     pub(super) fn merged(mut self, other: Self) -> Self {
         if let Self::Object(members) = other {
             members.into_iter().for_each(|(name, value)| self.set(&name, value));
@@ -58,7 +58,7 @@ impl Node {
         self
     }
 
-    /// Adds a paragraph to what describes a schema.
+    /// Appends a paragraph to the schema's description.
     pub(super) fn add_paragraph(&mut self, text: &str) {
         if text.is_empty() {
             return;
@@ -70,7 +70,7 @@ impl Node {
         self.set("description", whole);
     }
 
-    /// Calls a function with the name of each schema that is referred to.
+    /// Calls `found` with the name of each referenced schema.
     pub(super) fn each_reference(&self, found: &mut impl FnMut(&str)) {
         match self {
             Self::Value(Value::String(text)) => {
@@ -86,9 +86,9 @@ impl Node {
         }
     }
 
-    /// The text, indented, with a line break at its end.
+    /// Returns indented JSON with a trailing newline.
     pub(super) fn to_text(&self) -> String {
-        // Writing to memory, with texts as keys: nothing here can fail.
+        // Cannot fail: the output is in memory and all keys are strings.
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 }

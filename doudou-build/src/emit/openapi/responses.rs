@@ -1,4 +1,4 @@
-//! What an operation answers: a success, the errors that it declares, and what the runtime says.
+//! Response descriptions: success, declared errors and the runtime's errors.
 
 use super::node::{Node, object};
 use super::schema::{About, Schemas, any_variant, reference};
@@ -7,7 +7,7 @@ use crate::model::{ErrorVariant, Method, Reply, Type};
 
 const PROBLEM: &str = "application/problem+json";
 
-/// The statuses that the runtime itself may answer to any request.
+/// The statuses that the runtime can return for any request.
 const OF_THE_RUNTIME: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
@@ -30,18 +30,16 @@ pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
     responses.with("default", shared("Failure"))
 }
 
-/// The answers that operations share.
+/// Returns the responses under `components`.
 pub(super) fn shared_responses(methods: &[&Method]) -> Node {
     let mut responses = object();
     if methods.iter().any(|method| !method.params.is_empty()) {
-        let text = "A parameter or the body is missing or wrong; `errors` lists what";
+        let text = "A parameter or the body is missing or invalid; see `errors`";
         responses.set("BadRequest", problem(text, reference("Problem")));
     }
     if methods.iter().any(|method| !method.security.is_empty()) {
-        responses.set(
-            "Unauthorized",
-            unauthorized("The caller has to say who they are", reference("Problem")),
-        );
+        responses
+            .set("Unauthorized", unauthorized("Authentication is required", reference("Problem")));
     }
     let text = "Any other failure, as problem details";
     responses.with("Failure", problem(text, reference("Problem")))
@@ -57,12 +55,12 @@ fn problem(description: &str, schema: Node) -> Node {
 
 fn unauthorized(description: &str, schema: Node) -> Node {
     let challenge = object()
-        .with("description", "The ways to log in (RFC 9110, section 11.6.1)")
+        .with("description", "The accepted authentication schemes (RFC 9110, section 11.6.1)")
         .with("schema", object().with("type", "string"));
     problem(description, schema).with("headers", object().with("WWW-Authenticate", challenge))
 }
 
-/// The statuses of refusals that are a part of calling an operation.
+/// Returns the error statuses implied by a method's parameters and security.
 fn expected(method: &Method) -> impl Iterator<Item = u16> {
     let refusals = [
         (400, !method.params.is_empty()),
@@ -94,7 +92,7 @@ fn success(schemas: Schemas<'_>, method: &Method) -> Node {
     match &output.ty {
         Type::Download => success.set("content", file(schemas)),
         Type::Events(event) => {
-            success.set("description", "Server-sent events; an `error` is the last one");
+            success.set("description", "Server-sent events; an `error` event ends the stream");
             success.set("content", content("text/event-stream", schemas.event(event)));
         }
         ty => success.set("content", content(JSON, schemas.schema(ty))),
@@ -123,19 +121,17 @@ fn headers(schemas: Schemas<'_>, reply: &Reply) -> Node {
     Node::Object(described.collect())
 }
 
-/// A file may be of any type.
+/// Describes a file of any media type.
 fn file(schemas: Schemas<'_>) -> Node {
     content("*/*", schemas.schema(&Type::Download))
 }
 
 fn of_files(schemas: Schemas<'_>, status: u16) -> Node {
     match status {
-        206 => object()
-            .with("description", "The range that was asked for")
-            .with("content", file(schemas)),
-        304 => object().with("description", "The caller has it already"),
-        412 => problem("It isn't the file that the caller knows", reference("Problem")),
-        _ => problem("There is nothing in the range that was asked for", reference("Problem")),
+        206 => object().with("description", "The requested range").with("content", file(schemas)),
+        304 => object().with("description", "The file has not been modified"),
+        412 => problem("The file does not match the precondition", reference("Problem")),
+        _ => problem("The requested range is outside the file", reference("Problem")),
     }
 }
 
@@ -152,7 +148,7 @@ fn failure(status: u16, variants: &[&ErrorVariant], method: &Method) -> Node {
     let docs: Vec<&str> =
         variants.iter().map(|variant| &*variant.docs).filter(|docs| !docs.is_empty()).collect();
     let description = if docs.is_empty() { reason(status).to_owned() } else { docs.join(" ") };
-    // A status that the runtime uses as well comes with any problem.
+    // The runtime can send this status with a generic problem.
     let schema = if OF_THE_RUNTIME.contains(&status) {
         let declared = variants.iter().map(|variant| reference(&variant.schema));
         object().with("anyOf", Node::list(declared.chain([reference("Problem")])))

@@ -1,11 +1,11 @@
-//! The rules of garde in the words of JSON Schema, and in plain words where it has none.
+//! Translates garde rules to JSON Schema keywords, or to prose where no keyword exists.
 
 use serde_json::Number;
 
 use super::node::{Node, object};
 use crate::model::{LengthUnit, Rule, RuleKind, Type};
 
-/// Adds to the schema of a value what a rule asks for, and to `words` what no schema can say.
+/// Adds a rule's keywords to `node`, or a sentence to `words`.
 pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<String>) {
     match &rule.kind {
         RuleKind::Length { unit, min, max } => length(*unit, (*min, *max), ty, node, words),
@@ -14,7 +14,7 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
             tighten(node, "maximum", max.as_ref());
         }
         RuleKind::Pattern(Some(pattern)) => add_pattern(node, pattern),
-        RuleKind::Pattern(None) => words.push(format!("It matches `{}`.", rule.arguments)),
+        RuleKind::Pattern(None) => words.push(format!("Must match `{}`.", rule.arguments)),
         RuleKind::Format("ip") => {
             let formats = ["ipv4", "ipv6"].map(|format| object().with("format", format));
             node.set("anyOf", Node::list(formats));
@@ -24,7 +24,7 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
         RuleKind::Prefix(text) => add_pattern(node, &format!("^{}", literal(text))),
         RuleKind::Suffix(text) => add_pattern(node, &format!("{}$", literal(text))),
         RuleKind::Ascii => add_pattern(node, "^[\\u0000-\\u007f]*$"),
-        // Who calls `value` asks for it.
+        // Handled by `Schemas::value`.
         RuleKind::Required => {}
         RuleKind::Inner(rules) => {
             let (item, node) = match (without_option(ty), node) {
@@ -69,7 +69,7 @@ fn length(
                 (None, Some(max)) => format!("at most {max}"),
                 (None, None) => return,
             };
-            words.push(format!("It has {bounds} {counted}."));
+            words.push(format!("Must have {bounds} {counted}."));
             return;
         }
         (_, Type::List(..)) => ["minItems", "maxItems"],
@@ -81,7 +81,7 @@ fn length(
     }
 }
 
-/// Sets a bound, unless a narrower one is there.
+/// Sets a bound unless the schema already has a stricter one.
 fn tighten(node: &mut Node, name: &str, bound: Option<&Number>) {
     let Some(bound) = bound else { return };
     let there = match node.get(name) {
@@ -98,7 +98,7 @@ fn tighten(node: &mut Node, name: &str, bound: Option<&Number>) {
     }
 }
 
-/// Adds a regular expression beside those that are there.
+/// Adds a pattern, using `allOf` if the schema already has one.
 fn add_pattern(node: &mut Node, pattern: &str) {
     if !node.has("pattern") {
         node.set("pattern", pattern);
@@ -114,17 +114,17 @@ fn add_pattern(node: &mut Node, pattern: &str) {
 fn sentence(rule: &Rule) -> String {
     let arguments = &rule.arguments;
     match &*rule.name {
-        "alphanumeric" => "It has letters and digits only.".into(),
-        "custom" => format!("It is checked by `{arguments}`."),
-        "matches" => format!("It is equal to `{arguments}`."),
-        "credit_card" => "It is the number of a credit card.".into(),
-        "phone_number" => "It is a phone number.".into(),
-        name if arguments.is_empty() => format!("The rule `{name}` holds."),
-        name => format!("The rule `{name}({arguments})` holds."),
+        "alphanumeric" => "Must contain only letters and digits.".into(),
+        "custom" => format!("Validated by `{arguments}`."),
+        "matches" => format!("Must equal `{arguments}`."),
+        "credit_card" => "Must be a credit card number.".into(),
+        "phone_number" => "Must be a phone number.".into(),
+        name if arguments.is_empty() => format!("Must satisfy `{name}`."),
+        name => format!("Must satisfy `{name}({arguments})`."),
     }
 }
 
-/// A text as an expression that finds just it.
+/// Escapes a string for use in a regular expression.
 fn literal(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {

@@ -1,4 +1,4 @@
-//! Schemas: what serde writes and reads, in the words of OpenAPI.
+//! OpenAPI schemas for model types.
 
 use super::enums::null;
 use super::node::{Node, object};
@@ -10,7 +10,7 @@ use crate::model::{
 /// A version of OpenAPI.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum OpenApiVersion {
-    /// 3.0.3 (<https://spec.openapis.org/oas/v3.0.3>): what most tools read.
+    /// 3.0.3 (<https://spec.openapis.org/oas/v3.0.3>), which most tools support.
     #[default]
     V3_0,
     /// 3.1.1 (<https://spec.openapis.org/oas/v3.1.1>): schemas are JSON Schema 2020-12.
@@ -18,7 +18,7 @@ pub enum OpenApiVersion {
 }
 
 impl OpenApiVersion {
-    /// As the document has it: `3.0.3`.
+    /// Returns the value of the document's `openapi` field.
     pub(super) fn number(self) -> &'static str {
         match self {
             Self::V3_0 => "3.0.3",
@@ -27,19 +27,19 @@ impl OpenApiVersion {
     }
 }
 
-/// What the schemas of a document depend on.
+/// The context for building schemas.
 #[derive(Clone, Copy)]
 pub(super) struct Schemas<'a> {
     pub(super) service: &'a Service,
     pub(super) version: OpenApiVersion,
 }
 
-/// What is said of a value beside its type.
+/// Documentation and constraints attached to a value.
 #[derive(Default)]
 pub(super) struct About<'a> {
     pub(super) docs: &'a str,
     pub(super) rules: Option<&'a Rules>,
-    /// Other names that it is read by.
+    /// Alternative names accepted when deserializing.
     pub(super) aliases: &'a [String],
     pub(super) default: Option<&'a serde_json::Value>,
     pub(super) example: Option<&'a serde_json::Value>,
@@ -56,7 +56,7 @@ impl Schemas<'_> {
         self.version == OpenApiVersion::V3_1
     }
 
-    /// The schema of a type where it is used.
+    /// Returns an inline schema, or a reference for a declared type.
     pub(super) fn schema(self, ty: &Type) -> Node {
         match ty {
             Type::Bool => object().with("type", "boolean"),
@@ -90,7 +90,8 @@ impl Schemas<'_> {
         }
     }
 
-    /// An event of a stream. Its data is a text of JSON, which only OpenAPI 3.1 has a word for.
+    /// Returns the schema of a server-sent event. Its data is a JSON string, which OpenAPI 3.0 can
+    /// describe only with an extension.
     pub(super) fn event(self, data: &Type) -> Node {
         let text = object().with("type", "string");
         let data = match self.version {
@@ -128,7 +129,7 @@ impl Schemas<'_> {
         schema
     }
 
-    /// An object with free keys, as far as the type of the keys leaves them free.
+    /// Returns the schema of a map, including constraints on its keys.
     fn map(self, key: &Type, value: &Type) -> Node {
         let map = object().with("type", "object");
         if let Some(names) = self.key_names(key) {
@@ -146,7 +147,7 @@ impl Schemas<'_> {
         map
     }
 
-    /// The keys of a map, when there are only so many.
+    /// Lists the possible keys of a map with boolean or enum keys.
     fn key_names(self, key: &Type) -> Option<Vec<String>> {
         match key {
             Type::Bool => Some(vec!["false".into(), "true".into()]),
@@ -161,14 +162,14 @@ impl Schemas<'_> {
         }
     }
 
-    /// What holds for the keys of a map, as a schema and in words.
+    /// Returns the constraint on a map's keys as a schema and as prose.
     fn key_schema(self, key: &Type) -> Option<(Node, String)> {
         let text = |node: Node| object().with("type", "string").merged(node);
         match key {
             Type::Integer(integer) => {
                 let (pattern, words) = match integer.signed {
-                    true => ("^(0|-?[1-9][0-9]*)$", "Keys are whole numbers"),
-                    false => ("^(0|[1-9][0-9]*)$", "Keys are whole numbers that aren't negative"),
+                    true => ("^(0|-?[1-9][0-9]*)$", "Keys are integers"),
+                    false => ("^(0|[1-9][0-9]*)$", "Keys are unsigned integers"),
                 };
                 let words = format!("{words}, of {} bits.", integer.bits);
                 Some((text(object().with("pattern", pattern)), words))
@@ -177,8 +178,8 @@ impl Schemas<'_> {
             Type::Extern(ty) => {
                 let schema = self.extern_schema(ty);
                 let words = match &ty.format {
-                    Some(format) => format!("Keys are texts of the format `{format}`."),
-                    None => format!("Keys are texts of the type `{}`.", ty.name),
+                    Some(format) => format!("Keys are strings of the format `{format}`."),
+                    None => format!("Keys are strings of the type `{}`.", ty.name),
                 };
                 Some((schema, words))
             }
@@ -212,8 +213,7 @@ impl Schemas<'_> {
                 None => object().with("anyOf", Node::list([node, null(self)])),
             };
         }
-        // In OpenAPI 3.0 `nullable` counts only beside a `type`, and nothing counts beside a
-        // `$ref`.
+        // OpenAPI 3.0 ignores `nullable` without a `type`, and all siblings of a `$ref`.
         if node.has("type") {
             return node.with("nullable", true);
         }
@@ -227,7 +227,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// The one type that all values have in JSON.
+    /// Returns the JSON type if all values have the same one.
     pub(super) fn kind(self, ty: &Type) -> Option<&'static str> {
         Some(match ty {
             Type::Bool => "boolean",
@@ -246,7 +246,7 @@ impl Schemas<'_> {
         })
     }
 
-    /// The schemas that a declared type has in the document, with their names.
+    /// Returns the named component schemas of a declared type.
     pub(super) fn type_schemas(self, ty: &TypeDef) -> Vec<(String, Node)> {
         let about = About { example: ty.example.as_ref(), ..About::default() };
         let about = About { docs: &ty.docs, deprecated: ty.deprecated, ..about };
@@ -261,14 +261,14 @@ impl Schemas<'_> {
                 more = variants;
                 node
             }
-            // Its fields are headers and a body.
+            // Described as response headers and a body instead.
             TypeKind::Reply(_) => return Vec::new(),
         };
         self.describe(&mut node, &about);
         std::iter::once((ty.name.clone(), node)).chain(more).collect()
     }
 
-    /// The schema of a value where it is used, with what is said of it.
+    /// Returns a type's schema with documentation and rules applied.
     pub(super) fn value(self, ty: &Type, about: &About<'_>) -> Node {
         let required = about.rules.is_some_and(Rules::is_required);
         let mut node = match ty {
@@ -295,7 +295,7 @@ impl Schemas<'_> {
         self.object_schema(fields, Vec::new())
     }
 
-    /// An object with these properties, which are required, and these fields.
+    /// Returns an object schema with the required `properties` followed by `fields`.
     pub(super) fn object_schema(self, fields: &Fields, properties: Vec<(String, Node)>) -> Node {
         let required = properties.iter().map(|(name, _)| Node::from(name)).collect();
         let mut parts = Parts { properties, required, ..Parts::default() };
@@ -335,14 +335,14 @@ impl Schemas<'_> {
         }
     }
 
-    /// The fields of a value that stand among those of another.
+    /// Adds a flattened type to the enclosing object.
     fn collect_flattened(self, ty: &Type, parts: &mut Parts) {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(inner) => self.collect_fields(inner, parts),
                 _ => parts.beside.push(self.schema(ty)),
             },
-            // All of it or nothing: what doesn't fit is none of it.
+            // Serde reads a flattened `Option` that does not match as `None`.
             Type::Option(inner) => {
                 let any = Node::list([self.schema(inner), object().with("type", "object")]);
                 parts.beside.push(object().with("anyOf", any));
@@ -371,7 +371,7 @@ impl Schemas<'_> {
         property
     }
 
-    /// One text and no other.
+    /// Returns a schema that accepts exactly one string.
     pub(super) fn constant(self, text: &str) -> Node {
         let node = object().with("type", "string");
         match self.version {
@@ -380,7 +380,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// Makes room beside a `$ref`, where nothing else counts in OpenAPI 3.0.
+    /// Wraps a `$ref` in `allOf`, because OpenAPI 3.0 ignores its siblings.
     fn make_room(self, node: &mut Node) {
         if node.has("$ref") && !self.is_3_1() {
             let inner = std::mem::replace(node, object());
@@ -388,7 +388,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// Adds what is said about a schema.
+    /// Adds the description, default, example and deprecation to a schema.
     pub(super) fn describe(self, node: &mut Node, about: &About<'_>) {
         let About { docs, aliases, default, example, deprecated, .. } = about;
         let says_nothing = docs.is_empty() && aliases.is_empty() && !deprecated;
@@ -422,7 +422,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// The schemas that the rest of the document refers to, and those that these refer to.
+    /// Returns the component schemas reachable from `rest`.
     pub(super) fn components(self, rest: &[&Node]) -> Node {
         let mut all: Vec<(String, Node)> =
             self.service.types.iter().flat_map(|ty| self.type_schemas(ty)).collect();
@@ -461,22 +461,21 @@ impl Schemas<'_> {
     }
 }
 
-/// Base64 with padding and nothing left over (RFC 4648 §4): in OpenAPI 3.1 its name alone refuses
-/// nothing.
+/// Canonical padded base64 (RFC 4648 §4). In OpenAPI 3.1, `contentEncoding` does not validate.
 const BASE64: &str =
     "^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 
-/// The largest `f32` as it is written; by a hair it is larger than the `f32`.
+/// `f32::MAX` as serde prints it, which is slightly above the exact value.
 const LARGEST_F32: f64 = 3.402_823_5e38;
 
-/// What an object is made of.
+/// An object schema under construction.
 #[derive(Default)]
 struct Parts {
     properties: Vec<(String, Node)>,
     required: Vec<Node>,
-    /// What other keys hold.
+    /// The schema of additional properties.
     rest: Option<Node>,
-    /// Schemas that hold beside.
+    /// Further schemas that apply through `allOf`.
     beside: Vec<Node>,
 }
 
@@ -491,7 +490,7 @@ fn integer_schema(Integer { bits, signed, nonzero }: Integer) -> Node {
         integer.set("format", format!("{}{bits}", if signed { "int" } else { "uint" }));
     }
     match (bits, signed) {
-        // As near as a number of JSON comes for most readers.
+        // Approximate bounds: most JSON parsers read these as `f64`.
         (128, true) => {
             integer.set("minimum", i128::MIN as f64);
             integer.set("maximum", i128::MAX as f64);
@@ -515,7 +514,7 @@ fn integer_schema(Integer { bits, signed, nonzero }: Integer) -> Node {
     integer
 }
 
-/// One of several variants of an error, told apart by their codes.
+/// Returns a schema for any of the error variants, discriminated by `code`.
 pub(super) fn any_variant(variants: &[&ErrorVariant]) -> Node {
     let [_, _, ..] = variants else {
         return variants.first().map_or_else(|| reference("Problem"), |one| reference(&one.schema));
@@ -524,7 +523,7 @@ pub(super) fn any_variant(variants: &[&ErrorVariant]) -> Node {
     super::enums::one_of("code", named)
 }
 
-/// RFC 9457 §3.1.
+/// Returns the schema of problem details (RFC 9457 §3.1).
 fn problem_schema() -> Node {
     let text = |docs: &str| object().with("type", "string").with("description", docs);
     let status = object()
@@ -532,13 +531,13 @@ fn problem_schema() -> Node {
         .with("format", "int32")
         .with("minimum", 100)
         .with("maximum", 599)
-        .with("description", "The status of the answer");
+        .with("description", "The HTTP status");
     let wrong = object()
-        .with("pointer", text("The place in the JSON body (RFC 6901)"))
+        .with("pointer", text("The location in the JSON body (RFC 6901)"))
         .with("parameter", text("The parameter"))
-        .with("in", text("Where the parameter stands"))
-        .with("rule", text("The rule that doesn't hold"))
-        .with("detail", text("What is wrong with it"));
+        .with("in", text("The location of the parameter"))
+        .with("rule", text("The violated rule"))
+        .with("detail", text("A description of the error"));
     let wrong = object()
         .with("type", "object")
         .with("properties", wrong)
@@ -546,7 +545,7 @@ fn problem_schema() -> Node {
     let errors = object()
         .with("type", "array")
         .with("items", wrong)
-        .with("description", "Everything that is wrong with the request");
+        .with("description", "The errors found in the request");
     let properties = object()
         .with(
             "type",
@@ -556,7 +555,7 @@ fn problem_schema() -> Node {
         )
         .with("title", text("The kind of problem in a few words"))
         .with("status", status)
-        .with("detail", text("What went wrong this time"))
+        .with("detail", text("A description of this occurrence"))
         .with("instance", text("A URI that names this occurrence").with("format", "uri-reference"))
         .with("code", text("The name of the error, when the service declares it"))
         .with("errors", errors);

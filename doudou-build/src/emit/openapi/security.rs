@@ -1,11 +1,11 @@
-//! Who may call: the security schemes, and what each operation asks for.
+//! Security schemes and per-operation security requirements.
 
 use std::collections::BTreeSet;
 
 use super::node::{Node, object};
 use crate::model::{Method, Scheme};
 
-/// The schemes that the methods use, by name; `None` when everybody may call all of them.
+/// Returns the schemes in use by name, or `None` if all methods are public.
 pub(super) fn schemes(methods: &[&Method]) -> Option<Node> {
     let used: BTreeSet<&Scheme> = methods.iter().flat_map(|method| &method.security).collect();
     let described = used.into_iter().map(|scheme| (name(scheme), describe_scheme(scheme)));
@@ -35,7 +35,7 @@ fn describe_scheme(scheme: &Scheme) -> Node {
     }
 }
 
-/// Says of an operation who may call it.
+/// Adds the accepted schemes and roles to an operation.
 pub(super) fn describe(method: &Method, operation: &mut Node) {
     if !method.security.is_empty() {
         let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));

@@ -1,4 +1,4 @@
-//! Rules of the types: names of fields, and values that have an end.
+//! Checks of declared types: duplicate names and unbounded recursion.
 
 mod examples;
 
@@ -11,9 +11,13 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     for ty in &service.types {
         match &ty.kind {
             TypeKind::Struct(fields) => check_fields(service, fields, None, diagnostics),
-            TypeKind::Enum(item) if item.variants.is_empty() => diagnostics.push(
-                Diagnostic::error(format!("`{}` has no value on the wire", ty.name), ty.span, ""),
-            ),
+            TypeKind::Enum(item) if item.variants.is_empty() => {
+                diagnostics.push(Diagnostic::error(
+                    format!("`{}` has no variant that can be serialized", ty.name),
+                    ty.span,
+                    "",
+                ))
+            }
             TypeKind::Enum(item) => {
                 variant_names(ty, diagnostics);
                 let tag = match &item.tagging {
@@ -59,7 +63,7 @@ fn check_fields(
     flattened_maps(fields, diagnostics);
 }
 
-/// `at` is where the fields stand in another struct, when they do.
+/// Collects field names. `at` is the span of the field that `fields` is flattened into, if any.
 fn field_names(
     service: &Service,
     fields: &Fields,
@@ -77,7 +81,7 @@ fn field_names(
     }
 }
 
-/// The fields that stand in the place of one.
+/// Returns the fields that a flattened struct contributes.
 fn inside<'a>(service: &'a Service, field: &Field) -> Option<&'a Fields> {
     let mut ty = &field.ty.ty;
     if let Type::Option(inner) = ty {
@@ -111,7 +115,9 @@ fn one_name(
             let diagnostic = Diagnostic::error(message, span, "");
             diagnostics.push(match first {
                 Some(first) => diagnostic.with_secondary(*first, "the first"),
-                None => diagnostic.with_help("the tag is the first: rename the field or the tag"),
+                None => {
+                    diagnostic.with_help("the tag has this name too: rename the field or the tag")
+                }
             });
         }
     }
@@ -133,7 +139,7 @@ fn variant_names(ty: &TypeDef, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Names of headers don't tell capitals from small letters (RFC 9110 §5.1).
+/// Rejects duplicate response headers, ignoring case (RFC 9110 §5.1).
 fn header_names(headers: &[Field], diagnostics: &mut Vec<Diagnostic>) {
     let mut names: BTreeMap<String, Span> = BTreeMap::new();
     for header in headers {
@@ -146,7 +152,7 @@ fn header_names(headers: &[Field], diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// A flattened map takes everything that is left, so nothing may come after it or share it.
+/// Checks that a flattened map comes last, because it captures all remaining keys.
 fn flattened_maps(fields: &Fields, diagnostics: &mut Vec<Diagnostic>) {
     let flattened: Vec<&Field> = fields.fields.iter().filter(|field| field.flatten).collect();
     let is_map = |field: &&Field| matches!(field.ty.ty, Type::Map(..) | Type::Extern(_));
@@ -154,20 +160,21 @@ fn flattened_maps(fields: &Fields, diagnostics: &mut Vec<Diagnostic>) {
     let shares = |field: &&Field| !matches!(field.ty.ty, Type::Named(_));
     let before = flattened[..at].iter().copied().find(shares);
     let Some(other) = flattened.get(at + 1).copied().or(before) else { return };
-    let message = format!("`{}` takes the fields of `{}` too", flattened[at].name, other.name);
+    let message =
+        format!("`{}` would also capture the fields of `{}`", flattened[at].name, other.name);
     diagnostics.push(
-        Diagnostic::error(message, flattened[at].span, "takes what is left over")
-            .with_secondary(other.span, "left over as well")
-            .with_help("flatten one map, as the last, beside structs that must be there"),
+        Diagnostic::error(message, flattened[at].span, "captures all remaining keys")
+            .with_secondary(other.span, "also flattened")
+            .with_help("flatten at most one map, put it last, and don't combine it with a flattened `Option`"),
     );
 }
 
-/// Types of which no value has an end.
+/// Rejects recursive types that have no finite value.
 fn endless(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     let mut finite = vec![false; service.types.len()];
     loop {
         let mut changed = false;
-        // What a type is made of is mostly met after it.
+        // Field types usually have higher ids, so reverse order converges faster.
         for number in (0..service.types.len()).rev() {
             if !finite[number] && ends(&service.types[number].kind, &finite) {
                 (finite[number], changed) = (true, true);
@@ -178,12 +185,11 @@ fn endless(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         }
     }
     for (number, ty) in service.types.iter().enumerate() {
-        // An enum without variants was told of, and what holds an endless type is one as well:
-        // only those that lead back to themselves are to blame.
+        // Report only the types on the cycle, not those that merely contain one.
         if !finite[number] && leads_back(service, TypeId(number), &finite) {
             diagnostics.push(
                 Diagnostic::error(
-                    format!("`{}` contains itself without an end", ty.name),
+                    format!("`{}` always contains itself, so it has no finite value", ty.name),
                     ty.span,
                     "",
                 )
@@ -193,7 +199,7 @@ fn endless(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Whether a value has an end, as far as is known.
+/// Whether a type has a finite value, given the types already known to have one.
 fn ends(kind: &TypeKind, finite: &[bool]) -> bool {
     let all = |fields: &Fields| {
         fields.fields.iter().all(|field| !field.required || type_ends(&field.ty.ty, finite))
@@ -218,7 +224,7 @@ fn type_ends(ty: &Type, finite: &[bool]) -> bool {
     }
 }
 
-/// Whether a type is a part of itself, through types without an end.
+/// Whether a type is on a cycle of types without a finite value.
 fn leads_back(service: &Service, start: TypeId, finite: &[bool]) -> bool {
     let mut seen = vec![false; finite.len()];
     let mut next = vec![start];

@@ -1,4 +1,4 @@
-//! The rules of `#[garde(…)]`, held against parameters and bodies.
+//! Validates parameters and bodies against their `#[garde(…)]` rules.
 
 use super::pointer::{self, InBody};
 use super::{Place, Rejection};
@@ -8,13 +8,12 @@ use garde::{Path, Report, Validate};
 use serde::Serialize;
 use std::fmt;
 
-/// The most findings that an answer lists, so that it doesn't outgrow the request.
+/// Maximum number of violations listed in a response.
 const MOST_LISTED: usize = 100;
 
-/// The names on the wire of a type's fields. garde knows only those in Rust.
+/// Maps a type's Rust field names, which garde reports, to wire names.
 ///
-/// The build script writes such a table for every type that a rule stands in. A table may lead
-/// back to itself, as types do.
+/// The build script generates one table per type with rules. Tables may be recursive.
 #[derive(Debug)]
 pub struct Names {
     /// The fields.
@@ -26,23 +25,19 @@ pub struct Name {
     /// The name in Rust, the index of a field without a name, or `*` for every element of a list
     /// and every key of a map.
     pub rust: &'static str,
-    /// The name on the wire. Empty when the field isn't a level of its own there: it is
-    /// flattened, or the only one of a type that is as transparent. `*` under `*` keeps the index
-    /// or the key as it is.
+    /// The wire name. Empty if the field adds no nesting level, like a flattened or newtype field.
+    /// If both names are `*`, the index or key is kept.
     pub wire: &'static str,
-    /// The rules of the field and of what it holds, named as in the attribute. None of them is as
-    /// good as all of them.
+    /// The names of the field's rules. If empty, any rule may apply.
     pub rules: &'static [&'static str],
-    /// The names of the type behind the field.
+    /// The table of the field's type.
     ///
-    /// An index or a key that isn't in this table is that of an element, for which the table
-    /// counts.
+    /// An index or key that is not in the table is kept, and the table applies to the element.
     pub inner: Option<&'static Names>,
 }
 
 impl Names {
-    /// The names behind a field whose place can't be told from its Rust names, such as that of a
-    /// variant: pointers end there.
+    /// A table that ends the pointer. Used where garde's path is ambiguous, as in enum variants.
     pub const END: &'static Self = &END;
 
     fn find(&self, rust: &str) -> Option<&'static Name> {
@@ -51,12 +46,12 @@ impl Names {
     }
 }
 
-/// A name without the mark of raw identifiers.
+/// Strips the `r#` prefix.
 fn plain(name: &str) -> &str {
     name.strip_prefix("r#").unwrap_or(name)
 }
 
-/// The name of every element.
+/// The wildcard that matches any index or key.
 const EVERY: &str = "*";
 
 static NONE: Names = Names { fields: &[] };
@@ -64,7 +59,7 @@ static END: Names =
     Names { fields: &[Name { rust: EVERY, wire: "", rules: &[], inner: Some(&END) }] };
 
 impl fmt::Debug for Name {
-    /// Without the inner names, which may lead back here.
+    /// Omits `inner`, which may be recursive.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Name")
             .field("rust", &self.rust)
@@ -74,11 +69,10 @@ impl fmt::Debug for Name {
     }
 }
 
-/// What the rules find in a request: all of it, before it is answered.
+/// Collects all rule violations of a request.
 ///
-/// The rules are functions of [`garde`]. Some need a feature of it (`email`, `url`,
-/// `credit-card`, `phone-number`, `regex` for patterns, `unicode` for graphemes), which the
-/// service turns on in its own dependency on garde; here is only the core.
+/// The rules are functions of [`garde`]. Some need a garde feature (`email`, `url`, `credit-card`,
+/// `phone-number`, `regex`, `unicode`), which the service enables in its own dependency on garde.
 ///
 /// ```
 /// use doudou_rt::codec::{Findings, Place};
@@ -93,18 +87,18 @@ impl fmt::Debug for Name {
 /// ```
 #[derive(Debug, Default)]
 pub struct Findings {
-    /// The first of them.
+    /// The violations that the response lists.
     listed: Vec<Finding>,
     count: usize,
 }
 
 impl Findings {
-    /// Nothing found yet.
+    /// Creates an empty collection.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Notes what a rule says about a parameter.
+    /// Records the result of a rule on a parameter.
     pub fn check(
         &mut self,
         place: Place,
@@ -118,14 +112,14 @@ impl Findings {
         }
     }
 
-    /// Holds a body against the rules of its type.
+    /// Validates a JSON body against the rules of its type.
     pub fn body<T: Validate<Context: Default>>(&mut self, value: &T, names: &'static Names) {
         if let Err(report) = value.validate() {
             self.report(&report, names, &|segments| At::Body { pointer: pointer_to(segments) });
         }
     }
 
-    /// Holds a struct whose fields are parameters against the rules of its type.
+    /// Validates a struct whose fields are parameters.
     pub fn fields<T: Validate<Context: Default>>(
         &mut self,
         place: Place,
@@ -140,7 +134,7 @@ impl Findings {
         }
     }
 
-    /// Holds a JSON part of a form against the rules of its type.
+    /// Validates a JSON part of a multipart form.
     pub fn part<T: Validate<Context: Default>>(
         &mut self,
         name: &str,
@@ -160,9 +154,9 @@ impl Findings {
     ///
     /// # Errors
     ///
-    /// 400 when anything was found. The member `errors` lists the findings, up to a hundred, each
-    /// with its place, the name of its rule (`custom` for one of the service's own) and a detail.
-    pub fn finish(self) -> Result<(), Rejection> {
+    /// 400 if any rule was violated. The member `errors` lists up to 100 violations, each with its
+    /// location, rule name (`custom` for user-defined rules) and detail.
+    pub fn finish(self) -> Result<(), Failure> {
         let Some(first) = self.listed.first() else { return Ok(()) };
         let mut detail = first.to_string();
         if self.count > 1 {
@@ -206,7 +200,7 @@ enum At {
         place: Place,
         pointer: String,
     },
-    /// Without a name it is all parameters of this place together.
+    /// One parameter, or all parameters in the location if there is no name.
     Parameter {
         #[serde(skip_serializing_if = "Option::is_none")]
         parameter: Option<String>,
@@ -238,7 +232,7 @@ fn pointer_to(segments: &[&str]) -> String {
     pointer
 }
 
-/// The way through the names on the wire that a path takes, and the rules at its end.
+/// Translates a garde path to wire names and returns the rules of its last field.
 fn on_the_wire<'p>(
     path: &'p Path,
     mut names: &'static Names,
@@ -246,7 +240,7 @@ fn on_the_wire<'p>(
     let mut segments = Vec::new();
     let mut rules: &[_] = &[];
     for (kind, component) in path.__iter().rev() {
-        // What an `Option` holds has no name.
+        // The value of an `Option` adds no segment.
         if kind == Kind::None {
             continue;
         }
@@ -265,8 +259,7 @@ fn on_the_wire<'p>(
     (segments, rules)
 }
 
-/// How garde's messages begin, and the rules that they are of. One that begins as another does
-/// comes first.
+/// Prefixes of garde's messages with their rule names. More specific prefixes come first.
 const MESSAGES: &[(&str, &str)] = &[
     ("length is lower than ", "length"),
     ("length is greater than ", "length"),
@@ -289,7 +282,7 @@ const MESSAGES: &[(&str, &str)] = &[
     ("not set", "required"),
 ];
 
-/// The rule that has this message, among these if there are any.
+/// Returns the rule that produced a message, limited to `rules` unless that is empty.
 fn rule(message: &str, rules: &[&str]) -> &'static str {
     let is_known = |rule| rules.is_empty() || rules.contains(rule);
     let mut messages = MESSAGES.iter();

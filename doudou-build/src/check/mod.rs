@@ -1,4 +1,4 @@
-//! Rules that need the whole model.
+//! Checks that need the whole model.
 
 mod types;
 
@@ -14,7 +14,7 @@ const CLIENT_FUNCTIONS: [&str; 7] =
 /// Names of schemas that every document has.
 const OWN_SCHEMAS: [&str; 1] = ["Problem"];
 
-/// Everything that is wrong with a service beyond its single parts.
+/// Runs all checks. `client` is whether a client is generated.
 pub(crate) fn check(service: &Service) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     routes(service, &mut diagnostics);
@@ -25,7 +25,7 @@ pub(crate) fn check(service: &Service) -> Vec<Diagnostic> {
         reserved_path(method, &mut diagnostics);
         if CLIENT_FUNCTIONS.contains(&&*method.name) {
             let message =
-                format!("the generated client has a function `{}` of its own", method.name);
+                format!("the generated client already has a function named `{}`", method.name);
             diagnostics.push(
                 Diagnostic::error(message, method.span, "")
                     .with_help("give the method another name"),
@@ -47,12 +47,17 @@ fn routes(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         if let Some(first) = same_path.clone().find(|first| first.path != method.path) {
             diagnostics.push(
                 Diagnostic::error(
-                    format!("`{}` and `{}` are one path with two names", first.path, method.path),
+                    format!(
+                        "`{}` and `{}` are the same path with different parameter names",
+                        first.path, method.path
+                    ),
                     method.route_span,
                     "",
                 )
                 .with_secondary(first.route_span, "the first name")
-                .with_help("name the parameters alike: the document describes a path once"),
+                .with_help(
+                    "use the same parameter names: OpenAPI allows only one spelling of a path",
+                ),
             );
         }
         if let Some(first) = same_path.find(|first| first.verb == method.verb) {
@@ -89,7 +94,7 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     let mut seen: BTreeMap<&str, Span> = BTreeMap::new();
     for (name, span) in types.chain(errors) {
         if OWN_SCHEMAS.contains(&&**name) {
-            let message = format!("`{name}` is the name of a schema that every document has");
+            let message = format!("`{name}` is a reserved schema name");
             diagnostics
                 .push(Diagnostic::error(message, span, "").with_help("give the type another name"));
         }
@@ -97,7 +102,7 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             Some(first) => diagnostics.push(
                 Diagnostic::error(format!("two schemas are called `{name}`"), span, "the second")
                     .with_secondary(*first, "the first")
-                    .with_help("the document names a type by its own name and those of its arguments, and a variant by both of its names: rename one of them"),
+                    .with_help("rename one of them; a schema name joins the type's name with its type arguments or variant name"),
             ),
             None => {
                 seen.insert(name, span);
@@ -110,10 +115,10 @@ fn parameter_names(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     for (i, param) in method.params.iter().enumerate() {
         let same = |other: &&Param| {
             let same_name = match param.place {
-                // Names of headers don't tell capitals from small letters (RFC 9110 §5.1).
+                // Header names are case-insensitive (RFC 9110 §5.1).
                 Place::Header => other.wire.eq_ignore_ascii_case(&param.wire),
                 Place::Path | Place::Cookie | Place::Part => other.wire == param.wire,
-                // The first three share a room, see `query_names`; a body has no name.
+                // `query_names` checks query and form parameters. A body has no name.
                 _ => false,
             };
             other.place == param.place && same_name
@@ -127,11 +132,11 @@ fn parameter_names(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// What a parameter makes of the body; `None` when it stands elsewhere.
+/// Describes the kind of body that a parameter belongs to, if any.
 fn body(param: &Param) -> Option<&'static str> {
     match param.place {
         Place::Body => Some("a JSON body"),
-        Place::Text => Some("a text"),
+        Place::Text => Some("a text body"),
         Place::Bytes => Some("bytes"),
         Place::Form => Some("a urlencoded form"),
         Place::Part => Some("a multipart form"),
@@ -146,23 +151,23 @@ fn bodies(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     for param in params.filter(|param| param.place != first.place || !is_shared(param)) {
         let [what, other] = [param, first].map(|param| body(param).unwrap_or_default());
         diagnostics.push(
-            Diagnostic::error("a request has one body", param.span, what)
+            Diagnostic::error("a request can have only one body", param.span, what)
                 .with_secondary(first.span, other)
-                .with_help("put all of it into one struct"),
+                .with_help("combine the parameters into one struct"),
         );
     }
 }
 
-/// Answers that no method can give.
+/// Rejects result types that the response cannot carry.
 fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     let Some(output) = &method.output else { return };
     let mut refuse = |message: String, help: &str| {
         diagnostics.push(Diagnostic::error(message, output.span, "").with_help(help));
     };
     match &output.ty {
-        Type::Upload => refuse("an `Upload` comes with a request".into(), "return a `Download`"),
+        Type::Upload => refuse("an `Upload` can only be a parameter".into(), "return a `Download`"),
         Type::Bytes => refuse(
-            "bytes have no name and no type".into(),
+            "`Bytes` can't be a result: it has no media type".into(),
             "return a `Download`: `Download::new(bytes)`",
         ),
         Type::Events(_) | Type::Download if method.verb == Verb::Head => {
@@ -178,7 +183,7 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
         _ => false,
     };
     if !empty && [204, 205].contains(&method.status) {
-        let message = format!("an answer with status {} has no body", method.status);
+        let message = format!("a response with status {} has no body", method.status);
         diagnostics.push(
             Diagnostic::error(message, output.span, "this would be lost")
                 .with_help("return `Result<()>`, or choose another status"),
@@ -186,7 +191,7 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
     }
 }
 
-/// All methods that know their caller know the same kind of caller: one `Authenticate` finds it.
+/// Checks that all methods use one principal type, because a server has one `Authenticate`.
 fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     let mut first: Option<(&Method, &str)> = None;
     for method in &service.methods {
@@ -194,7 +199,9 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             continue;
         };
         if method.security.is_empty() {
-            let message = format!("nobody says who they are, so `{caller}` can't be known");
+            let message = format!(
+                "`Context<{caller}>` needs `#[security]`: unauthenticated callers have no principal"
+            );
             diagnostics.push(Diagnostic::error(message, method.span, "").with_help(
                 "put `#[security(bearer)]` above the method, or take a plain `Context`",
             ));
@@ -203,7 +210,7 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             None => first = Some((method, caller)),
             Some((other, known)) if known != caller => diagnostics.push(
                 Diagnostic::error(
-                    "a service has one kind of caller",
+                    "all methods must use the same principal type",
                     method.span,
                     format!("`{caller}`"),
                 )
@@ -215,8 +222,8 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// The keys of the query, those of structs in it, and the fields of a form, which may come in the
-/// query too: no two of them may be called the same.
+/// Rejects duplicate names among query parameters, fields of query structs and form fields. Form
+/// fields count because the server also accepts them in the query.
 fn query_names(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     let in_query = |place| matches!(place, Place::Query | Place::QueryFields | Place::Form);
     let params: Vec<_> = method.params.iter().filter(|param| in_query(param.place)).collect();
@@ -235,9 +242,8 @@ fn query_names(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnos
             }
         };
         if fields.closed && params.len() > 1 {
-            let message = format!("`{}` refuses every key of the query but its own", param.name);
-            let help =
-                "take `deny_unknown_fields` away, or put the other parameters into the struct";
+            let message = format!("`{}` would reject the other query parameters", param.name);
+            let help = "remove `deny_unknown_fields`, or put the other parameters into the struct";
             diagnostics.push(Diagnostic::error(message, param.span, "").with_help(help));
         }
         for field in &fields.fields {
@@ -258,12 +264,12 @@ fn query_name<'a>(
     }
 }
 
-/// The runtime answers below this path itself.
+/// Rejects routes under the management prefix.
 fn reserved_path(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     if method.path.segments.first() == Some(&Segment::Literal("go-doudou".into())) {
         diagnostics.push(
             Diagnostic::error(
-                "`/go-doudou/` belongs to the management pages",
+                "`/go-doudou/` is reserved for the management pages",
                 method.route_span,
                 "",
             )

@@ -1,0 +1,48 @@
+//! Syntax errors shared by the build script and `#[service]`.
+
+use std::ops::Range;
+
+use proc_macro2::{Span, TokenStream};
+use quote::ToTokens;
+use syn::Ident;
+
+/// A syntax error, located by tokens so that `#[service]` can report it too.
+#[derive(Debug)]
+pub struct Finding {
+    /// The tokens to underline.
+    pub tokens: TokenStream,
+    /// The byte range to underline if only part of a string literal is wrong.
+    pub(crate) within: Option<Range<usize>>,
+    /// The error message.
+    pub message: String,
+    /// The label under the tokens; may be empty.
+    pub label: Box<str>,
+    /// A suggested fix.
+    pub help: Option<String>,
+}
+
+impl Finding {
+    /// A finding at one token.
+    pub(crate) fn new(span: Span, message: impl Into<String>, label: impl Into<Box<str>>) -> Self {
+        // Only the token's span is used.
+        Self::over(&Ident::new("here", span), message, label)
+    }
+
+    /// A finding at all of these tokens.
+    pub(crate) fn over(
+        tokens: &impl ToTokens,
+        message: impl Into<String>,
+        label: impl Into<Box<str>>,
+    ) -> Self {
+        let (message, label) = (message.into(), label.into());
+        Self { tokens: tokens.to_token_stream(), within: None, message, label, help: None }
+    }
+
+    pub(crate) fn with_help(self, help: impl Into<String>) -> Self {
+        Self { help: Some(help.into()), ..self }
+    }
+
+    pub(crate) fn within(self, range: Range<usize>) -> Self {
+        Self { within: Some(range), ..self }
+    }
+}

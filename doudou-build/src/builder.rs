@@ -208,7 +208,7 @@ impl Builder {
             },
         };
         if let Some(service) = &parsed.service {
-            parsed.diagnostics.extend(crate::check::check(service));
+            parsed.diagnostics.extend(crate::check::check(service, self.products.client));
             self.check_attributes(service)?;
         }
         let output = Paths::new(&root, &out_dir, &file);

@@ -1,6 +1,8 @@
 //! Checks that need the whole model.
 
+mod headers;
 mod types;
+mod usage;
 
 use std::collections::BTreeMap;
 
@@ -15,15 +17,18 @@ const CLIENT_FUNCTIONS: [&str; 7] =
 const OWN_SCHEMAS: [&str; 1] = ["Problem"];
 
 /// Runs all checks. `client` is whether a client is generated.
-pub(crate) fn check(service: &Service) -> Vec<Diagnostic> {
+pub(crate) fn check(service: &Service, client: bool) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     routes(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
+    let setters = service.credential_setters();
     for method in &service.methods {
         parameter_names(method, &mut diagnostics);
         query_names(service, method, &mut diagnostics);
         reserved_path(method, &mut diagnostics);
-        if CLIENT_FUNCTIONS.contains(&&*method.name) {
+        headers::check(service, method, &mut diagnostics);
+        let is_setter = setters.iter().any(|(_, name)| *name == method.name);
+        if client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
             let message =
                 format!("the generated client already has a function named `{}`", method.name);
             diagnostics.push(
@@ -36,6 +41,7 @@ pub(crate) fn check(service: &Service) -> Vec<Diagnostic> {
     }
     callers(service, &mut diagnostics);
     types::check(service, &mut diagnostics);
+    usage::check(service, client, &mut diagnostics);
     diagnostics
 }
 
@@ -164,24 +170,21 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
     let mut refuse = |message: String, help: &str| {
         diagnostics.push(Diagnostic::error(message, output.span, "").with_help(help));
     };
-    match &output.ty {
+    match output.ty.item() {
         Type::Upload => refuse("an `Upload` can only be a parameter".into(), "return a `Download`"),
         Type::Bytes => refuse(
             "`Bytes` can't be a result: it has no media type".into(),
             "return a `Download`: `Download::new(bytes)`",
         ),
-        Type::Events(_) | Type::Download if method.verb == Verb::Head => {
-            refuse("an answer to HEAD has no body".into(), "choose GET, which answers HEAD too");
-        }
         _ => {}
     }
-    let empty = match &output.ty {
-        Type::Named(id) => match &service.type_def(*id).kind {
-            TypeKind::Reply(reply) => reply.body.is_none(),
-            _ => false,
-        },
-        _ => false,
-    };
+    let empty = method.reply(service).is_some_and(|reply| reply.body.is_none());
+    if !empty && method.verb == Verb::Head {
+        refuse(
+            "an answer to HEAD has no body".into(),
+            "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too",
+        );
+    }
     if !empty && [204, 205].contains(&method.status) {
         let message = format!("a response with status {} has no body", method.status);
         diagnostics.push(

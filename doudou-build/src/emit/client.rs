@@ -1,6 +1,4 @@
-//! The client: a method per method, that writes what the server reads.
-
-use std::collections::BTreeSet;
+//! Generates the client, with one function per service method.
 
 use super::code::{Code, lines};
 use super::{Products, push_deprecation, without_arguments};
@@ -36,31 +34,30 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
         }}
 
         impl {client} {{
-            /// Calls the service at this address: `http://127.0.0.1:6060`.
+            /// Creates a client for a base URL such as `http://127.0.0.1:6060`.
             ///
             /// # Errors
-            /// The address is no URL.
+            /// Fails if the URL is invalid.
             pub fn new(base_url: &str) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::new(base_url).map(Self::from)
+                ::doudou_rt::client::Client::new(base_url).map(|client| Self {{ client }})
             }}
 
-            /// Calls the service at the address in the environment variable `{variable}`, or at
-            /// those of its nodes with commas between them.
+            /// Creates a client for the comma-separated URLs in the environment variable `{variable}`.
             ///
             /// # Errors
-            /// The variable is missing, or something in it is no URL.
+            /// Fails if the variable is missing or contains an invalid URL.
             pub fn from_env() -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::from_env({variable:?}).map(Self::from)
+                ::doudou_rt::client::Client::from_env({variable:?}).map(|client| Self {{ client }})
             }}
 
-            /// Calls the service at the nodes that a provider finds: a cluster, a list, DNS.
+            /// Creates a client for the nodes found by a provider, such as a cluster or DNS.
             ///
             /// # Errors
-            /// The system lacks what a client needs.
+            /// Fails if the HTTP client cannot be initialized.
             pub fn discover(
                 provider: impl ::doudou_rt::registry::Discover,
             ) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::discover({name:?}, provider).map(Self::from)
+                ::doudou_rt::client::Client::discover({name:?}, provider).map(|client| Self {{ client }})
             }}",
         unused = if service.methods.is_empty() { "#[allow(dead_code)]\n" } else { "" },
     );
@@ -71,69 +68,45 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     code.push("}");
 }
 
-/// A client that says who it is, a function for each way in which the service lets it.
+/// Emits a setter for each authentication scheme, and `with_context`.
 fn push_credentials(service: &Service, code: &mut Code) {
-    let schemes: BTreeSet<&Scheme> =
-        service.methods.iter().flat_map(|method| &method.security).collect();
-    let keys = schemes.iter().filter(|scheme| matches!(scheme, Scheme::ApiKey { .. })).count();
-    for scheme in schemes {
+    let mut push = |docs: &str, signature: &str, call: &str| {
+        lines!(code, "\n/// Returns a client that {docs}.\n#[must_use]");
+        lines!(code, "pub fn {signature} -> Self {{");
+        lines!(code, "let client = self.client.{call};\nSelf {{ client }}\n}}");
+    };
+    for (scheme, function) in service.credential_setters() {
         match scheme {
-            Scheme::Basic => code.push(
-                "
-                /// The same client, which calls as a user with a password.
-                #[must_use]
-                pub fn with_basic(self, user: &str, password: &str) -> Self {
-                    Self::from(self.client.with_basic(user, password))
-                }",
+            Scheme::Basic => push(
+                "uses HTTP Basic authentication",
+                &format!("{function}(self, user: &str, password: &str)"),
+                "with_basic(user, password)",
             ),
-            Scheme::Bearer => code.push(
-                "
-                /// The same client, which calls with a token.
-                #[must_use]
-                pub fn with_bearer(self, token: &str) -> Self {
-                    Self::from(self.client.with_bearer(token))
-                }",
+            Scheme::Bearer => push(
+                "sends a bearer token",
+                &format!("{function}(self, token: &str)"),
+                "with_bearer(token)",
             ),
-            Scheme::ApiKey { place, name } => {
-                let (function, variant) = (key_function(name, keys), pascal(place));
-                lines!(
-                    code,
-                    "
-                    /// The same client, which calls with a key: the {place} `{name}`.
-                    #[must_use]
-                    pub fn {function}(self, key: &str) -> Self {{
-                        let place = ::doudou_rt::KeyPlace::{variant};
-                        Self::from(self.client.with_api_key(place, {name:?}, key))
-                    }}"
-                );
-            }
+            Scheme::ApiKey { place, name } => push(
+                &format!("sends an API key in the {place} `{}`", name.escape_debug()),
+                &format!("{function}(self, key: &str)"),
+                &format!("with_api_key(::doudou_rt::KeyPlace::{}, {name:?}, key)", pascal(place)),
+            ),
         }
     }
     if service.methods.iter().any(|method| method.context.is_some()) {
-        code.push(
-            "
-            /// The same client, which passes the id and the trace of a request on.
-            #[must_use]
-            pub fn with_context<P>(self, context: &::doudou_rt::Context<P>) -> Self {
-                Self::from(self.client.with_context(context))
-            }",
+        push(
+            "propagates the id and the trace of a request",
+            "with_context<P>(self, context: &::doudou_rt::Context<P>)",
+            "with_context(context)",
         );
-    }
-}
-
-/// `with_api_key`, or with its name when there are several keys.
-fn key_function(name: &str, keys: usize) -> String {
-    let legal = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
-    match keys {
-        1 => "with_api_key".to_owned(),
-        _ => format!("with_api_key_{}", name.chars().map(legal).collect::<String>()),
     }
 }
 
 fn push_method(service: &Service, method: &Method, code: &mut Code) {
     code.push("\n");
     let route = format!("`{} {}`", method.verb.as_str(), method.path);
-    let errors = "# Errors\nThe request didn't reach the service, or the service refused it.";
+    let errors = "# Errors\nFails if the service is unreachable or returns an error.";
     let docs: Vec<&str> =
         [&*method.docs, &*route, errors].into_iter().filter(|part| !part.is_empty()).collect();
     code.docs(&docs.join("\n\n"));
@@ -143,11 +116,10 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
     }
     let output = method.output.as_ref().map_or("()", |output| &output.rust);
     let error = method.error.map_or("::doudou_rt::Error", |error| &service.errors[error].rust);
-    lines!(code, "pub fn {}(\n&self,", method.ident);
-    for param in &method.params {
-        lines!(code, "{}: {},", param.ident, param.ty.rust);
-    }
-    lines!(code, ") -> ::doudou_rt::client::Call<{output}, {error}> {{\nself.client");
+    let params = method.params.iter().map(|param| format!(", {}: {}", param.ident, param.ty.rust));
+    let signature = format!("{}(&self{})", method.ident, params.collect::<String>());
+    lines!(code, "pub fn {signature} -> ::doudou_rt::client::Call<{output}, {error}> {{");
+    code.push("self.client");
     code.indent();
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
     push_path(method, code);
@@ -161,7 +133,7 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
     code.push("}");
 }
 
-/// What the method says about its calls.
+/// Emits the call options set by `#[annotation]`.
 fn push_annotations(method: &Method, code: &mut Code) {
     if let Some(millis) = method.timeout() {
         lines!(code, ".timeout(::core::time::Duration::from_millis({millis}))");
@@ -181,8 +153,8 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
         Place::Form => lines!(code, ".form({wire:?}, &{ident})"),
         Place::Body => lines!(code, ".json(&{ident})"),
         Place::Text => lines!(code, ".text_body({ident})"),
-        Place::Bytes if param.ty.ty == Type::Bytes => lines!(code, ".bytes_body({ident})"),
-        Place::Bytes => lines!(code, ".bytes_body({ident}.into())"),
+
+        Place::Bytes => lines!(code, ".bytes_body({ident})"),
         Place::Part => match &param.ty.ty {
             Type::Upload => lines!(code, ".part_upload({wire:?}, {ident})"),
             Type::Option(inner) if **inner == Type::Upload => {
@@ -191,13 +163,16 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
             Type::List(inner, None) if **inner == Type::Upload => {
                 lines!(code, ".part_uploads({wire:?}, {ident})");
             }
+            ty @ Type::Option(_) if service.is_json_part(ty) => {
+                lines!(code, ".part_optional_json({wire:?}, {ident}.as_ref())");
+            }
             ty if service.is_json_part(ty) => lines!(code, ".part_json({wire:?}, &{ident})"),
             _ => lines!(code, ".part_text({wire:?}, &{ident})"),
         },
     }
 }
 
-/// What the answer is read as.
+/// Emits the call that sends the request and decodes the response.
 fn push_send(service: &Service, method: &Method, code: &mut Code) {
     let Some(output) = &method.output else { return code.push(".send_empty()") };
     if let Some(reply) = method.reply(service) {
@@ -217,7 +192,7 @@ fn push_send(service: &Service, method: &Method, code: &mut Code) {
     });
 }
 
-/// The path: runs of fixed text, and the values between them.
+/// Emits the path, joining consecutive literal segments.
 fn push_path(method: &Method, code: &mut Code) {
     let mut text = String::new();
     for segment in &method.path.segments {

@@ -1,7 +1,7 @@
-//! Rust text that indents itself.
+//! A buffer for generated Rust code.
 
-/// A text under construction. Lines are given without indentation: brackets that stay open at the
-/// end of a line indent what follows, brackets that open a line end that.
+/// Indents and wraps lines as they are added. An opening bracket at the end of a line starts an
+/// indented block, and a closing bracket at the start of a line ends it.
 #[derive(Debug, Default)]
 pub(crate) struct Code {
     text: String,
@@ -16,11 +16,7 @@ impl Code {
             if line.starts_with(['}', ')', ']']) {
                 self.depth = self.depth.saturating_sub(1);
             }
-            if !line.is_empty() {
-                self.text.extend(std::iter::repeat_n("    ", self.depth));
-                self.text.push_str(line);
-            }
-            self.text.push('\n');
+            super::wrap::push(&mut self.text, self.depth, line);
             if line.ends_with(['{', '(', '[']) && !line.starts_with("//") {
                 self.depth += 1;
             }

@@ -1,11 +1,13 @@
-//! From a request to the arguments of a method: a plain function per method, and one for the parts
-//! of its form.
+//! Generates the functions that decode a request into the arguments of a method.
+
+use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
 use super::{fresh, push_deprecation, rules};
-use crate::model::{Method, Param, Place, Service, Type};
+use crate::model::names::unique;
+use crate::model::{Method, Param, Place, Service, Type, Wrapper};
 
-/// The arguments that come from the head or from a body that was read as a whole.
+/// Returns the parameters that are not parts of a multipart form.
 fn head(method: &Method) -> Vec<&Param> {
     method.params.iter().filter(|param| param.place != Place::Part).collect()
 }
@@ -14,7 +16,7 @@ fn parts_of_form(method: &Method) -> Vec<&Param> {
     method.params_in(Place::Part).collect()
 }
 
-/// The one argument that needs no function: a JSON body, or a value of the path, without rules.
+/// Returns an expression for a sole body or path parameter without rules, which needs no function.
 fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
     let sound = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
@@ -27,64 +29,57 @@ fn inline(service: &Service, method: &Method) -> Option<String> {
     }
 }
 
-/// Whether decoding looks at the head of the request beside its path.
-pub(super) fn needs_parts(service: &Service, method: &Method) -> bool {
-    let in_path = |param: &Param| {
-        matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes)
-    };
-    inline(service, method).is_none() && method.params.iter().any(|param| !in_path(param))
+/// Whether decoding needs the request's headers or query.
+pub(super) fn needs_parts(method: &Method) -> bool {
+    method.params.iter().any(reads_parts)
 }
 
-/// What stands before the call of a method: the arguments by their names.
-pub(super) fn push_calls(service: &Service, method: &Method, lines: &mut Vec<String>) {
-    if inline(service, method).is_some() {
-        return;
-    }
+fn reads_parts(param: &Param) -> bool {
+    !matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes)
+}
+
+/// Emits the statements that decode a method's arguments, and returns their variables.
+///
+/// `locals` are the names that the surrounding code still needs afterwards.
+pub(super) fn push_bindings(
+    service: &Service,
+    method: &Method,
+    locals: &[&str],
+    code: &mut Code,
+) -> Vec<String> {
     let name = &method.name;
-    let head = head(method);
-    if !head.is_empty() {
+    let (head, form) = (head(method), parts_of_form(method));
+    let mut taken: BTreeSet<String> = locals.iter().map(|name| (*name).to_owned()).collect();
+    if !form.is_empty() {
+        taken.extend(["body".to_owned(), "form".to_owned(), format!("multipart_{name}")]);
+    }
+    let variables: Vec<String> =
+        method.params.iter().map(|param| unique(&param.ident, &mut taken)).collect();
+    let pattern = |in_form: bool| {
+        let pairs = method.params.iter().zip(&variables);
+        let pairs = pairs.filter(|(param, _)| (param.place == Place::Part) == in_form);
+        tuple(pairs.map(|(_, variable)| &**variable))
+    };
+    if let Some(value) = inline(service, method) {
+        lines!(code, "let {} = {value};", pattern(false));
+    } else if !head.is_empty() {
         let mut arguments = Vec::new();
-        if head.iter().any(|param| {
-            !matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes)
-        }) {
+        if head.iter().any(|param| reads_parts(param)) {
             arguments.push("parts".to_owned());
         }
         arguments.extend((0..method.path.params().count()).map(|i| format!("captures[{i}]")));
         if head.iter().any(|param| is_body(param)) {
             arguments.push("bytes".to_owned());
         }
-        lines.push(format!("let head = decode_{name}({})?;", arguments.join(", ")));
+        lines!(code, "let {} = decode_{name}({})?;", pattern(false), arguments.join(", "));
     }
-    let form = parts_of_form(method);
     if !form.is_empty() {
         let parts = parts(service, &form);
-        lines.push(format!(
-            "let form = ::doudou_rt::codec::multipart(&parts.headers, ::std::mem::take(body), &[{parts}]).await?;"
-        ));
-        lines.push(format!("let form = decode_form_of_{name}(form)?;"));
+        let arguments = format!("&parts.headers, ::std::mem::take(body), &[{parts}]");
+        lines!(code, "let form = ::doudou_rt::codec::multipart({arguments}).await?;");
+        lines!(code, "let {} = multipart_{name}(form)?;", pattern(true));
     }
-}
-
-/// The arguments of the call of a method.
-pub(super) fn values(service: &Service, method: &Method) -> Vec<String> {
-    match inline(service, method) {
-        Some(value) => vec![value],
-        None => {
-            let (head, form) = (head(method), parts_of_form(method));
-            let value = |(param, all, from): (&Param, &[&Param], &str)| {
-                let at = all.iter().position(|other| other.ident == param.ident);
-                match at {
-                    Some(at) if all.len() > 1 => format!("{from}.{at}"),
-                    _ => from.to_owned(),
-                }
-            };
-            let values = method.params.iter().map(|param| match param.place {
-                Place::Part => value((param, &form, "form")),
-                _ => value((param, &head, "head")),
-            });
-            values.collect()
-        }
-    }
+    variables
 }
 
 fn is_body(param: &Param) -> bool {
@@ -99,7 +94,7 @@ fn tuple<'a>(items: impl Iterator<Item = &'a str>) -> String {
     }
 }
 
-/// The functions of a method.
+/// Emits a method's decoding functions.
 pub(super) fn emit(service: &Service, method: &Method, code: &mut Code) {
     if inline(service, method).is_some() {
         return;
@@ -122,7 +117,7 @@ fn push_signature(
     params: &[&Param],
     code: &mut Code,
 ) {
-    lines!(code, "\n/// Reads what `{} {}` is called with.", method.verb.as_str(), method.path);
+    lines!(code, "\n/// Decodes the arguments of `{} {}`.", method.verb.as_str(), method.path);
     push_deprecation(service, method, code);
     lines!(code, "fn {prefix}_{}(", method.name);
     for argument in arguments {
@@ -138,16 +133,13 @@ fn push_end(service: &Service, method: &Method, params: &[&Param], code: &mut Co
 }
 
 fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
-    let names = Names::of(method);
+    let names = Locals::of(method);
     let mut arguments = Vec::new();
-    if params
-        .iter()
-        .any(|param| !matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes))
-    {
+    if params.iter().any(|param| reads_parts(param)) {
         arguments.push(format!("{}: &::doudou_rt::http::request::Parts", names.parts));
     }
     for wire in method.path.params() {
-        // A parameter of the path without an argument was refused; the method isn't here then.
+        // The parser rejects placeholders without a parameter.
         let param = method.params_in(Place::Path).find(|param| param.wire == wire);
         arguments.push(format!("{}: &str", param.map_or("_", |param| &*param.ident)));
     }
@@ -162,15 +154,15 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
     push_end(service, method, params, code);
 }
 
-/// Identifiers of generated code that no parameter has.
-struct Names {
+/// Local variable names that do not collide with any parameter.
+struct Locals {
     parts: String,
     bytes: String,
     key: String,
     value: String,
 }
 
-impl Names {
+impl Locals {
     fn of(method: &Method) -> Self {
         let fresh = |name| fresh(name, &method.params);
         Self {
@@ -182,10 +174,10 @@ impl Names {
     }
 }
 
-/// Decodes a parameter that stands alone.
-fn push_single(service: &Service, param: &Param, names: &Names, code: &mut Code) {
+/// Decodes a parameter that is not a query parameter or form field.
+fn push_single(service: &Service, param: &Param, names: &Locals, code: &mut Code) {
     let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
-    let Names { parts, bytes, .. } = names;
+    let Locals { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => format!("::doudou_rt::codec::path({wire:?}, {ident})?"),
         Place::QueryFields => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
@@ -206,11 +198,11 @@ fn push_single(service: &Service, param: &Param, names: &Names, code: &mut Code)
 }
 
 /// Decodes the parameters that are keys of the query or of a form, in one pass.
-fn push_pairs(params: &[&Param], names: &Names, code: &mut Code) {
+fn push_pairs(params: &[&Param], names: &Locals, code: &mut Code) {
     if params.is_empty() {
         return;
     }
-    let Names { parts, bytes, key, value } = names;
+    let Locals { parts, bytes, key, value } = names;
     let mut pairs = format!("::doudou_rt::codec::pairs({parts}.uri.query())");
     if params.iter().any(|param| param.place == Place::Form) {
         pairs.push_str(&format!(".chain(::doudou_rt::codec::form_pairs(&{bytes}))"));
@@ -240,7 +232,7 @@ fn push_pairs(params: &[&Param], names: &Names, code: &mut Code) {
     }
 }
 
-/// The text or the texts that were found for a parameter, decoded.
+/// Returns an expression that parses the strings in the expression `text`.
 fn decoded(param: &Param, text: &str) -> String {
     let decode = match param.ty.ty {
         Type::Option(_) => "optional",
@@ -248,14 +240,16 @@ fn decoded(param: &Param, text: &str) -> String {
         _ => "required",
     };
     let place = rules::place(param.place);
-    format!("::doudou_rt::codec::{decode}({place}, {:?}, {text})?", param.wire)
+    let is_vec = param.ty.wrappers.first() == Some(&Wrapper::Vec);
+    let collect = if is_list(param) && !is_vec { ".into_iter().collect()" } else { "" };
+    format!("::doudou_rt::codec::{decode}({place}, {:?}, {text})?{collect}", param.wire)
 }
 
 fn is_list(param: &Param) -> bool {
     matches!(param.ty.ty, Type::List(..))
 }
 
-/// The parts that a form may have.
+/// Spells the list of expected multipart parts.
 fn parts(service: &Service, params: &[&Param]) -> String {
     let parts = params.iter().map(|param| {
         let kind = match form_part(service, param) {
@@ -272,7 +266,7 @@ fn parts(service: &Service, params: &[&Param]) -> String {
     parts.collect::<Vec<_>>().join(", ")
 }
 
-/// What a part of a form is; the names are those of the functions that read it.
+/// The kind of a multipart part, with the name of the runtime function that reads it.
 enum FormPart {
     File(&'static str),
     Text,
@@ -293,7 +287,7 @@ fn form_part(service: &Service, param: &Param) -> FormPart {
 fn push_form(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let form = fresh("form", &method.params);
     let arguments = [format!("mut {form}: ::doudou_rt::codec::Multipart")];
-    push_signature(service, method, "decode_form_of", &arguments, params, code);
+    push_signature(service, method, "multipart", &arguments, params, code);
     for param in params {
         let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
         let text = match form_part(service, param) {

@@ -1,17 +1,16 @@
-//! The mock: an implementation of the trait that answers fake data, made at run time from the
-//! document.
+//! Generates the mock, which implements the trait with fake data derived from the document.
 
 use super::code::{Code, lines};
 use super::{Products, context_type, push_deprecation, without_arguments};
-use crate::model::{Method, Service, Type};
+use crate::model::{Method, Service, Type, Wrapper};
 
 /// The name of the mock's type.
 pub(crate) fn type_name(service: &Service) -> String {
     format!("{}Mock", service.name)
 }
 
-/// `whole` says whether the model has every method of the trait: without one of them, rustc would
-/// complain about the implementation instead of what is wrong with the method.
+/// Emits the mock. The trait is implemented only if the model has all its methods (`whole`),
+/// because an error about a missing method would hide the real one.
 pub(super) fn emit(
     service: &Service,
     products: &Products,
@@ -26,29 +25,32 @@ pub(super) fn emit(
     }
 }
 
-/// What the mock keeps for a method: the names of the fields, their types, and how each is made.
+/// Returns the name, type and initializer of each of the mock's fields for a method.
 fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> {
     let (ident, name) = (&method.ident, &method.name);
     let Some(output) = &method.output else { return Vec::new() };
     let whole = |rust: &str| (ident.clone(), rust.to_owned(), format!("mock.answer({name:?})?"));
     if let Some(reply) = method.reply(service) {
-        let headers = reply.headers.iter().map(|header| {
+        let headers = reply.headers.iter().enumerate().map(|(index, header)| {
             let made = format!("mock.header({name:?}, {:?})?", header.wire);
-            (format!("{name}_{}", header.name), header.ty.rust.clone(), made)
+            (header_field(service, method, index), header.ty.rust.clone(), made)
         });
         return headers.chain(reply.body.iter().map(|body| whole(&body.ty.rust))).collect();
     }
-    match &output.ty {
-        Type::Download => Vec::new(),
-        Type::Events(_) => vec![whole(event(&output.rust))],
+    match (&output.ty, output.wrappers.first()) {
+        (Type::Download, _) => Vec::new(),
+        (_, Some(Wrapper::Events(event))) => vec![whole(event)],
         _ => vec![whole(&output.rust)],
     }
 }
 
-/// `T` of `EventStream<T>`.
-fn event(rust: &str) -> &str {
-    let inner = rust.split_once('<').map(|(_, rest)| rest);
-    inner.and_then(|rest| rest.strip_suffix('>')).unwrap_or(rust)
+/// Returns the name of the mock's field for one response header of a method.
+fn header_field(service: &Service, method: &Method, index: usize) -> String {
+    let mut field = format!("{}_header_{index}", method.name);
+    while service.methods.iter().any(|other| other.name == field) {
+        field.push('_');
+    }
+    field
 }
 
 fn push_type(service: &Service, products: &Products, code: &mut Code) {
@@ -56,9 +58,9 @@ fn push_type(service: &Service, products: &Products, code: &mut Code) {
     lines!(
         code,
         "
-        /// Answers every method of [`{name}`]({rust}) with fake data that fits the OpenAPI document.
+        /// Implements [`{name}`]({rust}) with fake data that fits the OpenAPI document.
         ///
-        /// The same seed gives the same answers."
+        /// The same seed gives the same responses."
     );
     products.push_attributes(code, &mock);
     lines!(code, "#[derive(Debug, Clone)]\npub struct {mock} {{");
@@ -80,7 +82,7 @@ fn push_constructors(service: &Service, document: &str, code: &mut Code) {
         code,
         "
         impl {mock} {{
-            /// A mock with the seed 0.
+            /// Creates a mock with the seed 0.
             ///
             /// # Errors
             /// See [`{mock}::with_seed`].
@@ -88,10 +90,10 @@ fn push_constructors(service: &Service, document: &str, code: &mut Code) {
                 Self::with_seed(0)
             }}
 
-            /// A mock whose data follows from a seed.
+            /// Creates a mock whose data is derived from `seed`.
             ///
             /// # Errors
-            /// The result type of a method can't be read from data that fits the document.
+            /// Fails if a result type rejects data that matches its schema.
             pub fn with_seed({seed}: u64) -> ::core::result::Result<Self, ::doudou_rt::mock::MockError> {{"
     );
     if !answers.is_empty() {
@@ -130,15 +132,14 @@ fn push_implementation(service: &Service, code: &mut Code) {
     code.push("}");
 }
 
-/// The expression that a method answers.
+/// Returns the expression for the result of a mocked method.
 fn answer(service: &Service, method: &Method) -> String {
-    let Method { ident, name, .. } = method;
+    let ident = &method.ident;
     let Some(output) = &method.output else { return "()".to_owned() };
     if let Some(reply) = method.reply(service) {
-        let headers = reply
-            .headers
-            .iter()
-            .map(|header| format!("{}: self.{name}_{}.get()", header.ident, header.name));
+        let headers = reply.headers.iter().enumerate().map(|(index, header)| {
+            format!("{}: self.{}.get()", header.ident, header_field(service, method, index))
+        });
         let body = reply.body.iter().map(|body| format!("{}: self.{ident}.get()", body.ident));
         let fields = headers.chain(body).collect::<Vec<_>>().join(", ");
         return format!("{} {{ {fields} }}", without_arguments(&output.rust));

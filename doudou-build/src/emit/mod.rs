@@ -9,6 +9,8 @@ mod openapi;
 mod rules;
 mod server;
 mod shapes;
+mod wire_names;
+mod wrap;
 
 use std::collections::BTreeMap;
 

@@ -1,19 +1,12 @@
-//! The rules of garde, applied to the arguments of a method.
-
-use std::collections::BTreeSet;
+//! Generates the validation of a method's arguments.
 
 use super::code::{Code, lines};
-use super::fresh;
-use crate::model::{
-    Data, Field, Fields, LengthUnit, Method, Param, Place, Rule, RuleKind, Rules, Service, Tagging,
-    Type, TypeId, TypeKind,
-};
+use super::{fresh, wire_names};
+use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type};
 
-const NAME: &str = "::doudou_rt::codec::Name";
-const NAMES: &str = "::doudou_rt::codec::Names";
 const RULES: &str = "::doudou_rt::garde::rules";
 
-/// A place in generated code.
+/// Spells a parameter location for generated code.
 pub(super) fn place(place: Place) -> &'static str {
     match place {
         Place::Path => "::doudou_rt::codec::Place::Path",
@@ -25,129 +18,7 @@ pub(super) fn place(place: Place) -> &'static str {
     }
 }
 
-/// The tables of names: what the fields with rules are called on the wire.
-pub(super) fn emit(service: &Service, code: &mut Code) {
-    for id in used(service) {
-        let (TypeId(number), def) = (id, service.type_def(id));
-        lines!(
-            code,
-            "\n/// What the fields of `{}` that have rules are called on the wire.
-            static NAMES_{number}: {NAMES} = {NAMES} {{
-            fields: &[",
-            def.name
-        );
-        match &def.kind {
-            TypeKind::Struct(fields) => push_fields(service, fields, code),
-            TypeKind::Newtype(inner, rules) => push_name(service, "*", "", rules, &inner.ty, code),
-            TypeKind::Enum(item) => match item.tagging {
-                Tagging::Internal { .. } | Tagging::Untagged => {
-                    item.variants
-                        .iter()
-                        .for_each(|variant| push_data(service, &variant.data, code));
-                }
-                // The variant isn't told, and it is a level of its own: the place ends before it.
-                Tagging::External | Tagging::Adjacent { .. } => {
-                    let end = format!("inner: Some({NAMES}::END)");
-                    lines!(code, "{NAME} {{ rust: \"*\", wire: \"\", rules: &[], {end} }},");
-                }
-            },
-            TypeKind::Reply(_) => {}
-        }
-        code.push("],\n};");
-    }
-}
-
-/// The types whose tables the checks lead to.
-fn used(service: &Service) -> BTreeSet<TypeId> {
-    let mut used = BTreeSet::new();
-    let mut open = Vec::new();
-    for param in service.methods.iter().flat_map(|method| &method.params) {
-        param.ty.ty.each_named(&mut |id| open.push(id));
-    }
-    while let Some(id) = open.pop() {
-        let def = service.type_def(id);
-        if def.ruled && used.insert(id) {
-            tables(&def.kind, &mut |id| open.push(id));
-        }
-    }
-    used
-}
-
-/// Calls a function with each type that the table of a type may lead to.
-fn tables(kind: &TypeKind, found: &mut impl FnMut(TypeId)) {
-    match kind {
-        TypeKind::Struct(fields) => {
-            fields.fields.iter().filter(has_rules).for_each(|field| field.ty.ty.each_named(found));
-        }
-        TypeKind::Enum(item)
-            if matches!(item.tagging, Tagging::External | Tagging::Adjacent { .. }) => {}
-        TypeKind::Enum(item) => {
-            for variant in &item.variants {
-                match &variant.data {
-                    Data::None => {}
-                    Data::Value(value) => value.ty.each_named(found),
-                    Data::Fields(fields) => {
-                        let ruled = fields.fields.iter().filter(has_rules);
-                        ruled.for_each(|field| field.ty.ty.each_named(found));
-                    }
-                }
-            }
-        }
-        TypeKind::Newtype(inner, _) => inner.ty.each_named(found),
-        TypeKind::Reply(_) => {}
-    }
-}
-
-fn has_rules(field: &&Field) -> bool {
-    !field.rules.all.is_empty() || field.rules.dive
-}
-
-fn push_data(service: &Service, data: &Data, code: &mut Code) {
-    match data {
-        Data::None => {}
-        Data::Value(value) => push_name(service, "0", "", &Rules::default(), &value.ty, code),
-        Data::Fields(fields) => push_fields(service, fields, code),
-    }
-}
-
-fn push_fields(service: &Service, fields: &Fields, code: &mut Code) {
-    for field in fields.fields.iter().filter(has_rules) {
-        let wire = if field.flatten { "" } else { &*field.wire };
-        push_name(service, &field.name, wire, &field.rules, &field.ty.ty, code);
-    }
-}
-
-fn push_name(service: &Service, rust: &str, wire: &str, rules: &Rules, ty: &Type, code: &mut Code) {
-    let names: Vec<&str> = rules.all.iter().flat_map(rule_names).collect();
-    let inner = names_of(service, ty).map_or("None".to_owned(), |names| format!("Some({names})"));
-    lines!(code, "{NAME} {{ rust: {rust:?}, wire: {wire:?}, rules: &{names:?}, inner: {inner} }},");
-}
-
-fn rule_names(rule: &Rule) -> Vec<&str> {
-    match &rule.kind {
-        RuleKind::Inner(inner) => inner.iter().flat_map(rule_names).collect(),
-        _ => vec![&*rule.name],
-    }
-}
-
-/// The table of the type behind a value, if rules stand there.
-fn names_of(service: &Service, ty: &Type) -> Option<String> {
-    match ty {
-        Type::Option(inner) => names_of(service, inner),
-        // What an element is called must not be taken for one of its fields.
-        Type::List(inner, _) | Type::Map(_, inner) => names_of(service, inner).map(|names| {
-            let each = format!("rust: \"*\", wire: \"*\", rules: &[], inner: Some({names})");
-            format!("&{NAMES} {{ fields: &[{NAME} {{ {each} }}] }}")
-        }),
-        Type::Named(id) if service.type_def(*id).ruled => {
-            let TypeId(number) = id;
-            Some(format!("&NAMES_{number}"))
-        }
-        _ => None,
-    }
-}
-
-/// Applies the rules of some parameters, all of them before what fails is told.
+/// Emits code that runs all rules of `params` and then returns any violations together.
 pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let ruled = |param: &&&Param| !param.rules.all.is_empty() || service.has_rules(&param.ty.ty);
     let ruled: Vec<_> = params.iter().filter(ruled).collect();
@@ -157,38 +28,89 @@ pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param],
     let findings = fresh("findings", &method.params);
     lines!(code, "let mut {findings} = ::doudou_rt::codec::Findings::new();");
     for param in ruled {
-        let at = format!("{}, {:?}", place(param.place), param.wire);
-        let value = format!("&{}", param.ident);
-        for rule in &param.rules.all {
-            push_rule(rule, &value, &at, &findings, &param.ty.ty, code);
-        }
-        let Some(names) = names_of(service, &param.ty.ty) else { continue };
+        let (value, wire, place) = (format!("&{}", param.ident), &param.wire, place(param.place));
+        let is_json_part = param.place == Place::Part && service.is_json_part(&param.ty.ty);
+        let checks = Checks { findings: &findings, param, is_json_part };
+        checks.push(&param.rules.all, &value, &param.ty.ty, &[], code);
+        let Some(names) = wire_names::expression(service, &param.ty.ty) else { continue };
         match param.place {
             Place::Body => lines!(code, "{findings}.body({value}, {names});"),
-            Place::Part => lines!(code, "{findings}.part({:?}, {value}, {names});", param.wire),
-            other => lines!(code, "{findings}.fields({}, {value}, {names});", place(other)),
+            Place::QueryFields => lines!(code, "{findings}.fields({place}, {value}, {names});"),
+            _ if is_json_part => lines!(code, "{findings}.part({wire:?}, {value}, {names});"),
+            _ => lines!(code, "{findings}.parameter({place}, {wire:?}, {value}, {names});"),
         }
     }
     lines!(code, "{findings}.finish()?;");
 }
 
-fn push_rule(rule: &Rule, value: &str, at: &str, findings: &str, ty: &Type, code: &mut Code) {
-    let ty = without_option(ty);
-    if let RuleKind::Inner(rules) = &rule.kind {
-        lines!(code, "{RULES}::inner::apply({value}, |item, _| {{");
-        let item = if let Type::List(item, _) = ty { item } else { ty };
-        rules.iter().for_each(|rule| push_rule(rule, "item", at, findings, item, code));
-        return code.push("});");
-    }
-    let name = &rule.name;
-    lines!(code, "{findings}.check({at}, {name:?}, {});", call(rule, value, ty));
+/// Emits the rules written on one parameter.
+struct Checks<'a> {
+    /// The variable that collects violations.
+    findings: &'a str,
+    param: &'a Param,
+    is_json_part: bool,
 }
 
-/// The call of a rule, as garde's own derive has it.
+impl Checks<'_> {
+    /// `value` is a reference expression, and `indexes` are the variables of the enclosing loops.
+    fn push(&self, rules: &[Rule], value: &str, ty: &Type, indexes: &[String], code: &mut Code) {
+        for rule in rules {
+            match &rule.kind {
+                RuleKind::Inner(rules) if rules.is_empty() => {}
+                RuleKind::Inner(rules) => self.push_inner(rules, value, ty, indexes, code),
+                _ if rule.name == "pattern" && rule.arguments.ends_with(['"', '#']) => {
+                    let (regex, pattern) = (format!("{RULES}::pattern::regex"), &rule.arguments);
+                    let init = format!("{regex}::init_pattern! {{ {pattern} }}");
+                    lines!(code, "{{\nstatic PATTERN: {regex}::StaticPattern = {init};");
+                    let result = format!("{RULES}::pattern::apply({value}, (&PATTERN,))");
+                    self.push_result(rule, &result, indexes, code);
+                    code.push("}");
+                }
+                _ => self.push_result(rule, &call(rule, value, ty.without_option()), indexes, code),
+            }
+        }
+    }
+
+    fn push_inner(
+        &self,
+        rules: &[Rule],
+        value: &str,
+        ty: &Type,
+        indexes: &[String],
+        code: &mut Code,
+    ) {
+        let (container, mut indexes) = (value.trim_start_matches('&'), indexes.to_vec());
+        if matches!(ty, Type::Option(_)) {
+            lines!(code, "if let Some(item) = {container}.iter().next() {{");
+        } else if self.is_json_part || self.param.place == Place::Body {
+            let index = format!("index_{}", indexes.len());
+            lines!(code, "for ({index}, item) in {container}.iter().enumerate() {{");
+            indexes.push(index);
+        } else {
+            lines!(code, "for item in {container}.iter() {{");
+        }
+        self.push(rules, "item", ty.item(), &indexes, code);
+        code.push("}");
+    }
+
+    fn push_result(&self, rule: &Rule, result: &str, indexes: &[String], code: &mut Code) {
+        let (wire, place, indexes) =
+            (&self.param.wire, place(self.param.place), indexes.join(", "));
+        let (function, location) = match self.param.place {
+            Place::Body | Place::Text | Place::Bytes => ("check_body", format!("&[{indexes}]")),
+            Place::QueryFields => ("check_fields", place.to_owned()),
+            _ if self.is_json_part => ("check_part", format!("{wire:?}, &[{indexes}]")),
+            _ => ("check", format!("{place}, {wire:?}")),
+        };
+        lines!(code, "{}.{function}({location}, {:?}, {result});", self.findings, rule.name);
+    }
+}
+
+/// Returns the call of a rule's function, as garde's derive would write it.
 fn call(rule: &Rule, value: &str, ty: &Type) -> String {
     let (name, arguments) = (&*rule.name, &rule.arguments);
     match (name, &rule.kind) {
-        ("custom", _) => format!("({arguments})({value}, &())"),
+        ("custom", _) => format!("{arguments}({value}, &())"),
         ("length", RuleKind::Length { min, max, .. }) => {
             let max = max.map_or("usize::MAX".to_owned(), |max| max.to_string());
             let counting = counting(rule);
@@ -201,13 +123,6 @@ fn call(rule: &Rule, value: &str, ty: &Type) -> String {
             };
             format!("{RULES}::range::apply({value}, ({}, {}))", bound(min), bound(max))
         }
-        ("pattern", _) if arguments.ends_with(['"', '#']) => {
-            let regex = format!("{RULES}::pattern::regex");
-            let pattern = format!(
-                "static PATTERN: {regex}::StaticPattern = {regex}::init_pattern!({arguments});"
-            );
-            format!("{{ {pattern} {RULES}::pattern::apply({value}, (&PATTERN,)) }}")
-        }
         ("pattern", _) => format!("{RULES}::pattern::apply({value}, (&{arguments},))"),
         (_, RuleKind::Contains(text) | RuleKind::Prefix(text) | RuleKind::Suffix(text)) => {
             format!("{RULES}::{name}::apply({value}, (&{text:?},))")
@@ -219,7 +134,7 @@ fn call(rule: &Rule, value: &str, ty: &Type) -> String {
     }
 }
 
-/// What garde's function for a length counts.
+/// Returns the garde module that implements a length rule.
 fn counting(rule: &Rule) -> &'static str {
     match rule.kind {
         RuleKind::Length { unit: LengthUnit::Chars, .. } => "chars",
@@ -230,17 +145,10 @@ fn counting(rule: &Rule) -> &'static str {
     }
 }
 
-/// A number as the type of its value has it.
+/// Spells a bound as a literal of the validated type.
 fn number(number: &serde_json::Number, ty: &Type) -> String {
     match (ty, number.as_f64()) {
         (Type::Float(_), Some(number)) => format!("{number:?}"),
         _ => number.to_string(),
-    }
-}
-
-fn without_option(ty: &Type) -> &Type {
-    match ty {
-        Type::Option(inner) => without_option(inner),
-        ty => ty,
     }
 }

@@ -1,15 +1,20 @@
-//! The server: the route table, and the way from a request to a method and back.
+//! Generates the server: the route table and the dispatch of requests to methods.
 //!
-//! A coroutine per method is what costs most to compile, and one coroutine with all methods costs
-//! more than its parts. So what stands before and after a method is plain functions, and so many
-//! methods share a coroutine.
+//! Coroutines are expensive to compile, and the cost of one grows faster than its size. Decoding
+//! and encoding are therefore plain functions, and methods share coroutines in small groups.
+
+use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{Products, decode, push_deprecation, rules};
+use super::{Products, decode, push_deprecation, wire_names};
+use crate::model::names::unique;
 use crate::model::{Method, Place, Scheme, Service, Type};
 
-/// How many methods share a coroutine.
+/// Number of methods that share a coroutine.
 const GROUP: usize = 16;
+
+/// Methods of prelude traits that would make `service.name(…)` ambiguous.
+const PRELUDE_METHODS: [&str; 5] = ["clone", "clone_into", "into", "to_owned", "try_into"];
 
 /// The name of the server's type.
 pub(crate) fn type_name(service: &Service) -> String {
@@ -19,11 +24,12 @@ pub(crate) fn type_name(service: &Service) -> String {
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     push_routes(service, code);
     let server = Server::of(service);
+    server.push_operations(code);
     server.push_type(products, code);
     server.push_service(products, code);
     push_takes(service, code);
     server.push_serve(code);
-    rules::emit(service, code);
+    wire_names::emit(service, code);
     for (number, methods) in service.methods.chunks(GROUP).enumerate() {
         server.push_group(number, methods, code);
     }
@@ -52,7 +58,7 @@ fn push_routes(service: &Service, code: &mut Code) {
     code.push(
         "];
 
-        /// From a request to the number of its route, and the values in its path.
+        /// Finds the route and the path parameters of a request.
         static LOOKUP: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(ROUTES);",
     );
 }
@@ -78,7 +84,7 @@ fn push_takes(service: &Service, code: &mut Code) {
     if service.methods.iter().any(takes_body) {
         lines!(
             code,
-            "\n/// What each method takes of the body.\nconst TAKES: [::doudou_rt::codec::BodyKind; {}] = [",
+            "\n/// The kind of request body that each method expects.\nconst BODY_KINDS: [::doudou_rt::codec::BodyKind; {}] = [",
             service.methods.len()
         );
         for method in &service.methods {
@@ -88,7 +94,7 @@ fn push_takes(service: &Service, code: &mut Code) {
     }
 }
 
-/// Whether the body is read as a whole, before the method's parameters are.
+/// Whether the body is buffered before the parameters are decoded.
 fn takes_body(method: &Method) -> bool {
     takes(method) != "NOTHING"
 }
@@ -108,20 +114,22 @@ fn takes(method: &Method) -> String {
     }
 }
 
-/// The server's type: what it holds, and what that must be.
+/// The properties of the generated server type.
 struct Server<'a> {
     service: &'a Service,
     name: String,
-    /// Whether callers say who they are.
+    /// Whether any method requires authentication.
     secured: bool,
-    /// Whether a method asks for its context.
+    /// Whether any method takes a `Context`.
     contexts: bool,
-    /// The number of values in the path that has the most.
+    /// Maximum number of path parameters in a route.
     captures: usize,
-    /// `S`, or `S, A`.
+    /// The type parameters: `S` or `S, A`.
     generics: &'static str,
-    /// The same with their bounds.
+    /// The type parameters with their bounds.
     bounds: String,
+    /// The name of the index constant of each method.
+    operations: Vec<String>,
 }
 
 impl<'a> Server<'a> {
@@ -129,7 +137,11 @@ impl<'a> Server<'a> {
         let secured = service.is_secured();
         let caller = service.caller().map(|caller| format!("<Principal = {caller}>"));
         let auth = format!(", A: ::doudou_rt::Authenticate{}", caller.unwrap_or_default());
+        let mut taken = BTreeSet::new();
+        let operations =
+            service.methods.iter().map(|method| unique(&method.name.to_uppercase(), &mut taken));
         Self {
+            operations: operations.collect(),
             service,
             name: type_name(service),
             secured,
@@ -160,14 +172,14 @@ impl<'a> Server<'a> {
         lines!(code, "}}\n\nimpl<{generics}> {server}<{generics}> {{");
         if self.secured {
             code.push(
-                "/// Serves this implementation to the callers that `auth` knows.
+                "/// Creates a server for `service` that authenticates callers with `auth`.
                 pub fn new(service: S, auth: A) -> Self {
                 Self::from((::std::sync::Arc::new(service), ::std::sync::Arc::new(auth)))
                 }",
             );
         } else {
             code.push(
-                "/// Serves this implementation.
+                "/// Creates a server for `service`.
                 pub fn new(service: S) -> Self {
                 Self::from(::std::sync::Arc::new(service))
                 }",
@@ -223,7 +235,7 @@ impl<'a> Server<'a> {
                     self,
                     request: ::doudou_rt::http::Request<::doudou_rt::Body>,
                 ) -> impl ::core::future::Future<Output = ::doudou_rt::Response> + ::core::marker::Send {{
-                    // Taken apart out here, the request isn't stored twice in the future.
+                    // Splitting the request here avoids storing it twice in the future.
                     let (mut parts, mut body) = request.into_parts();
                     async move {{
                         let answer = serve(&self, &mut parts, &mut body).await;
@@ -254,7 +266,7 @@ impl<'a> Server<'a> {
         );
     }
 
-    /// From a request to its group of methods.
+    /// Emits the function that routes a request to its group of methods.
     fn push_serve(&self, code: &mut Code) {
         let Self { service, name: server, generics, bounds, .. } = self;
         let empty = service.methods.is_empty();
@@ -262,7 +274,7 @@ impl<'a> Server<'a> {
         lines!(
             code,
             "
-            /// Answers a request.
+            /// Routes a request and calls its method.
             async fn serve<{bounds}>(
                 {unused}server: &{server}<{generics}>,
                 parts: &mut ::doudou_rt::http::request::Parts,
@@ -276,7 +288,7 @@ impl<'a> Server<'a> {
             self.captures
         );
         if self.captures > 0 {
-            // The values borrow from it, and the rest of the head may change.
+            // The captures borrow from the URI while `parts` is borrowed mutably.
             code.push("let uri = parts.uri.clone();");
             code.push("let path = ::doudou_rt::codec::canonical(uri.path());");
         } else {
@@ -284,7 +296,7 @@ impl<'a> Server<'a> {
         }
         code.push(&find);
         if empty {
-            code.push("Err(::doudou_rt::codec::Miss::NotFound.into())\n}");
+            code.push("Err(::doudou_rt::codec::RouteError::NotFound.into())\n}");
             return;
         }
         if self.secured {
@@ -293,7 +305,7 @@ impl<'a> Server<'a> {
         let groups = service.methods.len().div_ceil(GROUP);
         let caller = if self.secured { "caller, " } else { "" };
         let captures = if self.captures > 0 { "captures, " } else { "" };
-        // Where no method asks for its caller, nothing else tells what the authenticator is.
+        // `A` cannot be inferred from `A::Principal`.
         let turbofish = if self.secured { "::<S, A>" } else { "" };
         let call = |number: usize| {
             format!(
@@ -312,7 +324,7 @@ impl<'a> Server<'a> {
         code.push("}\n}");
     }
 
-    /// The coroutine that some methods share.
+    /// Emits the coroutine for one group of methods.
     fn push_group(&self, number: usize, methods: &[Method], code: &mut Code) {
         let Self { service, bounds, .. } = self;
         let most = self.captures;
@@ -321,7 +333,7 @@ impl<'a> Server<'a> {
         let first_and_last =
             [methods.first(), methods.last()].map(|method| method.map_or("", |it| &*it.name));
         let [first, last] = first_and_last;
-        lines!(code, "\n/// Answers the methods from `{first}` to `{last}`.");
+        lines!(code, "\n/// Calls one of the methods from `{first}` to `{last}`.");
         if service.is_deprecated() {
             code.push("#[allow(deprecated)]");
         }
@@ -342,7 +354,7 @@ impl<'a> Server<'a> {
         let used = reads
             || methods.iter().any(|method| {
                 method.context.is_some()
-                    || decode::needs_parts(service, method)
+                    || decode::needs_parts(method)
                     || is_download(method)
                     || answers_json(self.service, method)
             });
@@ -357,62 +369,66 @@ impl<'a> Server<'a> {
             "{body}: &mut ::doudou_rt::Body,\n) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
         );
         if reads {
-            code.push("let bytes = ::doudou_rt::codec::read(TAKES[operation], &parts.headers, body).await?;");
+            code.push("let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;");
         }
         code.push("match operation {");
         for (at, method) in methods.iter().enumerate() {
             self.push_arm(number * GROUP + at, method, code);
         }
-        code.push("_ => Err(::doudou_rt::codec::Miss::NotFound.into()),\n}\n}");
+        code.push("_ => Err(::doudou_rt::codec::RouteError::NotFound.into()),\n}\n}");
+    }
+
+    /// Emits a named constant for the index of each method in `ROUTES`.
+    fn push_operations(&self, code: &mut Code) {
+        if self.operations.is_empty() {
+            return;
+        }
+        code.push("\n/// The index of each method in `ROUTES`.\nmod operation {");
+        for (index, name) in self.operations.iter().enumerate() {
+            lines!(code, "pub(super) const {name}: usize = {index};");
+        }
+        code.push("}");
     }
 
     fn push_arm(&self, operation: usize, method: &Method, code: &mut Code) {
-        let Method { ident, status, .. } = method;
-        let mut before = Vec::new();
-        decode::push_calls(self.service, method, &mut before);
-        let mut values: Vec<String> = Vec::new();
-        if let Some(caller) = &method.context {
-            let principal = match &**caller {
-                "()" => "()",
-                _ => "::doudou_rt::codec::known(caller)?",
-            };
-            if is_download(method) {
-                before.push("let headers = parts.headers.clone();".to_owned());
-            }
-            before.push(format!(
-                "let context = ::doudou_rt::Context::new(&ROUTES[operation], parts, {principal});"
-            ));
-            values.push("context".to_owned());
+        const CODEC: &str = "::doudou_rt::codec";
+        let Method { name, ident, status, .. } = method;
+        lines!(code, "operation::{} => {{", self.operations[operation]);
+        let encode = format!("encode_{name}");
+        let mut locals = vec!["service", "parts", &encode];
+        if method.context.is_some() {
+            locals.extend(["caller", "context", "headers", "operation"]);
         }
-        values.extend(decode::values(self.service, method));
-        let call = format!("service.{ident}({}).await", values.join(", "));
-        let answer = match method.output.as_ref().map(|output| &output.ty) {
-            None => format!("::doudou_rt::codec::answer_empty({status}, {call})"),
+        let mut values = decode::push_bindings(self.service, method, &locals, code);
+        if method.context.is_some() {
+            let principal =
+                if knows_caller(method) { "::doudou_rt::codec::known(caller)?" } else { "()" };
+            if is_download(method) {
+                code.push("let headers = parts.headers.clone();");
+            }
+            let arguments = format!("&ROUTES[operation], parts, {principal}");
+            lines!(code, "let context = ::doudou_rt::Context::new({arguments});");
+            values.insert(0, "context".to_owned());
+        }
+        let function = if PRELUDE_METHODS.contains(&&**name) {
+            values.insert(0, "service".to_owned());
+            format!("{}::{ident}", self.service.rust)
+        } else {
+            format!("service.{ident}")
+        };
+        lines!(code, "let result = {function}({}).await;", values.join(", "));
+        let output = "result.map_err(::doudou_rt::codec::failed)?";
+        match method.output.as_ref().map(|output| &output.ty) {
+            None => lines!(code, "{CODEC}::answer_empty({status}, result)"),
             Some(Type::Download) => {
                 let headers = if method.context.is_some() { "&headers" } else { "&parts.headers" };
-                format!(
-                    "::doudou_rt::codec::download(&parts.method, {headers}, {status}, {call}.map_err(::doudou_rt::codec::failed)?)"
-                )
+                lines!(code, "{CODEC}::download(&parts.method, {headers}, {status}, {output})");
             }
-            Some(Type::Events(_)) => {
-                format!(
-                    "::doudou_rt::codec::events({status}, {call}.map_err(::doudou_rt::codec::failed)?)"
-                )
-            }
-            Some(_) if method.reply(self.service).is_some() => {
-                format!("encode_{}({call}.map_err(::doudou_rt::codec::failed)?)", method.name)
-            }
-            Some(_) => {
-                format!("::doudou_rt::codec::answer({status}, {call}, &mut parts.headers)")
-            }
-        };
-        if before.is_empty() {
-            lines!(code, "{operation} => {answer},");
-            return;
+            Some(Type::Events(_)) => lines!(code, "{CODEC}::events({status}, {output})"),
+            Some(_) if method.reply(self.service).is_some() => lines!(code, "{encode}({output})"),
+            Some(_) => lines!(code, "{CODEC}::answer({status}, result, &mut parts.headers)"),
         }
-        lines!(code, "{operation} => {{");
-        before.iter().for_each(|line| code.push(line));
-        lines!(code, "{answer}\n}}");
+        code.push("}");
     }
 }
 
@@ -424,7 +440,7 @@ fn is_download(method: &Method) -> bool {
     method.output.as_ref().is_some_and(|output| output.ty == Type::Download)
 }
 
-/// Whether the answer is JSON, and has no other headers.
+/// Whether the response is JSON without custom headers.
 fn answers_json(service: &Service, method: &Method) -> bool {
     match method.output.as_ref().map(|output| &output.ty) {
         None | Some(Type::Download | Type::Events(_)) => false,
@@ -436,11 +452,11 @@ fn knows_caller(method: &Method) -> bool {
     method.context.as_deref().is_some_and(|caller| caller != "()")
 }
 
-/// A result whose fields are headers becomes an answer.
+/// Emits the function that encodes a result struct with response headers.
 fn push_encoder(service: &Service, method: &Method, code: &mut Code) {
     let (Some(reply), Some(output)) = (method.reply(service), &method.output) else { return };
     let (name, rust, status) = (&method.name, &output.rust, method.status);
-    lines!(code, "\n/// The answer of `{name}`: its headers and its body.");
+    lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
     push_deprecation(service, method, code);
     lines!(
         code,

@@ -4,6 +4,7 @@
 
 pub(crate) mod annotation;
 pub(crate) mod buffering;
+mod credentials;
 pub(crate) mod names;
 mod path;
 mod rules;
@@ -17,6 +18,7 @@ pub use types::{
     Data, Enum, ExternType, Field, Fields, Integer, Reply, Tagging, Type, TypeDef, TypeId,
     TypeKind, TypeRef, Variant,
 };
+pub(crate) use types::{Direction, GardeOptions, Wrapper};
 
 use crate::diagnostics::Span;
 
@@ -64,10 +66,11 @@ impl Service {
     /// Whether a multipart parameter of this type is sent as JSON rather than as text or files.
     #[must_use]
     pub fn is_json_part(&self, ty: &Type) -> bool {
-        match ty {
-            Type::Option(inner) | Type::List(inner, None) => self.is_json_part(inner),
-            ty => *ty != Type::Upload && !self.is_text(ty),
-        }
+        let item = match ty {
+            Type::Option(inner) | Type::List(inner, None) => inner,
+            ty => ty,
+        };
+        *item != Type::Upload && !self.is_text(item)
     }
 
     /// Whether the type, or a type nested in it, has validation rules.

@@ -1,5 +1,7 @@
 //! Case conversion and spelling suggestions.
 
+use std::collections::BTreeSet;
+
 /// The case of parameter names on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Case {
@@ -84,6 +86,22 @@ fn distance(a: &str, b: &str) -> usize {
         rows.push(row);
     }
     rows[a.len()][b.len()]
+}
+
+/// Whether the name is a valid header or cookie name (RFC 9110 §5.6.2, `token`).
+pub(crate) fn is_token(name: &str) -> bool {
+    !name.is_empty()
+        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b))
+}
+
+/// Adds `name` to `taken` and returns it, with a numeric suffix if it was already there.
+pub(crate) fn unique(name: &str, taken: &mut BTreeSet<String>) -> String {
+    let (mut candidate, mut number) = (name.to_owned(), 1);
+    while !taken.insert(candidate.clone()) {
+        number += 1;
+        candidate = format!("{name}_{number}");
+    }
+    candidate
 }
 
 #[cfg(test)]

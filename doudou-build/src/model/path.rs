@@ -24,18 +24,20 @@ pub enum Segment {
 pub(crate) struct PathProblem {
     pub(crate) message: String,
     pub(crate) range: Range<usize>,
+    pub(crate) help: Option<String>,
 }
 
 impl PathTemplate {
     /// Builds a path from literal segments, percent-encoding them.
     pub(crate) fn literal<S: Into<String>>(segments: impl IntoIterator<Item = S>) -> Self {
-        let segments = segments.into_iter().map(|text| Segment::Literal(text.into())).collect();
+        let encoded = |text: String| Segment::Literal(canonical(&text).unwrap_or(text));
+        let segments = segments.into_iter().map(|text| encoded(text.into())).collect();
         Self { segments }
     }
 
     /// Reads a path; every parameter is a whole segment.
     pub(crate) fn parse(text: &str) -> Result<Self, PathProblem> {
-        let problem = |message: String, range| Err(PathProblem { message, range });
+        let problem = |message: String, range| Err(PathProblem { message, range, help: None });
         if !text.starts_with('/') {
             return problem("a path must start with `/`".into(), 0..text.len());
         }
@@ -52,6 +54,9 @@ impl PathTemplate {
                     "a segment of the path is empty".into(),
                     range.start - 1..range.end,
                 );
+            }
+            if let Some((message, help)) = foreign_syntax(text, segment) {
+                return Err(PathProblem { message: message.into(), range, help: Some(help) });
             }
             if let Some(name) = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
                 if !is_name(name) {
@@ -116,6 +121,32 @@ impl fmt::Display for PathTemplate {
             Segment::Param(name) => write!(f, "/{{{name}}}"),
         })
     }
+}
+
+/// Returns a message and help for a segment of `path` in the syntax of another framework.
+fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
+    if segment.trim_start_matches('{').starts_with('*') || segment.ends_with("..>") {
+        let help = "write one `{name}` per segment, or take the rest as a query parameter";
+        return Some(("wildcards aren't supported in a path", help.to_owned()));
+    }
+    foreign_param(segment)?;
+    let fixed = path.split('/').map(|segment| {
+        foreign_param(segment).map_or_else(|| segment.to_owned(), |name| format!("{{{name}}}"))
+    });
+    let help = format!("write `{}`", fixed.collect::<Vec<_>>().join("/"));
+    Some(("a parameter is written in braces, with only its name", help))
+}
+
+/// Returns the name in `:id`, `<id>`, `<int:id>`, `[id]` or `{id:[0-9]+}`.
+fn foreign_param(segment: &str) -> Option<&str> {
+    let name = match segment.split_at_checked(1)? {
+        (":", rest) => rest.split(['(', '?', '.']).next(),
+        ("<", rest) => rest.strip_suffix('>')?.rsplit(':').next(),
+        ("[", rest) => rest.strip_suffix(']'),
+        ("{", rest) => rest.split_once(':').map(|(name, _)| name),
+        _ => None,
+    };
+    name.filter(|name| is_name(name))
 }
 
 fn is_name(name: &str) -> bool {

@@ -1,6 +1,8 @@
 //! Request and response types, as serde serializes them.
 
-use serde_json::Value;
+use std::collections::BTreeSet;
+
+use serde_json::{Number, Value};
 
 use super::Rules;
 use crate::diagnostics::Span;
@@ -19,6 +21,57 @@ pub struct TypeRef {
     pub rust: String,
     /// Span of the type.
     pub span: Span,
+    /// The Rust containers around the innermost type, outermost first, with aliases expanded.
+    pub(crate) wrappers: Vec<Wrapper>,
+    /// The only direction in which the server uses `ty`, if a custom format covers just one.
+    pub(crate) only_in: Option<Direction>,
+}
+
+impl TypeRef {
+    pub(crate) fn new(ty: Type, rust: String, span: Span) -> Self {
+        Self { ty, rust, span, wrappers: Vec::new(), only_in: None }
+    }
+
+    /// Records that the type is `outer` around a type with the wrappers `inner`.
+    pub(crate) fn wrapping(self, outer: Wrapper, mut inner: Vec<Wrapper>) -> Self {
+        inner.insert(0, outer);
+        Self { wrappers: inner, ..self }
+    }
+}
+
+/// A Rust container. Generated code must distinguish containers that look alike on the wire.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Wrapper {
+    Option,
+    Vec,
+    /// A set, queue or linked list.
+    Collection,
+    Array,
+    /// A map; the following wrappers are those of its values.
+    Map,
+    Box,
+    Rc,
+    Arc,
+    Cow,
+    /// `[T]` behind a pointer.
+    Slice,
+    /// `str` behind a pointer.
+    Str,
+    /// An `EventStream`, with its event type as generated code spells it.
+    Events(String),
+}
+
+impl Wrapper {
+    pub(crate) fn is_pointer(&self) -> bool {
+        matches!(self, Self::Box | Self::Rc | Self::Arc | Self::Cow)
+    }
+}
+
+/// The kind of message that carries a value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Request,
+    Response,
 }
 
 /// The wire representation of a value.
@@ -56,6 +109,24 @@ pub enum Type {
 }
 
 impl Type {
+    pub(crate) const BYTE: Self = Self::Integer(Integer { bits: 8, signed: false, nonzero: false });
+
+    /// Returns the type inside any `Option`s.
+    pub(crate) fn without_option(&self) -> &Self {
+        match self {
+            Self::Option(inner) => inner.without_option(),
+            ty => ty,
+        }
+    }
+
+    /// Returns the type that garde's `inner` rule applies to: one `Option` or list is removed.
+    pub(crate) fn item(&self) -> &Self {
+        match self {
+            Self::Option(item) | Self::List(item, _) => item,
+            ty => ty,
+        }
+    }
+
     /// Calls `found` for each declared type in this type, including map keys.
     pub fn each_named(&self, found: &mut impl FnMut(TypeId)) {
         match self {
@@ -76,6 +147,8 @@ impl Type {
 pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
     match ty {
         Type::Bool | Type::Integer(_) | Type::Float(_) | Type::Char | Type::String => true,
+        // `serde_json::Number` cannot be deserialized from a string.
+        Type::Extern(ty) if ty.built_in && ty.name == "Number" => false,
         Type::Extern(ty) => !matches!(ty.kind, Some("object" | "array") | None),
         Type::Named(id) => match &defs[id.0].kind {
             TypeKind::Enum(item) => item.is_text(),
@@ -84,6 +157,22 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
         },
         _ => false,
     }
+}
+
+/// Returns the declared types that `roots` contain at any depth.
+pub(crate) fn reachable<'a>(
+    roots: impl Iterator<Item = &'a Type>,
+    defs: &'a [TypeDef],
+) -> BTreeSet<TypeId> {
+    let (mut found, mut pending) = (BTreeSet::new(), roots.collect::<Vec<_>>());
+    while let Some(ty) = pending.pop() {
+        ty.each_named(&mut |id| {
+            if found.insert(id) {
+                pending.extend(defs[id.0].kind.parts().into_iter().map(|part| &part.ty));
+            }
+        });
+    }
+    found
 }
 
 /// An integer type.
@@ -95,6 +184,20 @@ pub struct Integer {
     pub signed: bool,
     /// Whether it is never zero.
     pub nonzero: bool,
+}
+
+impl Integer {
+    /// Whether the number is a value of this type.
+    pub(crate) fn contains(self, number: &Number) -> bool {
+        let range = match (self.bits, self.signed) {
+            (128, false) => 0..=i128::MAX,
+            (bits, false) => 0..=(1 << bits) - 1,
+            (bits, true) => i128::MIN >> (128 - bits)..=i128::MAX >> (128 - bits),
+        };
+        number
+            .as_i128()
+            .is_some_and(|value| range.contains(&value) && (value != 0 || !self.nonzero))
+    }
 }
 
 /// The schema of a type that is declared in another crate.
@@ -110,6 +213,8 @@ pub struct ExternType {
     pub(crate) pattern: Option<String>,
     /// A complete schema that replaces the fields above, or the reason it is invalid.
     pub(crate) schema: Option<Box<Result<Value, String>>>,
+    /// Whether the generator knows the type without `extern_type`.
+    pub(crate) built_in: bool,
 }
 
 impl ExternType {
@@ -118,7 +223,14 @@ impl ExternType {
         ["string", "integer", "number", "boolean", "array", "object"];
 
     pub(crate) const fn of(kind: Option<&'static str>) -> Self {
-        Self { name: String::new(), kind, format: None, pattern: None, schema: None }
+        Self {
+            name: String::new(),
+            kind,
+            format: None,
+            pattern: None,
+            schema: None,
+            built_in: false,
+        }
     }
 
     /// Any JSON value.
@@ -207,6 +319,16 @@ pub struct TypeDef {
     pub ruled: bool,
     /// The type's structure.
     pub kind: TypeKind,
+    pub(crate) garde: GardeOptions,
+}
+
+/// The effect of the `#[garde(…)]` attributes on a type itself.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct GardeOptions {
+    /// Whether garde omits the type's only field from error paths.
+    pub(crate) transparent: bool,
+    /// Whether the type has rules that are not on a serialized field.
+    pub(crate) has_rules: bool,
 }
 
 /// The structure of a declared type.

@@ -1,10 +1,12 @@
 //! The table of svc.rs attributes, and parsers for route and parameter attributes.
 
 use proc_macro2::Span;
+use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, LitInt, LitStr, Meta};
 
 use super::finding::Finding;
+use crate::model::names::is_token;
 use crate::model::{PathTemplate, Verb, closest};
 
 /// A kind of item that an attribute can be applied to.
@@ -218,6 +220,10 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
             .then(|| Finding::new(attribute.path().span(), message, ""));
     }
     let name = attribute.path().get_ident()?.to_string();
+    if let Some(help) = foreign_help(attribute, &name, target) {
+        let message = format!("`#[{name}]` isn't supported on {}", target.noun());
+        return Some(Finding::new(attribute.path().span(), message, "").with_help(help));
+    }
     let here = ATTRIBUTES.iter().filter(|spec| spec.targets.contains(&target));
     let meant = closest(&name, here.map(|spec| spec.name))?;
     let finding = Finding::new(
@@ -226,6 +232,30 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         format!("did you mean `{meant}`?"),
     );
     (!is_rustc(&name)).then_some(finding)
+}
+
+/// Suggests a replacement for an attribute of another library.
+fn foreign_help(attribute: &Attribute, name: &str, target: Target) -> Option<String> {
+    let help = match (name, target) {
+        ("serde" | "serde_as", Target::Parameter) => {
+            let first = attribute.parse_args::<Meta>().ok();
+            match first {
+                Some(Meta::NameValue(pair)) if pair.path.is_ident("rename") => {
+                    let name = pair.value.to_token_stream();
+                    return Some(format!("write `#[query({name})]` or `#[form({name})]`"));
+                }
+                Some(meta) if meta.path().is_ident("default") => "take an `Option`",
+                _ => "put the parameter into a struct, and the attribute on its field",
+            }
+        }
+        ("serde", Target::Trait | Target::Method) => {
+            "choose the case of parameter names in build.rs: `.case(Case::Snake)`"
+        }
+        ("validate", Target::Parameter) => "write `#[garde(…)]`",
+        ("json", Target::Parameter) => "write `#[body]`",
+        _ => return None,
+    };
+    Some(help.to_owned())
 }
 
 /// Whether the name is a built-in attribute, which must not be reported as a misspelling.
@@ -243,7 +273,10 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
     let span = text.span();
     match PathTemplate::parse(&text.value()) {
         Ok(path) => Ok(Route { verb, path, span }),
-        Err(problem) => Err(Finding::new(span, problem.message, "").within(problem.range)),
+        Err(problem) => {
+            let finding = Finding::new(span, problem.message, "").within(problem.range);
+            Err(Finding { help: problem.help, ..finding })
+        }
     }
 }
 
@@ -258,12 +291,6 @@ pub(crate) fn status(
         let message = format!("`#[status]` here takes a number from {least} to {most}");
         Finding::over(attribute, message, "")
     })
-}
-
-/// Whether the name is a valid header or cookie name (RFC 9110 §5.6.2, `token`).
-pub(crate) fn is_token(name: &str) -> bool {
-    !name.is_empty()
-        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b))
 }
 
 /// Parses `#[body]`, `#[body(text)]` or `#[body(bytes)]` and returns the kind.
@@ -294,12 +321,20 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
     };
     let text: LitStr = attribute.parse_args().map_err(|_| bad(attribute.span()))?;
     let value = text.value();
-    let legal = match &*name {
-        "header" | "cookie" => is_token(&value),
-        _ => true,
-    };
-    if value.is_empty() || !legal {
-        return Err(bad(text.span()));
+    if value.is_empty() {
+        let finding = bad(text.span());
+        return Err(Finding { message: format!("the name in `#[{name}]` is empty"), ..finding });
+    }
+    let illegal = value.chars().find(|c| !is_token(&c.to_string()));
+    if let Some(illegal) = illegal.filter(|_| name == "header" || name == "cookie") {
+        let what = match illegal {
+            ' ' => "a space".to_owned(),
+            other => format!("`{}`", other.escape_debug()),
+        };
+        let message = format!("a {name} can't have {what} in its name");
+        return Err(
+            Finding::new(text.span(), message, "").with_help("use ASCII letters, digits and `-`")
+        );
     }
     Ok(Some((value, text.span())))
 }

@@ -119,6 +119,12 @@ pub(crate) fn read_method<'a>(
         function.sig.inputs.iter().filter_map(|input| read_param(input, &mut findings)).collect();
     if let Some(route) = &route {
         check_path(route, &params, &mut findings);
+    } else if findings.is_empty() {
+        for param in params.iter().filter(|param| param.location() == Some("path")) {
+            let help = format!("add a route: `#[get(\"/…/{{{}}}\")]`", param.path_name());
+            let message = "`#[path]` needs a route with a placeholder";
+            findings.push(Finding::new(param.ident.span(), message, "").with_help(help));
+        }
     }
     for param in &params {
         check_type(param.ty, &mut findings);
@@ -272,8 +278,14 @@ fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Find
         });
     }
     for (param, name) in params.iter().zip(&names) {
-        let said = param.place.as_ref().is_some_and(|place| place.kind == "path");
-        if said && !route.path.params().any(|other| other == name) {
+        let in_path = route.path.params().any(|other| other == name);
+        let is_only = names.iter().filter(|other| *other == name).count() == 1;
+        if in_path && is_only && param.location().is_some_and(|kind| kind != "path") {
+            let message = format!("`{name}` is in the path, but its attribute puts it elsewhere");
+            let help = format!("remove the attribute, or remove `{{{name}}}` from the path");
+            findings.push(Finding::new(param.ident.span(), message, "").with_help(help));
+        }
+        if param.location() == Some("path") && !in_path {
             findings.push(
                 Finding::new(
                     param.ident.span(),
@@ -287,6 +299,11 @@ fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Find
 }
 
 impl ParamSyntax<'_> {
+    /// Returns the kind of the parameter's location attribute, if it has one.
+    pub(crate) fn location(&self) -> Option<&'static str> {
+        self.place.as_ref().map(|place| place.kind)
+    }
+
     /// Returns the placeholder name that would refer to this parameter.
     pub(crate) fn path_name(&self) -> String {
         match &self.place {

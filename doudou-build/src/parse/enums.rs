@@ -137,6 +137,7 @@ pub(super) fn of_variant(
     SerdeAttributes {
         rename_all: variant.rename_all.or(container.rename_all_fields),
         deny_unknown_fields: container.deny_unknown_fields,
+        skip_none: container.skip_none,
         ..SerdeAttributes::default()
     }
 }

@@ -156,6 +156,14 @@ impl Types<'_> {
                 let named: Vec<_> = named.named.iter().collect();
                 for field in &named {
                     self.refuse_lost(module, &field.attrs, &["garde"]);
+                    let own = super::serde::read(&field.attrs, On::Field, &mut Vec::new());
+                    if let Some(span) =
+                        own.custom_format().or(own.skip_serializing).or(own.skip_deserializing)
+                    {
+                        let message = "this attribute isn't supported on the fields of an error";
+                        let help = "remove it, or move the field into a struct";
+                        return self.refuse(module, span, message, Some(help.into()));
+                    }
                 }
                 (true, self.read_fields(module, &named, &of_variant(&serde, container)).fields)
             }

@@ -10,7 +10,7 @@ use super::modules::{ModuleId, Resolved, segments_of};
 use super::settle::Deferred;
 use super::types::Types;
 use crate::diagnostics::{Reporter, Span};
-use crate::model::{ExternType, Integer, Type, TypeRef};
+use crate::model::{ExternType, Integer, Type, TypeRef, Wrapper};
 
 /// Returns the built-in schema of a well-known external type.
 ///
@@ -22,7 +22,7 @@ fn known(name: &str) -> Option<ExternType> {
         "serde_json::Value" | "serde_json::value::Value" => Some(ExternType::any()),
         "serde_json::Number" | "serde_json::value::Number" => Some(ExternType::number()),
         "serde_json::Map" | "serde_json::map::Map" => Some(ExternType::object()),
-        "chrono::DateTime" | "chrono::prelude::DateTime" => text("date-time"),
+        "chrono::DateTime" => text("date-time"),
         "chrono::NaiveDate" | "chrono::naive::NaiveDate" => text("date"),
         "chrono::NaiveTime" | "chrono::naive::NaiveTime" => text("time-local"),
         "chrono::NaiveDateTime" | "chrono::naive::NaiveDateTime" => text("date-time-local"),
@@ -69,14 +69,6 @@ fn duration() -> Value {
     })
 }
 
-/// A standard container with one type argument.
-enum Holder {
-    Option,
-    List,
-    /// A smart pointer, which serde serializes as its target.
-    Pointer,
-}
-
 impl Types<'_> {
     pub(super) fn read_extern(
         &mut self,
@@ -85,13 +77,14 @@ impl Types<'_> {
         path: &syn::Path,
         span: Span,
     ) -> Option<TypeRef> {
-        let made = |ty, rust: String| Some(TypeRef { ty, rust, span });
+        let made = |ty, rust: String| Some(TypeRef::new(ty, rust, span));
         let last = full.last().cloned().unwrap_or_default();
         let name = canonical(full);
         // `extern_type` may use the written path or the canonical one.
         let rust = full.join("::");
         let told = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
-        if let Some(told) = told.cloned().or_else(|| known(&name)) {
+        let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
+        if let Some(told) = told.cloned().or_else(built_in) {
             let arguments = self.spell_arguments(module, path)?;
             let ty = self.extern_type(module, path, &told, &last)?;
             return made(ty, format!("::{rust}{arguments}"));
@@ -101,7 +94,7 @@ impl Types<'_> {
             return made(scalar, rust);
         }
         let whole = match &*name {
-            "bytes::Bytes" => Some(Type::Bytes),
+            "bytes::Bytes" | "doudou_rt::codec::Bytes" => Some(Type::Bytes),
             "doudou_rt::Upload" => Some(Type::Upload),
             "doudou_rt::Download" => Some(Type::Download),
             _ => None,
@@ -111,38 +104,33 @@ impl Types<'_> {
         }
         let rust = if full.len() == 1 { rust } else { format!("::{rust}") };
         let holder = match &*name {
-            "Option" | "std::option::Option" => Holder::Option,
-            "Vec"
-            | "std::vec::Vec"
-            | "std::collections::VecDeque"
+            "Option" | "std::option::Option" => Wrapper::Option,
+            "Vec" | "std::vec::Vec" => Wrapper::Vec,
+            "std::collections::VecDeque"
             | "std::collections::LinkedList"
             | "std::collections::HashSet"
             | "std::collections::BTreeSet"
-            | "std::collections::BinaryHeap" => Holder::List,
-            "Box" | "std::boxed::Box" | "std::rc::Rc" | "std::sync::Arc" | "std::borrow::Cow" => {
-                Holder::Pointer
-            }
+            | "std::collections::BinaryHeap" => Wrapper::Collection,
+            "Box" | "std::boxed::Box" => Wrapper::Box,
+            "std::rc::Rc" => Wrapper::Rc,
+            "std::sync::Arc" => Wrapper::Arc,
+            "std::borrow::Cow" => Wrapper::Cow,
             "std::collections::HashMap" | "std::collections::BTreeMap" => {
                 return self.read_map(module, path, span, &rust);
             }
             "std::num::NonZero" => return self.read_nonzero(module, path, span, &rust),
             "doudou_rt::EventStream" => {
-                let [event] = types_of(path)[..] else { return self.unknown(module, path) };
+                let [event] = types_of(path)[..] else {
+                    return self.unsupported(module, path, &name);
+                };
                 let event = self.read_part(module, event)?;
                 let rust = format!("{rust}<{}>", event.rust);
-                return made(Type::Events(Box::new(event.ty)), rust);
+                let stream = TypeRef::new(Type::Events(Box::new(event.ty)), rust, span);
+                return Some(stream.wrapping(Wrapper::Events(event.rust), event.wrappers));
             }
-            _ if full.len() == 1 => return self.unknown(module, path),
-            _ => {
-                let message =
-                    format!("`{name}` is declared in another crate: its schema is unknown");
-                let help = format!(
-                    "give its schema in build.rs: `.extern_type(\"{name}\", ExternType::string())`"
-                );
-                return self.refuse(module, path.span(), message, Some(help));
-            }
+            _ => return self.unsupported(module, path, &name),
         };
-        self.read_held(module, path, span, &holder, &rust)
+        self.read_held(module, path, span, holder, &rust)
     }
 
     /// Parses the type argument of an option, list or pointer.
@@ -151,7 +139,7 @@ impl Types<'_> {
         module: ModuleId,
         path: &syn::Path,
         span: Span,
-        holder: &Holder,
+        holder: Wrapper,
         rust: &str,
     ) -> Option<TypeRef> {
         let [held] = types_of(path)[..] else {
@@ -165,21 +153,22 @@ impl Types<'_> {
             return self.refuse(module, lifetime.span(), message, Some(help.into()));
         }
         let lifetime = lifetime.map(|_| "'static, ").unwrap_or_default();
-        let inner = match (holder, held) {
-            (Holder::Pointer, syn::Type::Path(text)) if text.path.is_ident("str") => {
-                TypeRef { ty: Type::String, rust: "str".into(), span }
+        let inner = match (holder.is_pointer(), held) {
+            (true, syn::Type::Path(text)) if text.path.is_ident("str") => {
+                TypeRef::new(Type::String, "str".into(), span).wrapping(Wrapper::Str, Vec::new())
             }
-            (Holder::Pointer, syn::Type::Slice(slice)) => {
+            (true, syn::Type::Slice(slice)) => {
                 let item = self.read_part(module, &slice.elem)?;
                 let rust = format!("[{}]", item.rust);
-                TypeRef { ty: Type::List(Box::new(item.ty), None), rust, span }
+                TypeRef::new(Type::List(Box::new(item.ty), None), rust, span)
+                    .wrapping(Wrapper::Slice, item.wrappers)
             }
-            (Holder::Pointer, syn::Type::Path(held)) if self.is_raw_value(module, &held.path) => {
+            (true, syn::Type::Path(held)) if self.is_raw_value(module, &held.path) => {
                 let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
-                TypeRef { ty: Type::Extern(ty), rust: "::serde_json::value::RawValue".into(), span }
+                TypeRef::new(Type::Extern(ty), "::serde_json::value::RawValue".into(), span)
             }
             // `Upload` may be nested in these two containers.
-            (Holder::Option | Holder::List, _) => {
+            (false, _) => {
                 let read = self.read_any(module, held)?;
                 let as_it_is =
                     read.ty == Type::Upload || (self.as_base64 && read.ty == Type::Bytes);
@@ -190,15 +179,17 @@ impl Types<'_> {
                     }
                 }
             }
-            (Holder::Pointer, _) => self.read_part(module, held)?,
+            (true, _) => self.read_part(module, held)?,
         };
+        self.check_element(rust, &inner)?;
         let rust = format!("{rust}<{lifetime}{}>", inner.rust);
         let ty = match holder {
-            Holder::Option => Type::Option(Box::new(inner.ty)),
-            Holder::List => Type::List(Box::new(inner.ty), None),
-            Holder::Pointer => return Some(TypeRef { ty: inner.ty, rust, span }),
+            Wrapper::Option => Type::Option(Box::new(inner.ty)),
+            Wrapper::Vec | Wrapper::Collection => Type::List(Box::new(inner.ty), None),
+            _ => inner.ty,
         };
-        self.nested(module, path.span(), ty).map(|ty| TypeRef { ty, rust, span })
+        let ty = self.nested(module, path.span(), ty)?;
+        Some(TypeRef::new(ty, rust, span).wrapping(holder, inner.wrappers))
     }
 
     fn is_raw_value(&mut self, module: ModuleId, path: &syn::Path) -> bool {
@@ -228,9 +219,11 @@ impl Types<'_> {
         let (key, value) = (self.read_part(module, key), self.read_part(module, value));
         let (key, value) = (key?, value?);
         self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
+        self.check_element(rust, &key)?;
         let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
         let ty = Type::Map(Box::new(key.ty), Box::new(value.ty));
-        self.nested(module, path.span(), ty).map(|ty| TypeRef { ty, rust, span })
+        self.nested(module, path.span(), ty)
+            .map(|ty| TypeRef::new(ty, rust, span).wrapping(Wrapper::Map, value.wrappers))
     }
 
     fn read_nonzero(
@@ -240,14 +233,16 @@ impl Types<'_> {
         span: Span,
         rust: &str,
     ) -> Option<TypeRef> {
-        let [held] = types_of(path)[..] else { return self.unknown(module, path) };
+        let [held] = types_of(path)[..] else {
+            return self.unsupported(module, path, "std::num::NonZero");
+        };
         let held = self.read_part(module, held)?;
         let Type::Integer(integer) = held.ty else {
             let message = "`NonZero` needs an integer type";
             return self.refuse(module, path.span(), message, Some("write `NonZero<u32>`".into()));
         };
         let ty = Type::Integer(Integer { nonzero: true, ..integer });
-        Some(TypeRef { ty, rust: format!("{rust}<{}>", held.rust), span })
+        Some(TypeRef::new(ty, format!("{rust}<{}>", held.rust), span))
     }
 
     /// Names an external type and validates the schema that build.rs gave for it.
@@ -304,9 +299,9 @@ impl Types<'_> {
         let read = self.read_any(module, ty);
         self.as_base64 = false;
         let read = read?;
-        let byte = Type::Integer(Integer { bits: 8, signed: false, nonzero: false });
+
         let is_bytes = |ty: &Type| {
-            *ty == Type::Bytes || matches!(ty, Type::List(item, None) if **item == byte)
+            *ty == Type::Bytes || matches!(ty, Type::List(item, None) if **item == Type::BYTE)
         };
         let ty = match &read.ty {
             ty if is_bytes(ty) => bytes,
@@ -318,7 +313,7 @@ impl Types<'_> {
                 return None;
             }
         };
-        Some(TypeRef { ty, rust: read.rust, span })
+        Some(TypeRef::new(ty, read.rust, span))
     }
 }
 
@@ -333,6 +328,9 @@ fn canonical(full: &[String]) -> String {
         && inner.contains('_')
     {
         full.remove(2);
+    }
+    if let ["chrono" | "rust_decimal", "prelude", _] = full[..] {
+        full.remove(1);
     }
     full.join("::")
 }
@@ -352,7 +350,7 @@ pub(super) fn is_builtin(name: &str) -> bool {
     scalar(name).is_some() || ["Box", "Option", "Vec"].contains(&name)
 }
 
-fn scalar(name: &str) -> Option<Type> {
+pub(super) fn scalar(name: &str) -> Option<Type> {
     let integer = |bits, signed, nonzero| Some(Type::Integer(Integer { bits, signed, nonzero }));
     if let Some(bits) = name.strip_prefix("std::num::NonZero") {
         let signed = bits.starts_with('I');

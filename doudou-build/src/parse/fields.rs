@@ -3,13 +3,17 @@
 use syn::spanned::Spanned;
 
 use super::defaults::{OfItem, Source};
+use super::externs::scalar;
+use super::generics::types_of;
 use super::modules::{ModuleId, Resolved};
 use super::serde::{Default, On, SerdeAttributes};
 use super::settle::Deferred;
-use super::types::Types;
+use super::types::{Types, last_name};
 use super::{attributes, cfg, schema, serde};
 use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::{Case, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel};
+use crate::model::{
+    Case, Direction, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel,
+};
 
 impl Types<'_> {
     pub(super) fn read_struct(
@@ -154,9 +158,11 @@ impl Types<'_> {
         let name = ident_text(ident);
         let span = self.modules.span(module, ident.span());
         let default = serde.default.as_ref().or(container.default.as_ref());
-        let has_with = serde.with.is_some() || serde.one_way_with.is_some();
-        let may_be_absent = matches!(ty.ty, Type::Option(_)) && !has_with;
-        if let Some(at) = serde.skip_serializing_if
+        let is_option = matches!(ty.ty, Type::Option(_));
+        let may_be_absent = is_option && (serde.deserializer.is_none() || serde.implied_default);
+        let always = field.attrs.iter().any(|it| it.path().is_ident("serialize_always"));
+        let skip_none = container.skip_none.filter(|_| is_option && !always).map(|_| ident.span());
+        if let Some(at) = serde.skip_serializing_if.or(skip_none)
             && !may_be_absent
             && default.is_none()
             && serde.skip_deserializing.is_none()
@@ -165,7 +171,7 @@ impl Types<'_> {
             let message = format!(
                 "`{name}` may be omitted when serialized, but is required when deserialized"
             );
-            let help = "add `default` to the attribute, or make the field an `Option`";
+            let help = "add `#[serde(default)]` to the field";
             return self.refuse(module, at, message, Some(help.into()));
         }
         if let Some(at) = serde.flatten {
@@ -240,8 +246,7 @@ impl Types<'_> {
                 return None;
             }
         };
-        let with = serde.with.as_ref().map(|(_, span)| *span).or(serde.one_way_with);
-        match (with, told) {
+        match (serde.custom_format(), told) {
             (None, None) => self.read_part(module, &field.ty),
             (None, Some((_, span))) => {
                 let message = "`#[schema]` is only for fields with a custom serializer";
@@ -254,12 +259,19 @@ impl Types<'_> {
                 let rust = quote::quote!(#ty).to_string();
                 let is_option = matches!(ty, syn::Type::Path(path)
                     if path.path.segments.last().is_some_and(|last| last.ident == "Option"));
+                let only_in = match (serde.serializer, serde.deserializer) {
+                    // A function that keeps the JSON type, such as trimming, needs no counterpart.
+                    _ if told.kind.is_some() && told.kind == json_type(ty) => None,
+                    (Some(_), None) => Some(Direction::Response),
+                    (None, Some(_)) => Some(Direction::Request),
+                    _ => None,
+                };
                 let told = Type::Extern(told);
                 let ty = if is_option { Type::Option(Box::new(told)) } else { told };
-                Some(TypeRef { ty, rust, span })
+                Some(TypeRef { only_in, ..TypeRef::new(ty, rust, span) })
             }
             (Some(span), None) => {
-                if let Some((path, _)) = &serde.with
+                if let Some(path) = &serde.with
                     && self.is_base64(module, path)
                 {
                     return self.read_base64(module, &field.ty);
@@ -277,5 +289,20 @@ impl Types<'_> {
             self.modules.resolve(module, &path),
             Some(Resolved::Extern(full)) if full == ["doudou_rt", "base64"]
         )
+    }
+}
+
+/// Returns the JSON type that serde uses for a primitive, a `Vec` or an `Option` of these.
+fn json_type(ty: &syn::Type) -> Option<&'static str> {
+    let syn::Type::Path(ty) = ty else { return None };
+    match &*last_name(&ty.path) {
+        "Option" => json_type(types_of(&ty.path).first()?),
+        "Vec" => Some("array"),
+        name => scalar(name).map(|ty| match ty {
+            Type::Bool => "boolean",
+            Type::Integer(_) => "integer",
+            Type::Float(_) => "number",
+            _ => "string",
+        }),
     }
 }

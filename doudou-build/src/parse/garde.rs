@@ -12,7 +12,7 @@ use super::modules::ModuleId;
 use super::pattern;
 use super::types::Types;
 use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, closest};
+use crate::model::{GardeOptions, LengthUnit, Rule, RuleKind, Rules, Type, closest};
 
 /// The rule names, for spelling suggestions.
 const RULES: [&str; 25] = [
@@ -86,6 +86,10 @@ impl Types<'_> {
             }
             let span = written.name.span();
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
+            if !adapted && is_unsatisfiable(&kind) {
+                let message = "no value satisfies this rule: `min` is greater than `max`";
+                self.refuse::<()>(module, span, message, Some("swap the bounds".into()));
+            }
             rules.all.push(Rule {
                 kind: if adapted { RuleKind::Other } else { kind },
                 arguments: spell(&written.arguments),
@@ -102,7 +106,7 @@ impl Types<'_> {
         written: &Written,
         ty: &Type,
     ) -> Option<RuleKind> {
-        let held = without_option(ty);
+        let held = ty.without_option();
         let text = |this: &mut Self| this.read_text(module, &written.arguments);
         Some(match name {
             "required" => RuleKind::Required,
@@ -119,14 +123,10 @@ impl Types<'_> {
             "length" => self.read_length_rule(module, written, held),
             "range" => self.read_range(module, &written.arguments),
             "inner" => {
-                let item = match held {
-                    Type::List(item, _) => item,
-                    other => other,
-                };
                 let parsed = parse_rules.parse2(written.arguments.clone());
                 let Ok(inner) = parsed else { return Some(RuleKind::Other) };
                 let mut rules = Rules::default();
-                self.add_rules(module, inner, item, &mut rules);
+                self.add_rules(module, inner, ty.item(), &mut rules);
                 RuleKind::Inner(rules.all)
             }
             // No portable JSON Schema equivalent. `alphanumeric` accepts all Unicode letters.
@@ -149,6 +149,9 @@ impl Types<'_> {
         let Some(arguments) = self.read_bounds(module, &written.arguments) else {
             return RuleKind::Other;
         };
+        if !arguments.min.iter().chain(&arguments.max).all(Value::is_u64) {
+            return RuleKind::Other;
+        }
         let is_text = matches!(ty, Type::String);
         let unit = match (arguments.mode.as_deref(), ty) {
             (Some("chars"), _) => LengthUnit::Chars,
@@ -192,10 +195,13 @@ impl Types<'_> {
         let parsed = parse_bounds.parse2(arguments.clone()).ok()?;
         for (name, value) in parsed {
             let Some(value) = value else {
+                if !["simple", "bytes", "chars", "graphemes", "utf16"].contains(&&*name) {
+                    return None;
+                }
                 bounds.mode = Some(name);
                 continue;
             };
-            let value = Some(self.constant(module, &value)?);
+            let value = Some(self.constant(module, &value).filter(Value::is_number)?);
             match &*name {
                 "min" => bounds.min = value,
                 "max" => bounds.max = value,
@@ -285,10 +291,21 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<Written>> {
     Ok(rules)
 }
 
-fn without_option(ty: &Type) -> &Type {
-    match ty {
-        Type::Option(inner) => without_option(inner),
-        ty => ty,
+/// Parses the `#[garde(…)]` attributes of a struct or enum. Garde reports syntax errors itself.
+pub(super) fn options(attributes: &[Attribute]) -> GardeOptions {
+    let attributes = attributes.iter().filter(|attribute| attribute.path().is_ident("garde"));
+    let options: Vec<Written> =
+        attributes.flat_map(|attribute| attribute.parse_args_with(parse_rules)).flatten().collect();
+    let has = |name: &str| options.iter().any(|option| option.name == name);
+    GardeOptions { transparent: has("transparent"), has_rules: has("custom") }
+}
+
+/// Whether a rule's minimum exceeds its maximum.
+fn is_unsatisfiable(kind: &RuleKind) -> bool {
+    match kind {
+        RuleKind::Length { min: Some(min), max: Some(max), .. } => min > max,
+        RuleKind::Range { min: Some(min), max: Some(max) } => min.as_f64() > max.as_f64(),
+        _ => false,
     }
 }
 

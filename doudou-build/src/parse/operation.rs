@@ -6,8 +6,8 @@ use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
 use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
 
-use super::attributes::is_token;
 use super::finding::Finding;
+use crate::model::names::is_token;
 use crate::model::{Scheme, annotation, closest, ident_text};
 
 /// The parsed attributes of a trait or method.

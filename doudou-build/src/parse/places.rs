@@ -8,8 +8,7 @@ use super::types::Types;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::types::is_text;
 use crate::model::{
-    Param, PathTemplate, Place, Rule, RuleKind, Rules, Type, TypeDef, TypeKind, TypeRef, Verb,
-    ident_text, kebab,
+    Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text, kebab,
 };
 
 /// Builds a method's parameters. Returns `None` after reporting errors.
@@ -31,7 +30,7 @@ pub(super) fn place_params(
         let wrong = misplaced(place, ty, &name, verb, &types.defs)
             .or_else(|| unlimited(place, param, span));
         let rules = types.read_rules(module, param.attrs, &ty.ty);
-        let wrong = wrong.or_else(|| unseen(&rules));
+        let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
         if let Some(diagnostic) = wrong {
             types.modules.diagnostics.push(diagnostic);
             sound = false;
@@ -88,16 +87,12 @@ impl Body {
         if params.iter().any(|(_, ty)| shape(&ty.ty, defs) == Shape::File) {
             return Self::Multipart;
         }
-        let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match said(param) {
+        let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {
             Some(kind) => ["body", "text", "bytes"].contains(&kind),
             None => free(param) && [Shape::Data, Shape::Bytes].contains(&shape(&ty.ty, defs)),
         };
         if params.iter().any(is_body) { Self::Whole } else { Self::Form }
     }
-}
-
-fn said(param: &ParamSyntax<'_>) -> Option<&'static str> {
-    param.place.as_ref().map(|place| place.kind)
 }
 
 fn place(
@@ -108,7 +103,7 @@ fn place(
     defs: &[TypeDef],
 ) -> Place {
     let shape = shape(ty, defs);
-    match (said(param), body) {
+    match (param.location(), body) {
         (Some("path"), _) => Place::Path,
         (Some("query"), _) if shape == Shape::Data => Place::QueryFields,
         (Some("query"), _) => Place::Query,
@@ -177,6 +172,11 @@ fn misplaced(
     if let Some((what, help)) = answer_only(&ty.ty, defs) {
         return refuse(format!("{what} can only be a result, not a parameter"), help);
     }
+    let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part);
+    let help = redundant_option(&ty.ty, defs).filter(|_| takes_lists);
+    if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, shape)) {
+        return refuse(format!("the type of `{name}` isn't supported in this location"), help);
+    }
     match place {
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
             if !verb.has_body() =>
@@ -186,10 +186,10 @@ fn misplaced(
                 "take the value from the query, or choose POST, PUT or PATCH",
             )
         }
-        Place::Text if ty.ty != Type::String => {
+        Place::Text if ty.ty != Type::String || !ty.wrappers.is_empty() => {
             refuse(format!("the text body `{name}` has an unsupported type"), "take a `String`")
         }
-        Place::Bytes if !is_bytes(&ty.ty) => refuse(
+        Place::Bytes if !is_bytes(ty) => refuse(
             format!("the binary body `{name}` has an unsupported type"),
             "take a `bytes::Bytes` or a `Vec<u8>`",
         ),
@@ -262,36 +262,34 @@ fn answer_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static st
     }
 }
 
-fn is_bytes(ty: &Type) -> bool {
-    let byte = Type::Integer(crate::model::Integer { bits: 8, signed: false, nonzero: false });
-    match ty {
-        Type::Bytes => true,
-        Type::List(item, None) => **item == byte,
-        _ => false,
+/// Returns help if the Rust type has containers that the location's decoder cannot build.
+fn unsupported_wrapper(place: Place, ty: &TypeRef, shape: Shape) -> Option<&'static str> {
+    match (shape, &ty.wrappers[..]) {
+        (Shape::File, [Wrapper::Collection]) => Some("take a `Vec<Upload>`"),
+        _ if place == Place::Body => None,
+        (Shape::Texts, [_, Wrapper::Slice, ..]) => None,
+        (_, [outer, ..])
+            if outer.is_pointer()
+                && (shape == Shape::Texts || matches!(ty.ty, Type::Option(_))) =>
+        {
+            Some("take the `Option` or the list without the pointer around it")
+        }
+        _ => None,
     }
 }
 
-/// A rule whose arguments generated code can't name: it stands in another module.
-fn unseen(rules: &Rules) -> Option<Diagnostic> {
-    let unseen = |rule: &&Rule| match (&*rule.name, &rule.kind) {
-        ("custom", _) => !rule.arguments.starts_with("crate::"),
-        ("pattern", _) => !is_literal(&rule.arguments) && !rule.arguments.starts_with("crate::"),
-        ("matches" | "if", _) => true,
-        (_, RuleKind::Inner(inner)) => inner.iter().any(|rule| rule.kind == RuleKind::Other),
-        ("alphanumeric" | "credit_card" | "phone_number", _) => false,
-        (_, kind) => *kind == RuleKind::Other,
-    };
-    let rule = rules.all.iter().find(unseen)?;
-    let message = format!("`{}` can't be checked on a parameter as it is written", rule.name);
-    Some(Diagnostic::error(message, rule.span, "").with_help(match &*rule.name {
-        "custom" | "pattern" => "write the whole path, from `crate::` on",
-        "matches" | "if" => "put the parameters into a struct, and the rule on its field",
-        _ => "write the value itself, or name a `const` that is one",
-    }))
+/// Returns help for an `Option` that a location without `null` cannot represent.
+fn redundant_option(ty: &Type, defs: &[TypeDef]) -> Option<&'static str> {
+    let Type::Option(inner) = ty else { return None };
+    match shape(inner, defs) {
+        Shape::Texts => Some("take the list without the `Option`: it is empty when absent"),
+        Shape::MaybeText => Some("take a single `Option`"),
+        _ => None,
+    }
 }
 
-fn is_literal(arguments: &str) -> bool {
-    syn::parse_str::<syn::LitStr>(arguments).is_ok()
+fn is_bytes(ty: &TypeRef) -> bool {
+    ty.ty == Type::Bytes || (ty.wrappers == [Wrapper::Vec] && *ty.ty.item() == Type::BYTE)
 }
 
 /// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.

@@ -38,9 +38,15 @@ pub(crate) struct SerdeAttributes {
     pub(crate) transparent: bool,
     pub(crate) other: bool,
     /// The module path in `with`.
-    pub(crate) with: Option<(String, Span)>,
-    /// `serialize_with` or `deserialize_with`.
-    pub(crate) one_way_with: Option<Span>,
+    pub(crate) with: Option<String>,
+    /// Span of the attribute that replaces the serializer.
+    pub(crate) serializer: Option<Span>,
+    /// Span of the attribute that replaces the deserializer.
+    pub(crate) deserializer: Option<Span>,
+    /// Whether `serde_as` adds `default`, as it does for `as = "Option<…>"`.
+    pub(crate) implied_default: bool,
+    /// Span of `#[skip_serializing_none]`.
+    pub(crate) skip_none: Option<Span>,
     /// `from` or `try_from`, and whether it is the latter.
     pub(crate) from: Option<(LitStr, bool)>,
     pub(crate) into: Option<LitStr>,
@@ -56,6 +62,11 @@ pub(crate) enum Default {
 }
 
 impl SerdeAttributes {
+    /// Returns the span of a custom serializer or deserializer.
+    pub(crate) fn custom_format(&self) -> Option<Span> {
+        self.serializer.or(self.deserializer)
+    }
+
     /// Whether serde neither writes nor reads it.
     pub(crate) fn skips(&self) -> bool {
         self.skip_serializing.is_some() && self.skip_deserializing.is_some()
@@ -95,8 +106,8 @@ impl RenameRule {
         match self {
             Self::Lower | Self::Snake => name.to_owned(),
             Self::Upper | Self::ScreamingSnake => name.to_ascii_uppercase(),
-            Self::Pascal => crate::model::pascal(name),
-            Self::Camel => lower_first(&crate::model::pascal(name)),
+            Self::Pascal => pascal(name),
+            Self::Camel => lower_first(&pascal(name)),
             Self::Kebab => name.replace('_', "-"),
             Self::ScreamingKebab => name.to_ascii_uppercase().replace('_', "-"),
         }
@@ -115,6 +126,15 @@ impl RenameRule {
             Self::ScreamingKebab => snake(name).to_ascii_uppercase().replace('_', "-"),
         }
     }
+}
+
+/// Converts to Pascal case like serde, which capitalizes only ASCII letters.
+fn pascal(name: &str) -> String {
+    let words = name.split('_').flat_map(|word| {
+        let mut chars = word.chars();
+        chars.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(chars)
+    });
+    words.collect()
 }
 
 fn lower_first(name: &str) -> String {
@@ -171,8 +191,7 @@ pub(crate) fn read(
 ) -> SerdeAttributes {
     let mut read = SerdeAttributes::default();
     for attribute in attributes {
-        let hidden = attribute.path().is_ident("cfg_attr")
-            && quote::quote!(#attribute).to_string().contains("serde");
+        let hidden = attribute.path().is_ident("cfg_attr") && mentions_serde(attribute);
         if hidden {
             findings.push(
                 Finding::new(
@@ -184,12 +203,63 @@ pub(crate) fn read(
             );
         }
         if !attribute.path().is_ident("serde") {
+            read_extension(attribute, on, &mut read, findings);
             continue;
         }
         // Serde reports syntax errors itself.
         let _ = attribute.parse_nested_meta(|meta| read_one(&meta, on, &mut read, findings));
     }
     read
+}
+
+/// Parses an attribute of `serde_with` or a similar crate, which expands to serde attributes.
+fn read_extension(
+    attribute: &Attribute,
+    on: On,
+    read: &mut SerdeAttributes,
+    findings: &mut Vec<Finding>,
+) {
+    let Some(last) = attribute.path().segments.last() else { return };
+    let (name, span) = (last.ident.to_string(), last.ident.span());
+    match (&*name, on) {
+        ("serde_as", On::Container) => {}
+        ("serde_as", On::Field) => {
+            let mut no_default = false;
+            // `serde_with` reports syntax errors itself.
+            let _ = attribute.parse_nested_meta(|meta| {
+                if meta.path.is_ident("no_default") {
+                    no_default = true;
+                    return skip_value(&meta);
+                }
+                let adapter = meta.value()?.parse::<LitStr>()?.value();
+                let outer = adapter.split('<').next().unwrap_or_default().trim();
+                if outer == "_" {
+                    return Ok(());
+                }
+                if !meta.path.is_ident("deserialize_as") {
+                    read.serializer = Some(span);
+                }
+                if !meta.path.is_ident("serialize_as") {
+                    read.deserializer = Some(span);
+                    read.implied_default = outer.rsplit("::").next() == Some("Option");
+                }
+                Ok(())
+            });
+            read.implied_default &= !no_default;
+        }
+        ("skip_serializing_none", On::Container) => read.skip_none = Some(span),
+        _ if name.starts_with("serde_") || (name == "apply" && mentions_serde(attribute)) => {
+            let message =
+                format!("`#[{name}]` isn't supported here: its effect on serde is unknown");
+            let help = "write the `#[serde(…)]` attributes on the fields themselves";
+            findings.push(Finding::new(span, message, "").with_help(help));
+        }
+        _ => {}
+    }
+}
+
+fn mentions_serde(attribute: &Attribute) -> bool {
+    quote::quote!(#attribute).to_string().contains("serde")
 }
 
 fn read_one(
@@ -240,9 +310,16 @@ fn read_one(
         }
         ("transparent", On::Container) => read.transparent = true,
         ("other", On::Variant) => read.other = true,
-        ("with", On::Field) => read.with = text(meta, findings)?.map(|text| (text, span)),
-        ("serialize_with" | "deserialize_with", On::Field) => {
-            read.one_way_with = Some(span);
+        ("with", On::Field) => {
+            read.with = text(meta, findings)?;
+            (read.serializer, read.deserializer) = (Some(span), Some(span));
+        }
+        ("serialize_with", On::Field) => {
+            read.serializer = Some(span);
+            skip_value(meta)?;
+        }
+        ("deserialize_with", On::Field) => {
+            read.deserializer = Some(span);
             skip_value(meta)?;
         }
         ("from" | "try_from", On::Container) => {

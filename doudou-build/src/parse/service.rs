@@ -12,7 +12,7 @@ use super::places::place_params;
 use super::types::Types;
 use super::{Options, RouteStyle, attributes, cfg};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
-use crate::model::{Method, Param, PathTemplate, Verb, ident_text};
+use crate::model::{Method, Param, PathTemplate, Place, Verb, ident_text};
 
 /// Finds the file's one `#[service]` trait.
 pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, ItemTrait)> {
@@ -83,7 +83,10 @@ pub(crate) fn read_methods(
     });
     functions
         .filter_map(|function| contract::read_method(function, &around).ok())
-        .filter_map(|syntax| read_method(types, module, &item.ident.to_string(), &syntax, options))
+        .filter_map(|mut syntax| {
+            syntax.params.retain(|param| cfg::hold(param.attrs));
+            read_method(types, module, &ident_text(&item.ident), &syntax, options)
+        })
         .collect()
 }
 
@@ -120,7 +123,9 @@ fn read_method(
     let params = place_params(types, module, verb, &path, &params, options)?;
     let context = context.ok()?;
     let path = path.renamed(|name| {
-        let is_it = |(syntax, _): &(&ParamSyntax<'_>, &Param)| syntax.path_name() == name;
+        let is_it = |(syntax, param): &(&ParamSyntax<'_>, &Param)| {
+            param.place == Place::Path && syntax.path_name() == name
+        };
         rest.iter().zip(&params).find(is_it).map(|(_, param)| param.wire.clone())
     });
     let output = output?;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::types::Types;
 use crate::diagnostics::Span;
 use crate::model::types::is_text;
-use crate::model::{Data, Field, Fields, Method, Tagging, Type, TypeDef, TypeId, TypeKind};
+use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind};
 
 /// Maximum number of fields in a struct, including flattened ones.
 const MOST_FIELDS: usize = 2_000;
@@ -57,7 +57,7 @@ impl Types<'_> {
         self.unbuffered = self.spread(unbuffered, |types, def| {
             def.kind.parts().iter().any(|part| types.needs_text(&part.ty))
         });
-        self.ruled = self.spread(ruled, |_, def| has_own_rules(def));
+        self.ruled = self.spread(ruled, |_, def| def.garde.has_rules || has_own_rules(def));
         for number in new {
             self.check_buffered(TypeId(number));
         }
@@ -465,74 +465,6 @@ impl Types<'_> {
                 "serde can't read 128-bit integers or non-string map keys in this position",
                 "use `u64` or `String`; or don't flatten, and put `content = \"…\"` beside the tag of an enum",
             );
-        }
-    }
-
-    /// Whether the type, or a type nested in it, has validation rules.
-    pub(crate) fn has_rules(&self, ty: &Type) -> bool {
-        let mut ruled = false;
-        ty.each_named(&mut |id| ruled |= self.ruled[id.0]);
-        ruled
-    }
-
-    /// Checks that the rules of every request type are enforced.
-    pub(crate) fn check_requests(&mut self, methods: &[Method]) {
-        let mut open = Vec::new();
-        for param in methods.iter().flat_map(|method| &method.params) {
-            param.ty.ty.each_named(&mut |id| open.push(id));
-        }
-        let mut seen = BTreeSet::new();
-        while let Some(id) = open.pop() {
-            if !seen.insert(id) {
-                continue;
-            }
-            let parts = self.defs[id.0].kind.parts();
-            parts.iter().for_each(|part| part.ty.each_named(&mut |id| open.push(id)));
-            self.check_dives(id);
-        }
-    }
-
-    /// Reports rules that garde never reaches for lack of `Validate` or `dive`.
-    fn check_dives(&mut self, id: TypeId) {
-        if !self.ruled[id.0] {
-            return;
-        }
-        let def = &self.defs[id.0];
-        let mut lost = Vec::new();
-        if !def.validates {
-            let message = format!("the rules of `{}` are never checked", def.name);
-            let help = "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules";
-            let (span, help) = (def.span, help.to_owned());
-            self.report(span, message, &help);
-            return;
-        }
-        let look = |field: &Field| {
-            let is_lost = !field.rules.dive && self.has_rules(&field.ty.ty);
-            is_lost.then(|| (field.ty.span, field.name.clone()))
-        };
-        match &def.kind {
-            TypeKind::Struct(fields) => lost.extend(fields.fields.iter().filter_map(look)),
-            TypeKind::Enum(item) => {
-                for variant in &item.variants {
-                    match &variant.data {
-                        Data::None => {}
-                        Data::Fields(fields) => lost.extend(fields.fields.iter().filter_map(look)),
-                        Data::Value(value) => {
-                            if !self.dives.contains(&value.span) && self.has_rules(&value.ty) {
-                                lost.push((value.span, variant.ident.clone()));
-                            }
-                        }
-                    }
-                }
-            }
-            TypeKind::Newtype(inner, rules) if !rules.dive && self.has_rules(&inner.ty) => {
-                lost.push((inner.span, def.name.clone()));
-            }
-            TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
-        }
-        for (span, name) in lost {
-            let message = format!("the rules of the type of `{name}` are never checked");
-            self.report(span, message, "put `#[garde(dive)]` on the field");
         }
     }
 }

@@ -16,12 +16,15 @@ use super::settle::Deferred;
 use super::{Options, attributes, defaults, example, serde};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
 use crate::model::{
-    ErrorDef, Fields, Reply, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, closest, ident_text,
+    ErrorDef, Fields, Reply, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text,
 };
 
 /// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
 /// aliases can grow exponentially.
 const MOST_STEPS: usize = 300_000;
+
+/// Length of the longest array for which serde implements its traits.
+const MAX_ARRAY_LENGTH: usize = 32;
 
 /// The state of type parsing.
 pub(crate) struct Types<'a> {
@@ -63,7 +66,18 @@ pub(crate) struct Types<'a> {
     pub(super) known_errors: BTreeMap<ItemId, usize>,
     /// Spans of newtype variant values that have `#[garde(dive)]`.
     pub(super) dives: BTreeSet<Span>,
+    /// The crate's trait implementations, once a check has needed them.
+    pub(super) impls: Option<Impls>,
     steps: usize,
+}
+
+/// The trait implementations found in the user's crate.
+#[derive(Default)]
+pub(super) struct Impls {
+    /// Pairs of type and trait name.
+    pub(super) traits: BTreeSet<(ItemId, String)>,
+    /// The identifiers passed to macros, which may implement any trait.
+    pub(super) macro_words: BTreeSet<String>,
 }
 
 impl<'a> Types<'a> {
@@ -90,6 +104,7 @@ impl<'a> Types<'a> {
             defaults: BTreeMap::new(),
             known_errors: BTreeMap::new(),
             dives: BTreeSet::new(),
+            impls: None,
             steps: 0,
         }
     }
@@ -165,9 +180,15 @@ impl<'a> Types<'a> {
                 let item = self.read_part(module, &array.elem);
                 let length = self.read_length(module, &array.len)?;
                 let item = item?;
+                if length > MAX_ARRAY_LENGTH {
+                    let message =
+                        format!("serde supports arrays of up to {MAX_ARRAY_LENGTH} items");
+                    let help = format!("use a `Vec` with `#[garde(length(equal = {length}))]`");
+                    return self.refuse(module, ty.span(), message, Some(help));
+                }
                 let rust = format!("[{}; {length}]", item.rust);
                 self.nested(module, ty.span(), Type::List(Box::new(item.ty), Some(length)))
-                    .map(|ty| TypeRef { ty, rust, span })
+                    .map(|ty| TypeRef::new(ty, rust, span).wrapping(Wrapper::Array, item.wrappers))
             }
             syn::Type::Path(path) if path.qself.is_none() => {
                 self.read_path(module, &path.path, span)
@@ -246,13 +267,20 @@ impl<'a> Types<'a> {
         let arguments = self.read_arguments(module, id, path, generics)?;
         let rust = match self.in_signature {
             true => self.reach(module, id, path.span(), name)?,
-            false => self.modules.path_to(id.0, &ident_text(name)),
+            false => {
+                // The mock names the fields of results and the event types behind aliases.
+                let in_reply = self
+                    .current
+                    .is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
+                let public = (in_reply || !self.aliases.is_empty()).then(|| self.modules.reach(id));
+                public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
+            }
         };
         let rust = rust + &arguments.text();
         let told = self.modules.path_to(id.0, &ident_text(name));
         if let Some(told) = self.options.externs.get(&told).cloned() {
             let ty = self.extern_type(module, path, &told, &ident_text(name))?;
-            return Some(TypeRef { ty, rust, span });
+            return Some(TypeRef::new(ty, rust, span));
         }
         if let Item::Type(alias) = &*item {
             if self.aliases.contains(&id) {
@@ -274,7 +302,7 @@ impl<'a> Types<'a> {
             return target.map(|target| TypeRef { rust, span, ..target });
         }
         let ty = self.instance(module, id, path, &item, arguments, &rust)?;
-        Some(TypeRef { ty: Type::Named(ty), rust, span })
+        Some(TypeRef::new(Type::Named(ty), rust, span))
     }
 
     /// Returns the id of a declared type with these arguments, registering it at first use.
@@ -316,6 +344,7 @@ impl<'a> Types<'a> {
             deprecated: attributes::is_deprecated(attrs),
             example: None,
             ruled: false,
+            garde: super::garde::options(attrs),
             validates: derives(attrs).any(|name| name == "Validate"),
             kind,
         });
@@ -342,7 +371,7 @@ impl<'a> Types<'a> {
             _ => return,
         };
         let def = &self.defs[number.0];
-        let this = TypeRef { ty: Type::Named(number), rust: def.rust.clone(), span: def.span };
+        let this = TypeRef::new(Type::Named(number), def.rust.clone(), def.span);
         bound.insert("Self".into(), this);
         let bound = std::mem::replace(&mut self.bound, bound);
         let around = std::mem::replace(&mut self.in_signature, false);
@@ -350,7 +379,9 @@ impl<'a> Types<'a> {
         let container = self.read_serde(id.0, attrs, serde::On::Container);
         self.defs[number.0].example = self.read_example(id.0, attrs);
         self.refuse_lost(id.0, attrs, &["schema", "header", "body"]);
-        self.check_derives(id.0, ident, attrs, number);
+        if !matches!(self.defs[number.0].kind, TypeKind::Reply(_)) {
+            self.check_derives(id, ident, attrs);
+        }
         let kind = match &*item {
             Item::Struct(item) if super::reply::is_reply(item) => self.read_reply(id.0, item),
             _ if container.from.is_some() || container.into.is_some() => {
@@ -390,6 +421,9 @@ impl<'a> Types<'a> {
             return self.refuse(module, into.span(), message, Some(help.into()));
         }
         let inner = self.read_part(module, &ty)?;
+        // The fields are not serialized, but their rules still apply to the converted value.
+        let def = &mut self.defs[number.0];
+        def.garde.has_rules |= def.validates;
         if *tried {
             let docs = &mut self.defs[number.0].docs;
             let gap = if docs.is_empty() { "" } else { "\n\n" };
@@ -398,27 +432,6 @@ impl<'a> Types<'a> {
             ));
         }
         Some(TypeKind::Newtype(inner, Rules::default()))
-    }
-
-    /// What a type is on the wire follows from serde's derives; without them nobody can tell.
-    fn check_derives(
-        &mut self,
-        module: ModuleId,
-        ident: &Ident,
-        attrs: &[syn::Attribute],
-        number: TypeId,
-    ) {
-        let by_repr = derives(attrs).any(|name| name.ends_with("_repr"));
-        if !by_repr && !self.modules.is_by_hand(module, &ident_text(ident)) {
-            return;
-        }
-        let how = if by_repr { "as a number" } else { "by hand" };
-        let path = self.modules.path_to(self.origins[number.0].item.0, &ident_text(ident));
-        let message = format!("`{ident}` is written {how}: its schema is unknown");
-        let help = format!(
-            "derive `Serialize` and `Deserialize`, or give its schema in build.rs: `.extern_type(\"{path}\", ExternType::integer())`"
-        );
-        self.refuse::<()>(module, ident.span(), message, Some(help));
     }
 
     /// Rejects the attributes in `lost`, which would have no effect on this item.
@@ -487,16 +500,6 @@ impl<'a> Types<'a> {
             self.modules.found(module, finding, Reporter::Build);
         }
         read
-    }
-
-    pub(super) fn unknown<T>(&mut self, module: ModuleId, path: &syn::Path) -> Option<T> {
-        let name = last_name(path);
-        let meant = closest(&name, self.modules.names_in_scope(module)).map(str::to_owned);
-        let help = match meant {
-            Some(meant) => format!("did you mean `{meant}`?"),
-            None => "declare it in svc.rs or in a module that svc.rs declares".into(),
-        };
-        self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
     }
 
     pub(super) fn refuse<T>(

@@ -243,7 +243,7 @@ impl Request {
         let mut body = None;
         if let Some(payload) = self.inner.body {
             let (content_type, source) = payload.finish()?;
-            self.inner.headers.insert(CONTENT_TYPE, content_type);
+            self.inner.headers.entry(CONTENT_TYPE).or_insert(content_type);
             body = Some(source);
         }
         Ok(Prepared {

@@ -147,10 +147,10 @@ components:
           format: int32
           minimum: 100
           maximum: 599
-          description: The status of the answer
+          description: The HTTP status
         detail:
           type: string
-          description: What went wrong this time
+          description: A description of this occurrence
         instance:
           type: string
           description: A URI that names this occurrence
@@ -165,28 +165,28 @@ components:
             properties:
               pointer:
                 type: string
-                description: The place in the JSON body (RFC 6901)
+                description: The location in the JSON body (RFC 6901)
               parameter:
                 type: string
                 description: The parameter
               in:
                 type: string
-                description: Where the parameter stands
+                description: The location of the parameter
               rule:
                 type: string
-                description: The rule that doesn't hold
+                description: The violated rule
               detail:
                 type: string
-                description: What is wrong with it
+                description: A description of the error
             required:
               - detail
-          description: Everything that is wrong with the request
+          description: The errors found in the request
       required:
         - title
         - status
   responses:
     BadRequest:
-      description: A parameter or the body is missing or wrong; `errors` lists what
+      description: A parameter or the body is missing or invalid; see `errors`
       content:
         application/problem+json:
           schema:

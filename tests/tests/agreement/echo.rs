@@ -413,11 +413,8 @@ echo! { serde_names::svc::SerdeNames { post_all: serde_names::svc::All } }
 #[tokio::test]
 async fn what_only_one_side_writes_is_read_by_the_other() {
     let server = Running::start(names::api::NamesServer::new(Echo)).await;
-    let client = names::api::NamesClient::new(&server.url()).unwrap();
-    client.get_words("a b".into(), Some(3), true).await.unwrap();
-    // Such a type isn't one for both ways: `madeAt` is written, and refused where it is read.
-    let error = client.post_names(Random::random(&mut Dice::new(1))).await.unwrap_err();
-    assert!(error.to_string().contains("unknown field `madeAt`"), "{error}");
+    let answer = server.raw("GET", "/words?twoWords=a+b&type=3&Own=true").send().await.unwrap();
+    assert_eq!(answer.status(), 204);
 
     let server = Running::start(serde_names::api::SerdeNamesServer::new(Echo)).await;
     let mut sent = serde_json::to_value(serde_names::svc::All::random(&mut Dice::new(2))).unwrap();

@@ -5,9 +5,7 @@ use std::cell::Cell;
 use serde_json::Value;
 
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{
-    Data, Enum, Field, Fields, Integer, Service, Tagging, Type, TypeId, TypeKind, Variant,
-};
+use crate::model::{Data, Enum, Field, Fields, Service, Tagging, Type, TypeId, TypeKind, Variant};
 
 /// Work limit per example. An example that exceeds it is accepted.
 const MOST_STEPS: usize = 1_000;
@@ -54,7 +52,9 @@ impl Fit<'_> {
         }
         match ty {
             Type::Bool => value.is_boolean(),
-            Type::Integer(integer) => is_within(value, *integer),
+            Type::Integer(integer) => {
+                value.as_number().is_some_and(|number| integer.contains(number))
+            }
             Type::Float(_) => value.is_number(),
             Type::Char => value.as_str().is_some_and(|text| text.chars().count() == 1),
             Type::String | Type::Bytes | Type::Upload | Type::Download => value.is_string(),
@@ -137,16 +137,5 @@ impl Fit<'_> {
                 _ => data(variant, value, &[]),
             }),
         }
-    }
-}
-
-fn is_within(value: &Value, Integer { bits, signed, nonzero }: Integer) -> bool {
-    let Value::Number(number) = value else { return false };
-    let whole = number.as_i64().map(i128::from).or(number.as_u64().map(i128::from));
-    let Some(whole) = whole.filter(|whole| !nonzero || *whole != 0) else { return false };
-    let bits = u32::from(bits.min(64));
-    match signed {
-        true => (-(1_i128 << (bits - 1))..1_i128 << (bits - 1)).contains(&whole),
-        false => (0..1_i128 << bits).contains(&whole),
     }
 }

@@ -1,7 +1,7 @@
 //! The schemas of enums, in each of serde's four taggings.
 
 use super::node::{Node, object};
-use super::schema::{About, Schemas, reference};
+use super::schema::{About, Schemas, component_key, reference};
 use crate::model::{Data, Enum, Tagging, Type, TypeKind, Variant};
 
 /// Returns the JSON type of the variants if they all have the same one.
@@ -30,7 +30,7 @@ pub(super) fn one_of<'a>(
     named: impl Iterator<Item = (&'a str, &'a str)> + Clone,
 ) -> Node {
     let mapping = named.clone().map(|(value, schema)| {
-        (value.to_owned(), Node::from(format!("#/components/schemas/{schema}")))
+        (value.to_owned(), Node::from(format!("#/components/schemas/{}", component_key(schema))))
     });
     let discriminator =
         object().with("propertyName", property).with("mapping", Node::Object(mapping.collect()));

@@ -27,12 +27,12 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
         // Handled by `Schemas::value`.
         RuleKind::Required => {}
         RuleKind::Inner(rules) => {
-            let (item, node) = match (without_option(ty), node) {
+            let (item, node) = match (ty, node) {
                 (Type::List(item, _), node) => match node.get_mut("items") {
                     Some(items) => (&**item, items),
                     None => return,
                 },
-                (other, node) => (other, node),
+                (other, node) => (other.item(), node),
             };
             if node.has("$ref") {
                 let inner = std::mem::replace(node, object());
@@ -46,13 +46,6 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
     }
 }
 
-fn without_option(ty: &Type) -> &Type {
-    match ty {
-        Type::Option(inner) => without_option(inner),
-        ty => ty,
-    }
-}
-
 fn length(
     unit: LengthUnit,
     (min, max): (Option<u64>, Option<u64>),
@@ -60,7 +53,7 @@ fn length(
     node: &mut Node,
     words: &mut Vec<String>,
 ) {
-    let names = match (unit, without_option(ty)) {
+    let names = match (unit, ty.without_option()) {
         (LengthUnit::Other(counted), Type::String) => {
             let bounds = match (min, max) {
                 (Some(min), Some(max)) if min == max => format!("exactly {min}"),

@@ -48,7 +48,17 @@ pub(super) struct About<'a> {
 
 /// A reference to a schema of the document.
 pub(super) fn reference(name: &str) -> Node {
-    object().with("$ref", format!("#/components/schemas/{name}"))
+    object().with("$ref", format!("#/components/schemas/{}", component_key(name)))
+}
+
+/// Spells non-ASCII characters by code point (`U7528`), because component keys must be ASCII.
+pub(super) fn component_key(name: &str) -> String {
+    if name.is_ascii() {
+        return name.to_owned();
+    }
+    let spell =
+        |c: char| if c.is_ascii() { c.to_string() } else { format!("U{:04X}", u32::from(c)) };
+    name.chars().map(spell).collect()
 }
 
 impl Schemas<'_> {
@@ -432,6 +442,11 @@ impl Schemas<'_> {
             }
         }
         all.push(("Problem".to_owned(), problem_schema()));
+        for (name, schema) in all.iter_mut().filter(|(name, _)| !name.is_ascii()) {
+            self.make_room(schema);
+            schema.set("title", &*name);
+            *name = component_key(name);
+        }
         let numbers: std::collections::BTreeMap<&str, usize> =
             all.iter().enumerate().map(|(number, (name, _))| (&**name, number)).collect();
         let mut referred = vec![false; all.len()];

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::node::{Node, object};
+use super::schema::component_key;
 use crate::model::{Method, Scheme};
 
 /// Returns the schemes in use by name, or `None` if all methods are public.
@@ -20,7 +21,7 @@ fn name(scheme: &Scheme) -> String {
         Scheme::ApiKey { place, name } => {
             let legal =
                 |c: char| if c.is_ascii_alphanumeric() || ".-_".contains(c) { c } else { '_' };
-            format!("{place}.{}", name.chars().map(legal).collect::<String>())
+            format!("{place}.{}", component_key(name).chars().map(legal).collect::<String>())
         }
     }
 }

@@ -43,6 +43,14 @@ impl Request {
         request
     }
 
+    /// Adds a JSON part to the form, or no part for `None`.
+    pub fn part_optional_json<T: Serialize>(self, name: &str, value: Option<&T>) -> Self {
+        match value {
+            Some(value) => self.part_json(name, value),
+            None => self.with_parts(),
+        }
+    }
+
     /// Adds a file to the form. Its bytes are read while they are sent, which must be over when the
     /// call must be.
     #[expect(clippy::needless_pass_by_value, reason = "as generated code has it")]

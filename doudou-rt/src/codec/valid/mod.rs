@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::fmt;
 
 /// Maximum number of violations listed in a response.
-const MOST_LISTED: usize = 100;
+const MAX_LISTED: usize = 100;
 
 /// Maps a type's Rust field names, which garde reports, to wire names.
 ///
@@ -39,6 +39,9 @@ pub struct Name {
 impl Names {
     /// A table that ends the pointer. Used where garde's path is ambiguous, as in enum variants.
     pub const END: &'static Self = &END;
+
+    /// A table without fields, which keeps every index and key.
+    pub const EMPTY: &'static Self = &NONE;
 
     fn find(&self, rust: &str) -> Option<&'static Name> {
         let field = |rust| self.fields.iter().find(|name| plain(name.rust) == rust);
@@ -88,7 +91,7 @@ impl fmt::Debug for Name {
 #[derive(Debug, Default)]
 pub struct Findings {
     /// The violations that the response lists.
-    listed: Vec<Finding>,
+    listed: Vec<Violation>,
     count: usize,
 }
 
@@ -106,16 +109,49 @@ impl Findings {
         rule: &'static str,
         result: Result<(), garde::Error>,
     ) {
-        if let Err(error) = result {
-            let at = At::Parameter { parameter: Some(name.to_owned()), place };
-            self.push(|| Finding { at, rule, detail: error.message().to_owned() });
+        self.record(rule, result, &|| Location::parameter(place, name));
+    }
+
+    /// Records the result of a rule on the body, or on the list item that `indexes` lead to.
+    pub fn check_body(&mut self, indexes: &[usize], rule: &'static str, result: garde::Result) {
+        self.record(rule, result, &|| Location::Body { pointer: item_pointer(indexes) });
+    }
+
+    /// Records the result of a rule on a JSON part, or on the list item that `indexes` lead to.
+    pub fn check_part(
+        &mut self,
+        name: &str,
+        indexes: &[usize],
+        rule: &'static str,
+        result: garde::Result,
+    ) {
+        self.record(rule, result, &|| Location::part(name, item_pointer(indexes)));
+    }
+
+    /// Records the result of a rule on a whole struct of parameters.
+    pub fn check_fields(&mut self, place: Place, rule: &'static str, result: garde::Result) {
+        self.record(rule, result, &|| Location::Parameter { parameter: None, place });
+    }
+
+    /// Validates a parameter against the rules of its type.
+    pub fn parameter<T: Validate<Context: Default>>(
+        &mut self,
+        place: Place,
+        name: &str,
+        value: &T,
+        names: &'static Names,
+    ) {
+        if let Err(report) = value.validate() {
+            self.report(&report, names, &|_| Location::parameter(place, name));
         }
     }
 
     /// Validates a JSON body against the rules of its type.
     pub fn body<T: Validate<Context: Default>>(&mut self, value: &T, names: &'static Names) {
         if let Err(report) = value.validate() {
-            self.report(&report, names, &|segments| At::Body { pointer: pointer_to(segments) });
+            self.report(&report, names, &|segments| Location::Body {
+                pointer: pointer_to(segments),
+            });
         }
     }
 
@@ -129,7 +165,7 @@ impl Findings {
         if let Err(report) = value.validate() {
             self.report(&report, names, &|segments| {
                 let parameter = segments.first().map(|&name| name.to_owned());
-                At::Parameter { parameter, place }
+                Location::Parameter { parameter, place }
             });
         }
     }
@@ -142,11 +178,7 @@ impl Findings {
         names: &'static Names,
     ) {
         if let Err(report) = value.validate() {
-            self.report(&report, names, &|segments| At::Part {
-                parameter: name.to_owned(),
-                place: Place::Part,
-                pointer: pointer_to(segments),
-            });
+            self.report(&report, names, &|segments| Location::part(name, pointer_to(segments)));
         }
     }
 
@@ -156,7 +188,7 @@ impl Findings {
     ///
     /// 400 if any rule was violated. The member `errors` lists up to 100 violations, each with its
     /// location, rule name (`custom` for user-defined rules) and detail.
-    pub fn finish(self) -> Result<(), Failure> {
+    pub fn finish(self) -> Result<(), Rejection> {
         let Some(first) = self.listed.first() else { return Ok(()) };
         let mut detail = first.to_string();
         if self.count > 1 {
@@ -165,35 +197,41 @@ impl Findings {
         Err(Problem::new(400).with_detail(detail).with("errors", self.listed).into())
     }
 
-    fn report(&mut self, report: &Report, names: &'static Names, at: &dyn Fn(&[&str]) -> At) {
+    fn record(&mut self, rule: &'static str, result: garde::Result, at: &dyn Fn() -> Location) {
+        if let Err(error) = result {
+            self.push(|| Violation { at: at(), rule, detail: error.message().to_owned() });
+        }
+    }
+
+    fn report(&mut self, report: &Report, names: &'static Names, at: &dyn Fn(&[&str]) -> Location) {
         for (path, error) in report.iter() {
             self.push(|| {
                 let (segments, rules) = on_the_wire(path, names);
                 let detail = error.message().to_owned();
-                Finding { at: at(&segments), rule: rule(&detail, rules), detail }
+                Violation { at: at(&segments), rule: rule(&detail, rules), detail }
             });
         }
     }
 
-    fn push(&mut self, finding: impl FnOnce() -> Finding) {
+    fn push(&mut self, finding: impl FnOnce() -> Violation) {
         self.count += 1;
-        if self.listed.len() < MOST_LISTED {
+        if self.listed.len() < MAX_LISTED {
             self.listed.push(finding());
         }
     }
 }
 
 #[derive(Debug, Serialize)]
-struct Finding {
+struct Violation {
     #[serde(flatten)]
-    at: At,
+    at: Location,
     rule: &'static str,
     detail: String,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
-enum At {
+enum Location {
     Part {
         parameter: String,
         #[serde(rename = "in")]
@@ -212,18 +250,35 @@ enum At {
     },
 }
 
-impl fmt::Display for Finding {
+impl Location {
+    fn parameter(place: Place, name: &str) -> Self {
+        Self::Parameter { parameter: Some(name.to_owned()), place }
+    }
+
+    fn part(name: &str, pointer: String) -> Self {
+        Self::Part { parameter: name.to_owned(), place: Place::Part, pointer }
+    }
+}
+
+impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.at {
-            At::Part { parameter: name, place, pointer } => {
+            Location::Part { parameter: name, place, pointer } if !pointer.is_empty() => {
                 write!(f, "{place} `{name}` at `{pointer}`")?;
             }
-            At::Parameter { parameter: Some(name), place } => write!(f, "{place} `{name}`")?,
-            At::Parameter { parameter: None, place } => write!(f, "{place}s")?,
-            At::Body { pointer } => write!(f, "{}", InBody(pointer))?,
+            Location::Part { parameter: name, place, .. }
+            | Location::Parameter { parameter: Some(name), place } => {
+                write!(f, "{place} `{name}`")?
+            }
+            Location::Parameter { parameter: None, place } => write!(f, "{place}s")?,
+            Location::Body { pointer } => write!(f, "{}", InBody(pointer))?,
         }
         write!(f, ": {}", self.detail)
     }
+}
+
+fn item_pointer(indexes: &[usize]) -> String {
+    indexes.iter().map(|index| format!("/{index}")).collect()
 }
 
 fn pointer_to(segments: &[&str]) -> String {

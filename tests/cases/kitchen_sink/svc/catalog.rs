@@ -40,7 +40,7 @@ pub struct Good {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Good>,
     #[deprecated]
-    #[serde(skip_deserializing, default)]
+    #[serde(default)]
     pub old_number: u32,
 }
 

@@ -1,0 +1,51 @@
+//! Checks of header and cookie names.
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::names::is_token;
+use crate::model::{Method, Place, Service, Verb};
+
+pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
+    let has = |places: &[Place]| method.params.iter().any(|param| places.contains(&param.place));
+    let has_form = has(&[Place::Form, Place::Part]);
+    let has_body = has_form || has(&[Place::Body, Place::Text, Place::Bytes]);
+    for param in method.params_in(Place::Cookie) {
+        diagnostics.extend(invalid_name("cookie", &param.wire, param.span));
+    }
+    for param in method.params_in(Place::Header) {
+        diagnostics.extend(invalid_name("header", &param.wire, param.span));
+        let is_reserved = match &*param.wire.to_ascii_lowercase() {
+            "content-length" | "transfer-encoding" => true,
+            "content-encoding" => has_body,
+            "content-type" => has_form,
+            _ => false,
+        };
+        if is_reserved {
+            let help = "remove the parameter; to read the header, take a `Context`";
+            diagnostics.push(reserved(&param.wire, param.span).with_help(help));
+        }
+    }
+    for field in method.reply(service).iter().flat_map(|reply| &reply.headers) {
+        diagnostics.extend(invalid_name("header", &field.wire, field.span));
+        let is_reserved = match &*field.wire.to_ascii_lowercase() {
+            "content-length" => method.verb != Verb::Head,
+            "transfer-encoding" => true,
+            _ => false,
+        };
+        if is_reserved {
+            let help = "remove the field, or give the header another name";
+            diagnostics.push(reserved(&field.wire, field.span).with_help(help));
+        }
+    }
+}
+
+fn reserved(name: &str, span: Span) -> Diagnostic {
+    Diagnostic::error(format!("the header `{name}` is set automatically from the body"), span, "")
+}
+
+/// Rejects a name that was derived from a non-ASCII identifier.
+fn invalid_name(kind: &str, name: &str, span: Span) -> Option<Diagnostic> {
+    (!is_token(name)).then(|| {
+        Diagnostic::error(format!("`{name}` isn't a valid {kind} name"), span, "")
+            .with_help(format!("give it an ASCII name: `#[{kind}(\"name\")]`"))
+    })
+}

@@ -1,0 +1,77 @@
+//! Checks that depend on whether a type is used in requests or in responses.
+
+use crate::diagnostics::Diagnostic;
+use crate::model::{Direction, Field, Service, Type, TypeDef, TypeRef, Wrapper, types};
+
+/// Checks the request and response types. `client` is whether a client is generated.
+pub(super) fn check(service: &Service, client: bool, diagnostics: &mut Vec<Diagnostic>) {
+    let methods = service.methods.iter();
+    let requests: Vec<_> =
+        methods.clone().flat_map(|method| &method.params).map(|param| &param.ty).collect();
+    let outputs = methods.filter_map(|method| method.output.as_ref());
+    let variants = service.errors.iter().flat_map(|error| &error.variants);
+    let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
+    let responses: Vec<_> = outputs.clone().chain(members).collect();
+
+    let mut found = Vec::new();
+    for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
+        for def in reachable(service, roots) {
+            let (parts, fields) = (def.kind.parts(), def.kind.fields());
+            found.extend(parts.iter().filter_map(|ty| one_way_format(ty, direction, client)));
+            if client {
+                found.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
+            }
+        }
+    }
+    let events = outputs.filter(|output| matches!(output.ty, Type::Events(_)));
+    let sent: Vec<_> = requests.into_iter().chain(events).collect();
+    let nested = reachable(service, &sent).flat_map(|def| def.kind.parts());
+    found.extend(nested.chain(sent.iter().copied()).filter_map(not_send));
+
+    // A type can be reached in both directions, and a generic one once per instantiation.
+    found.sort_by_key(|diagnostic| diagnostic.primary.0);
+    found.dedup_by_key(|diagnostic| diagnostic.primary.0);
+    diagnostics.extend(found);
+}
+
+fn reachable<'a>(service: &'a Service, roots: &[&TypeRef]) -> impl Iterator<Item = &'a TypeDef> {
+    let ids = types::reachable(roots.iter().map(|root| &root.ty), &service.types);
+    ids.into_iter().map(|id| service.type_def(id))
+}
+
+/// Rejects a field that the generated client would drop or fail to read.
+///
+/// The client shares the server's types, but serializes what the server deserializes.
+fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
+    let (attribute, effect) = match direction {
+        Direction::Request if field.write_only => ("skip_serializing", "could never send it"),
+        Direction::Response if field.write_only && field.required => {
+            ("skip_serializing", "would reject every response without it")
+        }
+        Direction::Response if field.read_only => ("skip_deserializing", "would lose its value"),
+        _ => return None,
+    };
+    let message = format!("`{}` has `{attribute}`: the generated client {effect}", field.name);
+    Some(Diagnostic::error(message, field.span, "").with_help(
+        "declare a type for each direction, or generate no client: `.client(false)` in build.rs",
+    ))
+}
+
+/// Rejects a custom format that is implemented for one direction but needed in the other.
+fn one_way_format(ty: &TypeRef, direction: Direction, client: bool) -> Option<Diagnostic> {
+    let missing = match ty.only_in.filter(|only| client || *only != direction)? {
+        Direction::Request => "serialize_with",
+        Direction::Response => "deserialize_with",
+    };
+    let message = "this value is written in one format and read in another";
+    let help = format!("add `{missing}`, or write `with = \"…\"` for both directions");
+    Some(Diagnostic::error(message, ty.span, "").with_help(help))
+}
+
+fn not_send(ty: &TypeRef) -> Option<Diagnostic> {
+    // The wrappers cover aliases; the spelling covers map keys and type arguments.
+    (ty.wrappers.contains(&Wrapper::Rc) || ty.rust.contains("::std::rc::Rc<")).then(|| {
+        Diagnostic::error("requests and events move between threads, and `Rc` can't", ty.span, "")
+            .with_help("write `Arc` or `Box`")
+    })
+}

@@ -1,0 +1,192 @@
+//! Breaks long lines of generated code.
+//!
+//! A formatter such as prettyplease would have to parse the whole output in an unoptimized build
+//! script. This module looks only at lines that are too long, and only at their brackets.
+
+/// Maximum line width in characters.
+const WIDTH: usize = 100;
+
+/// Brackets with at most this many bytes between them are never broken.
+const SHORT: usize = 8;
+
+const INDENT: &str = "    ";
+
+/// Appends `line` to `out` at the indentation level `depth`, in several lines if necessary.
+pub(super) fn push(out: &mut String, depth: usize, line: &str) {
+    // Attributes come from the user, and errors are later removed line by line.
+    let is_verbatim = || line.starts_with('#') || line.starts_with("::core::compile_error!");
+    if !fits(depth, line) && !is_verbatim() {
+        let lines = match line.starts_with("//") {
+            true => split_comment(depth, line),
+            false => split_code(depth, line),
+        };
+        if let Some(lines) = lines {
+            return lines.iter().for_each(|(depth, line)| push(out, *depth, line));
+        }
+    }
+    if !line.is_empty() {
+        out.extend(std::iter::repeat_n(INDENT, depth));
+        out.push_str(line);
+    }
+    out.push('\n');
+}
+
+fn fits(depth: usize, line: &str) -> bool {
+    let room = WIDTH.saturating_sub(depth * INDENT.len());
+    line.len() <= room || line.chars().count() <= room
+}
+
+/// Lines with their indentation levels.
+type Lines = Vec<(usize, String)>;
+
+fn split_comment(depth: usize, line: &str) -> Option<Lines> {
+    let (marker, _) = line.split_once(' ')?;
+    let spaces = line.match_indices(' ').skip(1).map(|(at, _)| at);
+    let at = spaces.take_while(|at| fits(depth, &line[..*at])).last()?;
+    Some(vec![(depth, line[..at].to_owned()), (depth, format!("{marker}{}", &line[at..]))])
+}
+
+fn split_code(depth: usize, line: &str) -> Option<Lines> {
+    let Outline { groups, calls, assignment, .. } = Outline::of(line);
+    let continued = |line: &str, cuts: &[usize]| -> Lines {
+        let depths = std::iter::once(depth).chain(std::iter::repeat(depth + 1));
+        depths.zip(pieces(line, cuts).map(str::to_owned)).collect()
+    };
+    if let Some(at) = assignment.filter(|at| fits(depth + 1, line[*at..].trim_start())) {
+        return Some(continued(line, &[at]));
+    }
+    if line.starts_with("impl<")
+        && let Some((_, generics)) = groups.first()
+        && let Some(at) = line.rfind(" for ")
+        && let Some(head) = line.strip_suffix(" {")
+    {
+        let cuts = if fits(depth, &head[..at]) { vec![at] } else { vec![generics + 1, at] };
+        let mut lines = continued(head, &cuts);
+        lines.push((depth, "{".to_owned()));
+        return Some(lines);
+    }
+    if !calls.is_empty() {
+        return Some(continued(line, &calls));
+    }
+    let is_signature = ["fn ", "pub fn ", "async fn "].iter().any(|start| line.starts_with(start));
+    let group = match is_signature {
+        true => groups.iter().find(|(open, close)| &line[*open..=*open] == "(" && close - open > 1),
+        false => {
+            let long = groups.iter().filter(|(open, close)| close - open > SHORT + 1);
+            long.max_by_key(|(open, close)| (assignment < Some(*open), close - open))
+        }
+    };
+    match (group, assignment) {
+        (Some(&(open, close)), _) if assignment.is_none() || fits(depth, &line[..=open]) => {
+            Some(split_group(depth, line, open, close))
+        }
+        (_, at) => at.map(|at| continued(line, &[at])),
+    }
+}
+
+/// Puts each item between two brackets on its own line.
+fn split_group(depth: usize, line: &str, open: usize, close: usize) -> Lines {
+    let inside = &line[open + 1..close];
+    let commas = Outline::of(inside).commas;
+    // A trailing comma would change the meaning of `(a)`, `{ a }` and `<A as B>`.
+    let is_call = line[..open].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '>');
+    let is_list = !commas.is_empty() || (is_call && !line[open..].starts_with('['));
+    let mut lines = vec![(depth, line[..=open].to_owned())];
+    for item in pieces(inside, &commas) {
+        let comma = if is_list && !item.ends_with([',', '.']) { "," } else { "" };
+        lines.push((depth + 1, format!("{item}{comma}")));
+    }
+    lines.push((depth, line[close..].to_owned()));
+    lines
+}
+
+/// Splits a string at byte offsets and returns the trimmed, non-empty pieces.
+fn pieces<'a>(text: &'a str, cuts: &'a [usize]) -> impl Iterator<Item = &'a str> {
+    let starts = std::iter::once(0).chain(cuts.iter().copied());
+    let ends = cuts.iter().copied().chain([text.len()]);
+    starts.zip(ends).map(|(start, end)| text[start..end].trim()).filter(|piece| !piece.is_empty())
+}
+
+/// The possible break points of a line outside brackets and strings, as byte offsets.
+#[derive(Default)]
+struct Outline {
+    /// Pairs of brackets.
+    groups: Vec<(usize, usize)>,
+    /// The end of each comma.
+    commas: Vec<usize>,
+    /// The dots between chained calls.
+    calls: Vec<usize>,
+    /// The end of the first `=` or `=>`.
+    assignment: Option<usize>,
+}
+
+impl Outline {
+    fn of(line: &str) -> Self {
+        let bytes = line.as_bytes();
+        let mut outline = Self::default();
+        let (mut at, mut depth, mut open) = (0, 0, 0);
+        while at < bytes.len() {
+            let before = |text: &str| bytes[..at].ends_with(text.as_bytes());
+            match bytes[at] {
+                b'"' => at = closing_quote(line, at),
+                b'(' | b'[' | b'{' | b'<' => {
+                    open = if depth == 0 { at } else { open };
+                    depth += 1;
+                }
+                b'>' if before("-") || before("=") => {}
+                b')' | b']' | b'}' | b'>' if depth > 0 => {
+                    depth -= 1;
+                    outline.groups.extend((depth == 0).then_some((open, at)));
+                }
+                _ if depth > 0 => {}
+                b',' => outline.commas.push(at + 1),
+                b'.' if before(")") && !line[at..].starts_with(".await") => outline.calls.push(at),
+                b' ' if before(" =") || before(" =>") => {
+                    outline.assignment.get_or_insert(at);
+                }
+                _ => {}
+            }
+            at += 1;
+        }
+        outline
+    }
+}
+
+/// Returns the offset of the quote that ends the string literal whose first quote is at `start`.
+fn closing_quote(line: &str, start: usize) -> usize {
+    let prefix = line[..start].trim_end_matches('#');
+    if prefix.ends_with('r') {
+        let end = format!("\"{}", &line[prefix.len()..start]);
+        return line[start + 1..].find(&end).map_or(line.len(), |at| start + 1 + at);
+    }
+    let mut at = start + 1;
+    while let Some(byte) = line.as_bytes().get(at).filter(|byte| **byte != b'"') {
+        at += if *byte == b'\\' { 2 } else { 1 };
+    }
+    at
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_lines_break_outside_strings() {
+        let long = "x".repeat(60);
+        for (line, expected) in [
+            ("f(X);", "f(X);"),
+            ("f(X, g(X, 1))?;", "f(\n    X,\n    g(X, 1),\n)?;"),
+            ("let X = X;", "let X =\n    X;"),
+            ("a(X).b(X).await", "a(X)\n    .b(X).await"),
+            ("fn f(X) -> R<X> {", "fn f(\n    X,\n) -> R<X> {"),
+            ("S { X, X, .. }", "S {\n    X,\n    X,\n    ..\n}"),
+            (r##"f("\", (X", r#"", X\"#)"##, "f(\n    \"\\\", (X\",\n    r#\"\", X\\\"#,\n)"),
+            ("/// X (X", "/// X\n/// (X"),
+            ("XX", "XX"),
+        ] {
+            let mut out = String::new();
+            push(&mut out, 0, &line.replace('X', &long));
+            assert_eq!(out.replace(&long, "X").trim_end(), expected);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! Names of the client functions that set credentials.
+
+use std::collections::BTreeSet;
+
+use super::{Scheme, Service};
+
+impl Service {
+    /// Returns the authentication schemes in use, each with a unique client function name.
+    ///
+    /// A single API key gets `with_api_key`. Several keys are distinguished by name, then by
+    /// location, then by a number.
+    pub(crate) fn credential_setters(&self) -> Vec<(&Scheme, String)> {
+        let schemes: BTreeSet<&Scheme> =
+            self.methods.iter().flat_map(|method| &method.security).collect();
+        let keys = schemes.iter().filter_map(|scheme| match scheme {
+            Scheme::ApiKey { name, .. } => Some(identifier(name)),
+            Scheme::Basic | Scheme::Bearer => None,
+        });
+        let keys: Vec<String> = keys.collect();
+        let mut taken = BTreeSet::new();
+        let setters = schemes.into_iter().map(|scheme| {
+            let base = match scheme {
+                Scheme::Basic => "with_basic".to_owned(),
+                Scheme::Bearer => "with_bearer".to_owned(),
+                Scheme::ApiKey { .. } if keys.len() == 1 => "with_api_key".to_owned(),
+                Scheme::ApiKey { place, name } => {
+                    let name = identifier(name);
+                    match keys.iter().filter(|key| **key == name).count() {
+                        1 => format!("with_api_key_{name}"),
+                        _ => format!("with_api_key_{place}_{name}"),
+                    }
+                }
+            };
+            (scheme, super::names::unique(&base, &mut taken))
+        });
+        setters.collect()
+    }
+}
+
+fn identifier(name: &str) -> String {
+    name.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+}

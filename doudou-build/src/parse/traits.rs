@@ -1,0 +1,124 @@
+//! Finds the traits that declared types implement.
+
+use std::collections::BTreeSet;
+
+use quote::ToTokens;
+use syn::{Attribute, Ident, Item};
+
+use super::modules::{ItemId, ModuleId, Resolved, segments_of};
+use super::types::{Impls, Types, derives, last_name};
+use crate::model::{Type, TypeId, TypeRef, ident_text};
+
+impl Types<'_> {
+    /// Rejects a type whose wire format does not follow from serde's own derives.
+    pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) {
+        const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
+        let name = ident_text(ident);
+        let conditional = attrs.iter().filter(|attribute| attribute.path().is_ident("cfg_attr"));
+        let derived: Vec<String> = derives(attrs)
+            .chain(conditional.flat_map(words))
+            .filter(|derive| SERDE.iter().any(|name| derive.starts_with(name)))
+            .collect();
+        let mut is_manual = self.modules.is_by_hand(id.0, &name);
+        for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|it| it == name)) {
+            is_manual = is_manual || self.impls(id.0).traits.contains(&(id, missing.to_owned()));
+        }
+        let (cause, kind) = match derived.iter().find(|derive| !SERDE.contains(&derive.as_str())) {
+            Some(derive) if derive.ends_with("_repr") => (format!("derives `{derive}`"), "integer"),
+            Some(derive) => (format!("derives `{derive}`"), "string"),
+            None if is_manual => ("implements serde's traits by hand".to_owned(), "string"),
+            None => return,
+        };
+        let path = self.modules.path_to(id.0, &name);
+        let message = format!("`{ident}` {cause}: its schema is unknown");
+        let help = format!(
+            "derive `Serialize` and `Deserialize`, or give its schema in build.rs: \
+             `.extern_type(\"{path}\", ExternType::{kind}())`"
+        );
+        self.refuse::<()>(id.0, ident.span(), message, Some(help));
+    }
+
+    /// Rejects a set item or map key that lacks the traits its collection needs.
+    pub(super) fn check_element(&mut self, collection: &str, element: &TypeRef) -> Option<()> {
+        let name = collection.rsplit("::").next().unwrap_or_default();
+        let (needed, derive): (&[&str], _) = match name {
+            "HashSet" | "HashMap" => (&["Hash", "Eq"], "PartialEq, Eq, Hash"),
+            "BTreeSet" | "BTreeMap" | "BinaryHeap" => (&["Ord"], "PartialEq, Eq, PartialOrd, Ord"),
+            _ => return Some(()),
+        };
+        let mut ty = &element.ty;
+        while let Type::Option(inner) | Type::List(inner, _) = ty {
+            ty = inner;
+        }
+        let is_unordered = |name: &str| ["Value", "Number", "Map"].contains(&name);
+        let help = match ty {
+            Type::Named(id) if !needed.iter().all(|name| self.may_implement(*id, &[name])) => {
+                format!("add `#[derive({derive})]` to `{}`", self.origins[id.0].name)
+            }
+            Type::Float(_) => "use a `Vec`".to_owned(),
+            Type::Extern(ty) if ty.built_in && needed == ["Ord"] && is_unordered(&ty.name) => {
+                "use a `Vec`".to_owned()
+            }
+            _ => return Some(()),
+        };
+        let message = format!("a `{name}` needs `{}` for this type", needed.join("` and `"));
+        self.report(element.span, message, &help);
+        None
+    }
+
+    /// Whether a type may implement one of the traits: by a derive, an `impl` or a macro.
+    pub(super) fn may_implement(&mut self, id: TypeId, traits: &[&str]) -> bool {
+        let (id, name) = (self.origins[id.0].item, self.origins[id.0].name.clone());
+        let item = self.modules.item(id);
+        let attrs = match &*item {
+            Item::Struct(item) => &item.attrs,
+            Item::Enum(item) => &item.attrs,
+            _ => return true,
+        };
+        let attrs = attrs.iter().filter(|attribute| !attribute.path().is_ident("doc"));
+        if attrs.flat_map(words).any(|word| traits.contains(&&*word)) {
+            return true;
+        }
+        let impls = self.impls(id.0);
+        impls.macro_words.contains(&name)
+            || traits.iter().any(|name| impls.traits.contains(&(id, (*name).to_owned())))
+    }
+
+    /// Returns the crate's trait implementations. The first call loads every module.
+    fn impls(&mut self, from: ModuleId) -> &Impls {
+        let modules = &mut self.modules;
+        self.impls.get_or_insert_with(|| {
+            // Looking up any name in a module loads it.
+            modules.resolve(from, &["crate".to_owned(), "_".to_owned()]);
+            let (mut impls, mut visited) = (Impls::default(), 0);
+            while let Some(module) = modules.ids().nth(visited) {
+                visited += 1;
+                for at in 0..modules.items(module).len() {
+                    match &*modules.item((module, at)) {
+                        Item::Mod(item) => {
+                            modules.resolve(module, &[ident_text(&item.ident), "_".to_owned()]);
+                        }
+                        Item::Macro(item) => impls.macro_words.extend(words(&item.mac.tokens)),
+                        Item::Impl(item) => {
+                            if let Some((path, _)) = &item.trait_
+                                && let syn::Type::Path(ty) = &*item.self_ty
+                                && let Some(Resolved::Item(id)) =
+                                    modules.resolve(module, &segments_of(&ty.path))
+                            {
+                                impls.traits.insert((id, last_name(path)));
+                            }
+                        }
+                        _ => {}
+                    }
+                }
+            }
+            impls
+        })
+    }
+}
+
+/// Returns the identifiers that occur in a piece of syntax.
+fn words(syntax: &impl ToTokens) -> BTreeSet<String> {
+    let text = syntax.to_token_stream().to_string();
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').map(str::to_owned).collect()
+}

@@ -1,5 +1,7 @@
-//! Generates what the golden cases stand for, so that it is compiled.
+//! Generates the services of the golden cases and of the `language` tests.
 
+#[path = "tests/language/build/mod.rs"]
+mod language;
 #[path = "tests/numbers/mod.rs"]
 mod numbers;
 #[path = "cases/options.rs"]
@@ -10,6 +12,8 @@ mod random_types;
 use std::path::Path;
 
 fn main() -> std::io::Result<()> {
+    let out = std::env::var("OUT_DIR").map_err(std::io::Error::other)?;
+    language::generate(Path::new(env!("CARGO_MANIFEST_DIR")), &Path::new(&out).join("language"))?;
     let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("cases");
     println!("cargo::rerun-if-changed={}", cases.display());
     for entry in std::fs::read_dir(&cases)? {

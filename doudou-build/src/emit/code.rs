@@ -6,6 +6,8 @@
 pub(crate) struct Code {
     text: String,
     depth: usize,
+    /// Whether a `where` clause is open. A line with only `{` ends it.
+    in_where: bool,
 }
 
 impl Code {
@@ -13,11 +15,14 @@ impl Code {
     pub(crate) fn push(&mut self, lines: &str) {
         for line in lines.lines() {
             let line = line.trim();
-            if line.starts_with(['}', ')', ']']) {
+            if line.starts_with(['}', ')', ']'])
+                || (line == "{" && std::mem::take(&mut self.in_where))
+            {
                 self.depth = self.depth.saturating_sub(1);
             }
             super::wrap::push(&mut self.text, self.depth, line);
-            if line.ends_with(['{', '(', '[']) && !line.starts_with("//") {
+            self.in_where |= line == "where";
+            if line == "where" || line.ends_with(['{', '(', '[']) && !line.starts_with("//") {
                 self.depth += 1;
             }
         }

@@ -126,7 +126,7 @@ struct Server<'a> {
     captures: usize,
     /// The type parameters: `S` or `S, A`.
     generics: &'static str,
-    /// The type parameters with their bounds.
+    /// The `where` clause for the type parameters.
     bounds: String,
     /// The name of the index constant of each method.
     operations: Vec<String>,
@@ -136,7 +136,7 @@ impl<'a> Server<'a> {
     fn of(service: &'a Service) -> Self {
         let secured = service.is_secured();
         let caller = service.caller().map(|caller| format!("<Principal = {caller}>"));
-        let auth = format!(", A: ::doudou_rt::Authenticate{}", caller.unwrap_or_default());
+        let auth = format!("\nA: ::doudou_rt::Authenticate{},", caller.unwrap_or_default());
         let mut taken = BTreeSet::new();
         let operations =
             service.methods.iter().map(|method| unique(&method.name.to_uppercase(), &mut taken));
@@ -153,7 +153,7 @@ impl<'a> Server<'a> {
                 .max()
                 .unwrap_or_default(),
             generics: if secured { "S, A" } else { "S" },
-            bounds: format!("S: {}{}", service.rust, if secured { &auth } else { "" }),
+            bounds: format!("where\nS: {},{}", service.rust, if secured { &auth } else { "" }),
         }
     }
 
@@ -217,7 +217,9 @@ impl<'a> Server<'a> {
         lines!(
             code,
             "
-            impl<{bounds}> ::doudou_rt::Service for {server}<{generics}> {{
+            impl<{generics}> ::doudou_rt::Service for {server}<{generics}>
+            {bounds}
+            {{
                 fn descriptions() -> impl ::core::iter::Iterator<Item = ::doudou_rt::Description> {{
                     ::std::iter::once(::doudou_rt::Description {{
                         name: {name:?},
@@ -244,7 +246,11 @@ impl<'a> Server<'a> {
                 }}
             }}
 
-            impl<{bounds}, B: ::doudou_rt::RequestBody> ::doudou_rt::tower::Service<::doudou_rt::http::Request<B>> for {server}<{generics}> {{
+            impl<{generics}, B> ::doudou_rt::tower::Service<::doudou_rt::http::Request<B>> \
+                for {server}<{generics}>
+            {bounds}
+                B: ::doudou_rt::RequestBody,
+            {{
                 type Response = ::doudou_rt::Response;
                 type Error = ::std::convert::Infallible;
                 type Future = ::doudou_rt::tower::BoxFuture<::core::result::Result<Self::Response, Self::Error>>;
@@ -275,11 +281,13 @@ impl<'a> Server<'a> {
             code,
             "
             /// Routes a request and calls its method.
-            async fn serve<{bounds}>(
+            async fn serve<{generics}>(
                 {unused}server: &{server}<{generics}>,
                 parts: &mut ::doudou_rt::http::request::Parts,
                 {unused}body: &mut ::doudou_rt::Body,
-            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
+            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
+            {bounds}
+            {{"
         );
         let captures = if self.captures > 0 { "captures" } else { "_" };
         let operation = if empty { "_" } else { "operation" };
@@ -326,7 +334,7 @@ impl<'a> Server<'a> {
 
     /// Emits the coroutine for one group of methods.
     fn push_group(&self, number: usize, methods: &[Method], code: &mut Code) {
-        let Self { service, bounds, .. } = self;
+        let Self { service, generics, bounds, .. } = self;
         let most = self.captures;
         let reads = methods.iter().any(takes_body);
         let streams = methods.iter().any(is_multipart);
@@ -337,7 +345,7 @@ impl<'a> Server<'a> {
         if service.is_deprecated() {
             code.push("#[allow(deprecated)]");
         }
-        lines!(code, "async fn serve_{number}<{bounds}>(\nservice: &S,");
+        lines!(code, "async fn serve_{number}<{generics}>(\nservice: &S,");
         if self.secured {
             let used = methods.iter().any(knows_caller);
             lines!(
@@ -366,7 +374,10 @@ impl<'a> Server<'a> {
         let body = if reads || streams { "body" } else { "_body" };
         lines!(
             code,
-            "{body}: &mut ::doudou_rt::Body,\n) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
+            "{body}: &mut ::doudou_rt::Body,
+            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
+            {bounds}
+            {{"
         );
         if reads {
             code.push("let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;");

@@ -55,14 +55,12 @@ fn split_code(depth: usize, line: &str) -> Option<Lines> {
     if let Some(at) = assignment.filter(|at| fits(depth + 1, line[*at..].trim_start())) {
         return Some(continued(line, &[at]));
     }
-    if line.starts_with("impl<")
-        && let Some((_, generics)) = groups.first()
+    if line.starts_with("impl")
         && let Some(at) = line.rfind(" for ")
-        && let Some(head) = line.strip_suffix(" {")
     {
-        let cuts = if fits(depth, &head[..at]) { vec![at] } else { vec![generics + 1, at] };
-        let mut lines = continued(head, &cuts);
-        lines.push((depth, "{".to_owned()));
+        let head = line.strip_suffix(" {");
+        let mut lines = continued(head.unwrap_or(line), &[at]);
+        lines.extend(head.map(|_| (depth, "{".to_owned())));
         return Some(lines);
     }
     if !calls.is_empty() {
@@ -90,7 +88,10 @@ fn split_group(depth: usize, line: &str, open: usize, close: usize) -> Lines {
     let commas = Outline::of(inside).commas;
     // A trailing comma would change the meaning of `(a)`, `{ a }` and `<A as B>`.
     let is_call = line[..open].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '>');
-    let is_list = !commas.is_empty() || (is_call && !line[open..].starts_with('['));
+    let is_slice = line[..=open].ends_with("&[") && !inside.contains(';');
+    let is_field = inside.split_whitespace().next().is_some_and(|word| word.ends_with(':'));
+    let is_list =
+        !commas.is_empty() || is_slice || is_field || (is_call && !line[open..].starts_with('['));
     let mut lines = vec![(depth, line[..=open].to_owned())];
     for item in pieces(inside, &commas) {
         let comma = if is_list && !item.ends_with([',', '.']) { "," } else { "" };

@@ -354,8 +354,13 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
             for segment in &path.path.segments {
                 let PathArguments::AngleBracketed(arguments) = &segment.arguments else { continue };
                 for argument in &arguments.args {
-                    if let GenericArgument::Type(inner) = argument {
-                        check_type(inner, findings);
+                    match argument {
+                        // A slice can be owned by a pointer, as in `Box<[T]>`.
+                        GenericArgument::Type(Type::Slice(slice)) => {
+                            check_type(&slice.elem, findings)
+                        }
+                        GenericArgument::Type(inner) => check_type(inner, findings),
+                        _ => {}
                     }
                 }
             }

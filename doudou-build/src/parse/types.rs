@@ -315,7 +315,9 @@ impl<'a> Types<'a> {
         arguments: Arguments,
         rust: &str,
     ) -> Option<TypeId> {
-        let key = (id, arguments.key());
+        // Generated code names the field types of a reply, so `Box<str>` and `String` differ there.
+        let is_reply = matches!(item, Item::Struct(item) if super::reply::is_reply(item));
+        let key = (id, if is_reply { arguments.text() } else { arguments.key() });
         if let Some(known) = self.known.get(&key) {
             return Some(*known);
         }
@@ -328,12 +330,10 @@ impl<'a> Types<'a> {
         let number = TypeId(self.defs.len());
         let types: Vec<Type> = arguments.types.iter().map(|argument| argument.ty.clone()).collect();
         let name = ident_text(ident);
-        let kind = match item {
-            // Needed before the body is parsed, because it restricts where the type may be used.
-            Item::Struct(item) if super::reply::is_reply(item) => {
-                TypeKind::Reply(Box::new(Reply { headers: Vec::new(), body: None }))
-            }
-            _ => TypeKind::Struct(Fields::default()),
+        // Needed before the body is parsed, because it restricts where the type may be used.
+        let kind = match is_reply {
+            true => TypeKind::Reply(Box::new(Reply { headers: Vec::new(), body: None })),
+            false => TypeKind::Struct(Fields::default()),
         };
         self.known.insert(key, number);
         self.defs.push(TypeDef {

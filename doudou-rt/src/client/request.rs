@@ -242,6 +242,10 @@ impl Request {
         }
         let mut body = None;
         if let Some(payload) = self.inner.body {
+            // The caller may choose the media type, but not the boundary of a multipart form.
+            if matches!(payload, Payload::Parts(_)) {
+                self.inner.headers.remove(CONTENT_TYPE);
+            }
             let (content_type, source) = payload.finish()?;
             self.inner.headers.entry(CONTENT_TYPE).or_insert(content_type);
             body = Some(source);

@@ -1,0 +1,50 @@
+//! Checks that the service language does what `LANGUAGE.md` says.
+//!
+//! The build script generates the services (see `build/`). Diagnostics are golden files in
+//! `cases/`.
+#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
+
+mod bodies;
+mod document;
+mod guide;
+mod matrix;
+mod names;
+mod style;
+#[path = "build/table.rs"]
+mod table;
+
+#[allow(dead_code, unreachable_pub, non_snake_case, missing_debug_implementations)]
+#[allow(clippy::all, clippy::pedantic, clippy::use_self)]
+mod generated {
+    include!(concat!(env!("OUT_DIR"), "/language/mod.rs"));
+}
+
+use doudou_build::{Builder, Error};
+use doudou_rt::client::ClientError;
+use serde_json::Value;
+
+/// Runs the generator on a source text. Returns the document, or the diagnostics.
+fn generate(builder: Builder, source: &str) -> Result<Value, Box<doudou_build::Diagnostics>> {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("svc.rs"), source).unwrap();
+    match builder.root(dir.path()).out_dir(dir.path()).try_compile("svc.rs") {
+        Ok(output) if output.diagnostics.has_errors() => Err(Box::new(output.diagnostics)),
+        Ok(_) => {
+            let document = std::fs::read(dir.path().join("svc.openapi.json")).unwrap();
+            Ok(serde_json::from_slice(&document).unwrap())
+        }
+        Err(Error::Service(diagnostics)) => Err(diagnostics),
+        Err(error) => panic!("{error}"),
+    }
+}
+
+/// Returns the `errors` of a 400 response, without their `detail`.
+fn violations(error: &ClientError) -> Vec<Value> {
+    let ClientError::Problem(problem) = error else { panic!("{error:?}") };
+    assert_eq!(problem.status, 400);
+    let mut errors: Vec<Value> = problem.get("errors").unwrap();
+    for error in &mut errors {
+        error.as_object_mut().unwrap().remove("detail");
+    }
+    errors
+}

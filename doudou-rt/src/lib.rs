@@ -28,6 +28,7 @@ mod content;
 mod context;
 mod download;
 mod error;
+mod escape;
 mod events;
 pub mod layer;
 mod manage;

@@ -6,6 +6,7 @@ mod host;
 mod network;
 mod parse;
 mod root;
+mod secret;
 mod setting;
 mod unknown;
 mod variables;
@@ -19,11 +20,14 @@ pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
 pub(crate) use parse::{duration, secret_keys};
 pub use root::{RootPath, RootPathError};
+pub use secret::Secret;
+pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};
 pub(crate) use setting::{Origin, Setting, cluster_variables, settings};
 use tracing::Level;
 pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
 
+use crate::escape::OneLine;
 use crate::registry::OnConflict;
 
 /// How a server listens, waits, logs and shows itself.
@@ -37,7 +41,7 @@ use crate::registry::OnConflict;
 ///
 /// A duration of zero turns its limit off, except for `grace_timeout` and `ready_timeout`: zero waits
 /// for nobody.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: the profile, which chooses among the `.env` files. Default: empty.
     pub env: String,
@@ -203,7 +207,7 @@ pub struct Config {
 }
 
 /// The headers and query parameters that usually hold secrets.
-const REDACTED: [&str; 8] = [
+const REDACTED: [&str; 13] = [
     "authorization",
     "cookie",
     "set-cookie",
@@ -212,6 +216,11 @@ const REDACTED: [&str; 8] = [
     "password",
     "token",
     "secret",
+    "access_token",
+    "refresh_token",
+    "id_token",
+    "client_secret",
+    "api_key",
 ];
 
 impl Default for Config {
@@ -287,6 +296,19 @@ impl Default for Config {
     }
 }
 
+impl fmt::Debug for Config {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Config");
+        for variable in VARIABLES {
+            let (name, value) = (variable.field)(self);
+            let is_secret =
+                (variable.show)(self).is_none_or(|text| secret::may_hold_a_secret(&text));
+            fields.field(name, if is_secret { &"…" } else { value });
+        }
+        fields.finish()
+    }
+}
+
 impl Config {
     /// Reads the settings from the process environment and from `.env` files.
     ///
@@ -323,6 +345,21 @@ impl Config {
             }
         }
         if wrong.is_empty() { Ok(config) } else { Err(ConfigError::Values(wrong)) }
+    }
+
+    /// Checks the rules that involve several settings.
+    pub(crate) fn check(&self) -> Result<(), ConfigError> {
+        if self.manage_enable
+            && !self.manage_user.is_empty()
+            && self.manage_pass.expose().is_empty()
+        {
+            return Err(ConfigError::MissingPassword);
+        }
+        if self.mode == Mode::Micro && parse::label(&self.service_name).is_none() {
+            let wrong = WrongValue::of("GDD_SERVICE_NAME", &self.service_name);
+            return Err(ConfigError::Values(vec![wrong]));
+        }
+        Ok(())
     }
 
     /// Whether the fields that make a node of a cluster hold what their variables may: a program
@@ -376,36 +413,6 @@ pub enum LogFormat {
     Json,
 }
 
-/// A text that isn't shown by `Debug`.
-#[derive(Clone, PartialEq, Eq, Default)]
-pub struct Secret(String);
-
-impl Secret {
-    /// The text itself.
-    #[must_use]
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl From<String> for Secret {
-    fn from(text: String) -> Self {
-        Self(text)
-    }
-}
-
-impl From<&str> for Secret {
-    fn from(text: &str) -> Self {
-        Self(text.to_owned())
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.0.is_empty() { "\"\"" } else { "\"…\"" })
-    }
-}
-
 /// Why the settings couldn't be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -429,6 +436,12 @@ pub enum ConfigError {
     /// Values that don't fit their variables; all of them.
     #[error("{}", WrongValue::list(.0))]
     Values(Vec<WrongValue>),
+    /// The management pages are enabled with a user name but no password.
+    #[error(
+        "GDD_MANAGE_USER is set, but GDD_MANAGE_PASS is empty; set GDD_MANAGE_PASS, or unset \
+         GDD_MANAGE_USER to serve /go-doudou/ to this machine only"
+    )]
+    MissingPassword,
 }
 
 /// A value that doesn't fit its variable.
@@ -444,7 +457,11 @@ pub struct WrongValue {
 
 impl WrongValue {
     fn new(variable: &Variable, value: String) -> Self {
-        let value = if variable.is_secret { "…".to_owned() } else { value };
+        let value = if variable.is_secret || secret::may_hold_a_secret(&value) {
+            "…".to_owned()
+        } else {
+            value
+        };
         Self { name: variable.name, value, accepts: variable.accepts }
     }
 
@@ -452,7 +469,7 @@ impl WrongValue {
     pub(crate) fn of(name: &'static str, value: &str) -> Self {
         let variable = VARIABLES.iter().find(|variable| variable.name == name);
         let accepts = variable.map_or("", |variable| variable.accepts);
-        Self { name, value: value.to_owned(), accepts }
+        Self { name, value: unless_secret(value).to_owned(), accepts }
     }
 
     fn list(wrong: &[Self]) -> String {
@@ -463,7 +480,7 @@ impl WrongValue {
 
 impl fmt::Display for WrongValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} is `{}`, but must be {}", self.name, self.value, self.accepts)
+        write!(f, "{} is `{}`, but must be {}", self.name, OneLine(&self.value), self.accepts)
     }
 }
 
@@ -506,10 +523,7 @@ mod tests {
         for wrong in ["api", "/api?x=1", "/go-doudou"] {
             assert_eq!(
                 read(&[("GDD_ROUTE_ROOT_PATH", wrong)]).unwrap_err().to_string(),
-                format!(
-                    "GDD_ROUTE_ROOT_PATH is `{wrong}`, but must be a path like `/api` or \
-                     `/shop/v1`, in which nothing needs to be encoded, and not `/go-doudou`"
-                )
+                format!("GDD_ROUTE_ROOT_PATH is `{wrong}`, but must be {}", root::ACCEPTS)
             );
         }
     }
@@ -603,5 +617,58 @@ mod tests {
         let config = read(&[("GDD_MANAGE_PASS", "hunter2")]).unwrap();
         assert_eq!(config.manage_pass.expose(), "hunter2");
         assert!(!format!("{config:?}").contains("hunter2"));
+    }
+
+    #[test]
+    fn a_secret_in_the_wrong_variable_is_in_no_error_and_no_debug_text() {
+        let der = format!("MIGHhunter2{}", "A".repeat(64));
+        for value in [
+            "-----BEGIN PRIVATE KEY-----\nhunter2",
+            "LS0tLS1CRUdJTi/hunter2",
+            "https://root:hunter2@etcd",
+            "root:hunter2@etcd:2379",
+            &der,
+        ] {
+            for variable in VARIABLES {
+                // Lists of names are converted to lower case, after which a key is no longer one.
+                if variable.name == "GDD_LOG_REDACT" {
+                    continue;
+                }
+                let text = format!("{:?}", read(&[(variable.name, value)]));
+                assert!(!text.contains("hunter2"), "{}: {text}", variable.name);
+            }
+        }
+        assert!(format!("{:?}", Config::default()).contains("port: 6060"));
+    }
+
+    #[test]
+    fn an_error_states_the_rule_that_was_broken() {
+        for (name, value, rule) in [
+            (
+                "GDD_MEM_NAME",
+                "a\tb",
+                "`a\\tb`, but must be a text of at most 63 bytes without control",
+            ),
+            ("GDD_MEM_ZONE", "a\tb", "without control characters"),
+            ("GDD_MEM_CLUSTER", "a\nb", "without control characters"),
+            ("GDD_SERVICE_NAME", "a\tb", "without control characters"),
+            ("GDD_SERVICE_NAME", &"x".repeat(256), "at most 255 bytes"),
+            ("GDD_ENV", "prüfung", "ASCII"),
+            ("GDD_WEIGHT", "1.5", "whole number"),
+            ("GDD_MAX_CONNECTIONS", "5000000000", "to 4294967295"),
+            ("GDD_MEM_MAX_MEMBERS", "5000000000", "to 4294967295"),
+            ("GDD_HEADER_LIMIT", "8GiB", "below `4GiB`"),
+            ("GDD_BODY_LIMIT", "1.5MiB", "whole number"),
+            ("GDD_BODY_LIMIT", "1TiB", "GiB, kB, MB or GB"),
+            ("GDD_METRICS_BUCKETS", "0,1", "above 0"),
+            ("GDD_LOG_REDACT", "a,b,", "no empty item"),
+            ("GDD_MEM_SEED", "a,", "no empty item"),
+            ("GDD_MEM_HOST", "node:80", "without a port"),
+            ("GDD_ROUTE_ROOT_PATH", "/a/../b", "`..`"),
+        ] {
+            let result = read(&[("GDD_MODE", "micro"), (name, value)]).and_then(|it| it.check());
+            let error = result.unwrap_err().to_string();
+            assert!(error.starts_with(name) && error.contains(rule), "{error}");
+        }
     }
 }

@@ -7,8 +7,8 @@ use std::str::FromStr;
 use crate::codec::canonical;
 
 /// The form of a root, fit for the sentence "must be …".
-pub(super) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, in which nothing needs to be \
-                                  encoded, and not `/go-doudou`";
+pub(super) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, outside `/go-doudou`, \
+    without empty, `.` or `..` segments and without characters that need percent-encoding";
 
 /// Where all paths of a server begin, such as `/api`: `GDD_ROUTE_ROOT_PATH`.
 ///

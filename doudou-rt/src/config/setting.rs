@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tracing::Level;
 
+use super::secret::may_hold_a_secret;
 use super::{
     Config, LogFormat, MemProfile, Mode, Network, RootPath, Secret, VARIABLES, Variable, dotenv,
 };
@@ -91,16 +92,6 @@ fn gives(variable: &Variable, text: &str, config: &Config) -> bool {
 fn is_unchanged_by(variable: &Variable, text: &str, config: &Config) -> bool {
     let mut other = config.clone();
     (variable.set)(&mut other, text).is_some() && other == *config
-}
-
-/// Whether a text that isn't meant to be one may hold a secret: a key where its file was asked for,
-/// or a URL with a password.
-fn may_hold_a_secret(text: &str) -> bool {
-    let has_password = |rest: &str| {
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        authority.rsplit_once('@').is_some_and(|(user, _)| user.contains(':'))
-    };
-    text.contains("-----BEGIN") || text.split("://").skip(1).any(has_password)
 }
 
 /// A value in the form in which its variable takes it.
@@ -309,10 +300,10 @@ mod tests {
 
     #[test]
     fn a_url_with_a_password_may_hold_a_secret_and_others_do_not() {
-        for text in ["mysql://root:x@h/db", "a,amqp://u:p@h?x"] {
+        for text in ["mysql://root:x@h/db", "a,amqp://u:p@h?x", "a:b@c", "https://u:p/q@h"] {
             assert!(may_hold_a_secret(text), "{text}");
         }
-        for text in ["", "http://h/a:b@c", "http://user@h", "node-1:80", "a:b@c", "-----"] {
+        for text in ["", "http://h/a:b@c", "http://user@h", "node-1:80", "-----"] {
             assert!(!may_hold_a_secret(text), "{text}");
         }
     }

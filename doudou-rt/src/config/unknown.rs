@@ -44,12 +44,15 @@ fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
     names.into_iter().map(|name| UnknownVariable { meant: nearest(&name), name }).collect()
 }
 
-/// The known name that differs in no more than a third of its characters.
+/// Returns the most similar known name: one that extends or shortens `name`, or one that
+/// differs in at most a third of its characters.
 fn nearest(name: &str) -> Option<&'static str> {
-    let distance = |known: &str| strsim::damerau_levenshtein(name, known);
-    let nearest = VARIABLES.iter().map(|variable| variable.name).min_by_key(|it| distance(it))?;
-    let own = nearest.len() - "GDD_".len();
-    (distance(nearest) * 3 <= own).then_some(nearest)
+    let name = name.to_ascii_uppercase().replace("PWD", "PASS");
+    let distance = |known: &&str| strsim::damerau_levenshtein(&name, known);
+    let known = || VARIABLES.iter().map(|variable| variable.name);
+    let overlaps = |known: &&str| name.starts_with(known) || known.starts_with(&name);
+    let is_close = |known: &&str| distance(known) * 3 <= known.len() - "GDD_".len();
+    known().filter(|it| overlaps(it) || is_close(it)).min_by_key(distance)
 }
 
 #[cfg(test)]
@@ -69,5 +72,19 @@ mod tests {
                 "GDD_PROT isn't a variable that is known; did you mean GDD_PORT?",
             ]
         );
+    }
+
+    #[test]
+    fn longer_and_shorter_spellings_get_a_suggestion() {
+        for (name, meant) in [
+            ("GDD_MANAGE_PASSWORD", "GDD_MANAGE_PASS"),
+            ("GDD_MANAGE_PWD", "GDD_MANAGE_PASS"),
+            ("GDD_MANAGE_USERNAME", "GDD_MANAGE_USER"),
+            ("GDD_ETCD_PASSWORD", "GDD_ETCD_PASS"),
+            ("GDD_MEM_SECRET", "GDD_MEM_SECRET_KEY"),
+            ("GDD_TLS_KEY_FILE", "GDD_TLS_KEY"),
+        ] {
+            assert_eq!(nearest(name), Some(meant), "{name}");
+        }
     }
 }

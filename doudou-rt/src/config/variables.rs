@@ -1,5 +1,6 @@
 //! The one table of variables. Parsing, help and error texts all follow from it.
 
+use std::fmt::Debug;
 use std::path::PathBuf;
 
 use super::setting::Show;
@@ -25,6 +26,8 @@ pub struct Variable {
     pub(super) set: fn(&mut Config, &str) -> Option<()>,
     /// The value in the form that `set` takes; `None` when it mustn't be shown.
     pub(super) show: fn(&Config) -> Option<String>,
+    /// Returns the name and value of the variable's field in [`Config`].
+    pub(super) field: fn(&Config) -> (&'static str, &dyn Debug),
 }
 
 impl Variable {
@@ -39,13 +42,13 @@ const DURATION: &str = "a duration like `15s`, `500ms`, `1m30s`, or whole second
 const POSITIVE_DURATION: &str = "a duration above 0 like `500ms` or `2s`, or whole seconds";
 const MILLIS: &str = "a duration like `500ms`, `5s`, or whole milliseconds";
 const POSITIVE_MILLIS: &str = "a duration above 0 like `500ms`, `5s`, or whole milliseconds";
-const POSITIVE: &str = "a number above 0";
-const NUMBER: &str = "a number";
-const LABEL: &str = "a text of at most 255 bytes";
+const POSITIVE: &str = "a whole number from 1 to 4294967295";
+const NUMBER: &str = "a whole number from 0 to 4294967295";
+const LABEL: &str = "a text of at most 255 bytes without control characters";
 const TEXT: &str = "any text";
-const SIZE: &str = "a size like `10MiB`, `512KiB`, or bytes";
+const SIZE: &str = "a size like `10MiB`: a whole number of B, KiB, MiB, GiB, kB, MB or GB";
 const FOLDER: &str = "a folder";
-const NAMES: &str = "names like `password,token`";
+const NAMES: &str = "names like `password,token`, with no empty item";
 
 macro_rules! variable {
     ($name:literal, $accepts:expr, $default:literal, $field:ident = $parse:expr, $doc:literal) => {
@@ -61,6 +64,7 @@ macro_rules! variable {
                 Some(())
             },
             show: |config| config.$field.show(),
+            field: |config| (stringify!($field), &config.$field),
         }
     };
 }
@@ -76,11 +80,11 @@ fn path(value: &str) -> Option<PathBuf> {
 /// Every `GDD_*` variable that the runtime reads, in the order of the documentation.
 #[rustfmt::skip]
 pub const VARIABLES: &[Variable] = &[
-    variable!("GDD_ENV", "a name of letters, digits, `-` and `_`", "", env = parse::profile,
+    variable!("GDD_ENV", "a name of ASCII letters, digits, `-` and `_`", "", env = parse::profile,
         "the profile: with `prod`, `.env.prod.local` and `.env.prod` are read as well"),
     variable!("GDD_MODE", "`mono` or `micro`", "mono", mode = parse::mode,
         "whether the service stands alone or is a node of a cluster"),
-    variable!("GDD_SERVICE_NAME", TEXT, "", service_name = text,
+    variable!("GDD_SERVICE_NAME", LABEL, "", service_name = text,
         "the name of the service in its cluster; empty means the names of its services"),
     variable!("GDD_BANNER", SWITCH, "on", banner = parse::switch,
         "whether the start shows the banner (on by default, unlike go-doudou: it greets people, and logs can turn it off)"),
@@ -92,7 +96,7 @@ pub const VARIABLES: &[Variable] = &[
         "what a log line looks like"),
     variable!("GDD_LOG_PATH", FOLDER, "", log_path = path,
         "the folder of `app.log`, to which all is logged too; it is made if it isn't there"),
-    variable!("GDD_LOG_REDACT", NAMES, "authorization,cookie,set-cookie,proxy-authorization,x-api-key,password,token,secret", log_redact = parse::names,
+    variable!("GDD_LOG_REDACT", NAMES, "authorization,cookie,set-cookie,proxy-authorization,x-api-key,password,token,secret,access_token,refresh_token,id_token,client_secret,api_key", log_redact = parse::names,
         "headers, query parameters and members of bodies whose values aren't logged"),
     variable!("GDD_LOG_BODIES", "a share from 0 to 1", "0", log_bodies = parse::share,
         "the share of requests whose bodies are logged, up to 4 KiB of each, at level debug"),
@@ -105,7 +109,7 @@ pub const VARIABLES: &[Variable] = &[
         "the port to listen on; set but empty, or 0, takes a free one and logs it") },
     variable!("GDD_ROUTE_ROOT_PATH", root::ACCEPTS, "", route_root_path = |value: &str| value.parse().ok(),
         "where all paths begin, those of `/go-doudou/` too: with `/api` the route `/users` is at `/api/users`"),
-    variable!("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`", "", trusted_proxies = parse::networks,
+    variable!("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
         "the proxies whose `Forwarded` and `X-Forwarded-For` say where a request came from"),
     variable!("GDD_TLS_CERT", "a file", "", tls_cert = path,
         "the chain of certificates (PEM); with `GDD_TLS_KEY` the service speaks https, and SIGHUP reads both again"),
@@ -125,9 +129,9 @@ pub const VARIABLES: &[Variable] = &[
         "how long a connection may wait for its next request; 0 is no limit"),
     variable!("GDD_BODY_LIMIT", SIZE, "10MiB", body_limit = parse::size,
         "the largest request body"),
-    variable!("GDD_HEADER_LIMIT", "a size of at least `8KiB`, like `64KiB`", "64KiB", header_limit = parse::header_size,
+    variable!("GDD_HEADER_LIMIT", "a size of at least `8KiB` and below `4GiB` in whole units, like `64KiB`", "64KiB", header_limit = parse::header_size,
         "the largest head of a request"),
-    variable!("GDD_MAX_CONNECTIONS", "a number", "0", max_connections = |value: &str| value.parse().ok(),
+    variable!("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
         "how many connections may be open at once; more wait to be accepted, and 0 is no limit"),
     variable!("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
         "whether `/go-doudou/` serves the pages for operators"),
@@ -138,15 +142,15 @@ pub const VARIABLES: &[Variable] = &[
         "the password for `/go-doudou/`") },
     variable!("GDD_MANAGE_PORT", "a port from 0 to 65535", "", manage_port = |value: &str| parse::optional(value, |port| port.parse().ok()),
         "a port of its own for `/go-doudou/`; 0 takes a free one and logs it"),
-    variable!("GDD_METRICS_BUCKETS", "rising numbers of seconds like `0.01,0.1,1`", "0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10", metrics_buckets = parse::buckets,
+    variable!("GDD_METRICS_BUCKETS", "increasing numbers of seconds above 0, like `0.01,0.1,1`", "0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10", metrics_buckets = parse::buckets,
         "the upper bounds of the buckets of response times"),
     variable!("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
         "with `micro`: its share of the requests in relation to that of other nodes; 0 is none unless nobody has more, or what fits its load with `GDD_MEM_WEIGHT_INTERVAL`"),
-    variable!("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`", "", mem_seed = parse::seeds,
+    variable!("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`, with no empty item", "", mem_seed = parse::seeds,
         "with `micro`: nodes of the cluster to join, on port 56199 unless they say another; empty waits to be joined"),
-    variable!("GDD_MEM_NAME", "a text of at most 63 bytes", "", mem_name = parse::node_name,
+    variable!("GDD_MEM_NAME", "a text of at most 63 bytes without control characters", "", mem_name = parse::node_name,
         "with `micro`: the name of this node, which no other has; empty means that of the host"),
-    variable!("GDD_MEM_HOST", "an address, a host name, or what follows that of this host, like `.nodes.svc`", "", mem_host = parse::host,
+    variable!("GDD_MEM_HOST", "an IP address, an ASCII host name or a domain suffix like `.nodes.svc`, without a port", "", mem_host = parse::host,
         "with `micro`: where other nodes and clients reach this one; a name is looked up again every minute, and empty means the address that the service listens on, or the one that leads out of this machine"),
     variable!("GDD_MEM_PORT", "a port from 0 to 65535", "0", mem_port = parse::port,
         "with `micro`: the port that nodes talk on, over UDP and TCP; empty or 0 takes a free one and logs it"),
@@ -156,7 +160,7 @@ pub const VARIABLES: &[Variable] = &[
     ..variable!("GDD_MEM_SECRET_KEY", "32 bytes in base64, as `openssl rand -base64 32` makes them; several keys have commas between them", "",
         mem_secret_key = |value: &str| parse::secret_keys(value).map(|_| value.into()),
         "with `micro`: the first seals what nodes tell each other, and all open it, so that keys can be exchanged one node at a time; empty encrypts nothing") },
-    variable!("GDD_MEM_CIDRS_ALLOWED", "addresses and networks like `10.0.0.0/8,::1`", "", mem_cidrs_allowed = parse::networks,
+    variable!("GDD_MEM_CIDRS_ALLOWED", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", mem_cidrs_allowed = parse::networks,
         "with `micro`: whose nodes are heard; empty means everybody's"),
     variable!("GDD_MEM_ZONE", LABEL, "", mem_zone = parse::label,
         "with `micro`: where this node is, for clients that prefer what is near"),
@@ -202,7 +206,7 @@ pub const VARIABLES: &[Variable] = &[
         "with `micro`: where the members that are there are written down, to be joined beside the seeds after a restart"),
     variable!("GDD_MEM_LOG_DISABLE", SWITCH, "off", mem_log_disable = parse::switch,
         "with `micro`: whether the cluster logs warnings and errors only"),
-    variable!("GDD_ETCD_ENDPOINTS", "addresses like `etcd-0:2379,https://etcd-1:2379`", "", etcd_endpoints = parse::items,
+    variable!("GDD_ETCD_ENDPOINTS", "addresses like `etcd-0:2379,https://etcd-1:2379`, with no empty item", "", etcd_endpoints = parse::items,
         "for `Etcd::from_config`: the members of etcd; the port is 2379 unless it is said"),
     variable!("GDD_ETCD_USER", TEXT, "", etcd_user = text,
         "for `Etcd::from_config`: the user that asks etcd"),

@@ -74,7 +74,7 @@ impl Problem {
         tracing::error!(
             request_id = request.request_id(),
             trace_id = request.trace_id(),
-            error = %Chain(error),
+            error = %request.loggable(Chain(error)),
             "a request failed"
         );
         Self::new(500).with_detail("the service failed; its log has the cause")

@@ -7,10 +7,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue};
-use http::uri::PathAndQuery;
 use http::{Method, StatusCode};
 
-use super::redact::Redact;
+use super::redact::Redactor;
 use super::trace::TraceId;
 use crate::Route;
 use crate::config::RootPath;
@@ -32,12 +31,12 @@ pub(crate) struct Record {
     pub(super) route: Option<&'static Route>,
     pub(super) root: RootPath,
     pub(super) method: Method,
-    pub(super) target: Option<PathAndQuery>,
+    /// Path and query, already redacted.
+    pub(super) target: String,
     pub(super) peer: SocketAddr,
     pub(super) request_id: Option<HeaderValue>,
     pub(super) trace_id: Option<TraceId>,
     pub(super) user_agent: Option<HeaderValue>,
-    pub(super) redact: Arc<Redact>,
     pub(super) status: Option<StatusCode>,
     pub(super) bytes: u64,
     /// All of the response was given to the connection.
@@ -46,7 +45,6 @@ pub(crate) struct Record {
 
 impl Drop for Record {
     fn drop(&mut self) {
-        let target = self.target.as_ref().map_or("", PathAndQuery::as_str);
         tracing::info!(
             target: ACCESS,
             request_id = self.request_id.as_ref().and_then(text),
@@ -55,7 +53,7 @@ impl Drop for Record {
             method = %self.method,
             route = self.route.map(|route| self.root.join(route.path)).as_deref(),
             operation = self.route.map(|route| route.name),
-            path = &*self.redact.target(target),
+            path = self.target,
             status = self.status.map(|status| status.as_u16()),
             ms = self.start.elapsed().as_secs_f64() * 1_000.0,
             bytes = self.bytes,
@@ -83,19 +81,25 @@ impl fmt::Display for Peer {
 
 /// The beginning of a body, copied while it passes. It is logged when it is dropped.
 pub(crate) struct Tee {
-    what: &'static str,
+    direction: Direction,
     request_id: Option<HeaderValue>,
     headers: String,
     content: Content,
-    redact: Arc<Redact>,
+    redact: Arc<Redactor>,
     bytes: Vec<u8>,
     total: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Direction {
+    Request,
+    Response,
 }
 
 /// What can be shown of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
-    Json,
+    Problem,
     Form,
     Text,
     /// Nothing: it isn't text, or a secret in it couldn't be told from the rest.
@@ -110,11 +114,12 @@ impl Content {
         let value = headers.get(CONTENT_TYPE).and_then(text).unwrap_or_default();
         let essence = value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         match essence.as_str() {
-            "application/json" => Self::Json,
+            "application/problem+json" => Self::Problem,
             "application/x-www-form-urlencoded" => Self::Form,
-            json if json.ends_with("+json") => Self::Json,
-            // Events are mostly made of JSON.
-            "text/event-stream" => Self::Json,
+            "application/json" => Self::Text,
+            json if json.ends_with("+json") => Self::Text,
+            // These formats have named values that the redactor cannot find.
+            "text/xml" | "text/csv" | "text/yaml" => Self::Other,
             text if text.starts_with("text/") => Self::Text,
             _ => Self::Other,
         }
@@ -123,13 +128,13 @@ impl Content {
 
 impl Tee {
     pub(super) fn new(
-        what: &'static str,
+        direction: Direction,
         request_id: Option<HeaderValue>,
         headers: &HeaderMap,
-        redact: Arc<Redact>,
+        redact: Arc<Redactor>,
     ) -> Self {
         Self {
-            what,
+            direction,
             request_id,
             headers: redact.headers(headers),
             content: Content::of(headers),
@@ -148,26 +153,47 @@ impl Tee {
         }
     }
 
-    fn body(&self) -> Option<String> {
+    /// Searches a request body for secrets once it is complete, before the handler can quote them.
+    pub(crate) fn inspect(&self) {
+        if self.is_truncated() || self.redacted().as_bytes() != self.bytes {
+            self.redact.values().mark_body_sensitive();
+        }
+    }
+
+    fn is_truncated(&self) -> bool {
+        self.total > self.bytes.len() as u64
+    }
+
+    /// Returns the copied text, redacted by name.
+    fn redacted(&self) -> String {
         let text = String::from_utf8_lossy(&self.bytes);
         match self.content {
-            Content::Json => Some(self.redact.json(&text)),
-            Content::Form => Some(self.redact.pairs(&text)),
-            Content::Text => Some(text.into_owned()),
-            Content::Other => None,
+            Content::Problem => self.redact.text(&self.redact.problem(&text)),
+            Content::Form => self.redact.pairs(&text),
+            Content::Text | Content::Other => self.redact.text(&text),
         }
     }
 }
 
 impl Drop for Tee {
     fn drop(&mut self) {
+        let message = match self.direction {
+            Direction::Request => {
+                self.inspect();
+                "the body of a request"
+            }
+            Direction::Response => "the body of a response",
+        };
+        let values = self.redact.values();
+        let body = (self.content != Content::Other)
+            .then(|| values.hide(&self.redacted(), self.is_truncated()));
         tracing::debug!(
             target: BODIES,
             request_id = self.request_id.as_ref().and_then(text),
-            headers = self.headers,
+            headers = values.hide(&self.headers, false),
             bytes = self.total,
-            body = self.body(),
-            "{}", self.what
+            body,
+            "{message}"
         );
     }
 }

@@ -2,11 +2,16 @@
 //! makes.
 
 use std::cell::RefCell;
+use std::fmt::Display;
+use std::sync::Arc;
 use std::time::Instant;
 
 use http::{HeaderMap, HeaderValue};
 
+use super::redact::Redactor;
 use super::{TraceContext, deadline};
+use crate::config::hide_url_passwords;
+use crate::escape::OneLine;
 
 /// What is known of a request wherever its handler runs.
 #[derive(Clone)]
@@ -15,6 +20,8 @@ pub(crate) struct Current {
     pub(crate) trace: Option<Box<TraceContext>>,
     /// When its caller gives up.
     pub(crate) deadline: Option<Instant>,
+    /// Set if the request is written to the access log or the body log.
+    pub(crate) redactor: Option<Arc<Redactor>>,
 }
 
 thread_local! {
@@ -23,7 +30,7 @@ thread_local! {
 
 impl Current {
     /// What is known where no handler runs.
-    pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None };
+    pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None, redactor: None };
 
     /// The request whose handler runs on this thread.
     pub(crate) fn get() -> Self {
@@ -85,6 +92,16 @@ impl Current {
         let mut current = Self::get();
         current.trace = Some(Box::new(trace));
         current.swap();
+    }
+
+    /// Formats an error for the log: on one line, and without the secrets known so far.
+    pub(crate) fn loggable(&self, error: impl Display) -> String {
+        let text = error.to_string();
+        let text = match &self.redactor {
+            Some(redactor) => redactor.values().hide(&redactor.text(&text), false),
+            None => hide_url_passwords(&text),
+        };
+        OneLine(text).to_string()
     }
 
     /// The id, for the log.

@@ -9,12 +9,13 @@ use http::header::{HeaderMap, HeaderName, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
-use super::access::{ACCESS, BODIES, Record, Tee};
+use super::access::{ACCESS, BODIES, Direction, Record, Tee};
 use super::deadline::{self, X_REQUEST_TIMEOUT};
 use super::forwarded::{Forwarded, Origin};
 use super::metrics::OpenConnection;
-use super::redact::Redact;
+use super::redact::Redactor;
 use super::request_id::{RequestIds, X_REQUEST_ID, random};
+use super::secrets::SecretNames;
 use super::trace::{TRACEPARENT, TraceContext};
 use super::{Current, Defaults, Metrics};
 use crate::config::{Network, RootPath};
@@ -36,6 +37,7 @@ pub(crate) struct Front {
     shows_ids: bool,
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
+    secret_names: Arc<SecretNames>,
     root: RootPath,
     route: fn(&Method, &str) -> Option<usize>,
     /// The routes of the services, and then those of the management.
@@ -53,7 +55,6 @@ struct Logs {
     /// The numbers below it are the share of requests whose bodies are logged.
     bodies: u64,
     next: AtomicU64,
-    redact: Arc<Redact>,
 }
 
 impl Logs {
@@ -61,8 +62,7 @@ impl Logs {
         let Config { access_log: access, log_bodies, .. } = *config;
         // 1 is all of them: the conversion saturates.
         let bodies = (log_bodies * u64::MAX as f64) as u64;
-        let redact = Arc::new(Redact::new(&config.log_redact));
-        let logs = Self { access, bodies, next: AtomicU64::new(random()), redact };
+        let logs = Self { access, bodies, next: AtomicU64::new(random()) };
         (access || bodies > 0).then(|| Box::new(logs))
     }
 
@@ -89,7 +89,7 @@ pub(crate) struct Arrival {
 pub(crate) struct Notes {
     origin: Option<Origin>,
     record: Option<Record>,
-    bodies: Option<Arc<Redact>>,
+    bodies: Option<Arc<Redactor>>,
 }
 
 /// What is watched of a response.
@@ -115,6 +115,7 @@ impl Front {
             shows_ids: true,
             trusted,
             logs: Logs::new(config).filter(|_| defaults.access_log),
+            secret_names: Arc::new(SecretNames::new(&config.log_redact, &services)),
             root: config.route_root_path.clone(),
             route,
             services: services.len(),
@@ -165,28 +166,59 @@ impl Front {
         request: &Request<B>,
         peer: SocketAddr,
     ) {
+        let logs_access = logs.access && tracing::enabled!(target: ACCESS, Level::INFO);
+        let logs_bodies = logs.takes_bodies();
+        if !logs_access && !logs_bodies {
+            return;
+        }
         let Arrival { current, notes, .. } = arrival;
         let notes = notes.get_or_insert_default();
-        if logs.access && tracing::enabled!(target: ACCESS, Level::INFO) {
-            let method = request.method();
-            let index = self.index(method, request.uri().path());
+        let method = request.method();
+        let route = self.routes.get(self.index(method, request.uri().path())).copied();
+        let redactor = Arc::new(Redactor::new(self.secret_names.clone()));
+        redactor.remember_headers(request.headers());
+        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
+        let target = redactor.target(target, self.root.as_str(), route);
+        if logs_access {
             notes.record = Some(Record {
                 start: Instant::now(),
-                route: self.routes.get(index).copied(),
+                route,
                 root: self.root.clone(),
                 method: method.clone(),
-                target: request.uri().path_and_query().cloned(),
+                target,
                 peer: notes.origin.as_ref().map_or(peer, |origin| origin.peer),
                 request_id: current.id.clone(),
                 trace_id: TraceContext::from_headers(request.headers()).map(|it| it.trace_id()),
                 user_agent: request.headers().get(USER_AGENT).cloned(),
-                redact: logs.redact.clone(),
                 status: None,
                 bytes: 0,
                 is_whole: false,
             });
         }
-        notes.bodies = logs.takes_bodies().then(|| logs.redact.clone());
+        notes.bodies = logs_bodies.then(|| redactor.clone());
+        current.redactor = Some(redactor);
+    }
+
+    /// Logs a panic or a layer's error, with the request that it belongs to.
+    #[cold]
+    pub(crate) fn log_failure(
+        &self,
+        request: &Current,
+        method: &Method,
+        path: &str,
+        message: &str,
+        error: &str,
+    ) {
+        let route = self.routes.get(self.index(method, path)).copied();
+        let path = Redactor::new(self.secret_names.clone()).target(path, self.root.as_str(), route);
+        tracing::error!(
+            request_id = request.request_id(),
+            trace_id = request.trace_id(),
+            %method,
+            path,
+            error = %request.loggable(error),
+            "{message}"
+        );
     }
 
     /// What is known of a request with these headers wherever its handler runs.
@@ -207,7 +239,7 @@ impl Front {
         let trace =
             if has_trace { TraceContext::from_headers(headers).map(Box::new) } else { None };
         let deadline = if has_timeout { deadline::of(headers) } else { None };
-        Current { id, trace, deadline }
+        Current { id, trace, deadline, redactor: None }
     }
 
     /// Counts a connection for as long as the value lives.
@@ -278,7 +310,7 @@ impl Arrival {
     #[inline]
     pub(crate) fn tee(&self, headers: &HeaderMap) -> Option<Tee> {
         let redact = self.notes.as_ref()?.bodies.clone()?;
-        Some(Tee::new("the body of a request", self.current.id.clone(), headers, redact))
+        Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redact))
     }
 
     /// What is to be watched of the response; its body is none if the request was for its head.
@@ -295,9 +327,8 @@ impl Arrival {
             record.trace_id = trace.map(|it| it.trace_id()).or(record.trace_id);
             record.is_whole = !has_body;
         }
-        let tee = bodies.map(|redact| {
-            Tee::new("the body of a response", self.current.id.clone(), headers, redact)
-        });
+        let tee = bodies
+            .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact));
         (record.is_some() || tee.is_some()).then(|| Box::new(Watch { record, tee }))
     }
 }

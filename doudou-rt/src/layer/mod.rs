@@ -115,6 +115,7 @@ mod otel;
 mod rate;
 mod redact;
 mod request_id;
+mod secrets;
 mod timeout;
 mod trace;
 

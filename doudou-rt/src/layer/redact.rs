@@ -1,102 +1,210 @@
-//! Keeps secrets out of the log: values whose names say that they are secret.
+//! Redaction of secrets in logs.
+//!
+//! Secrets are found by name. Their values are remembered for the rest of the request, because a
+//! response or an error may quote them without the name.
 
 use std::borrow::Cow;
-use std::fmt::Write;
+use std::sync::Arc;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use http::HeaderMap;
+use percent_encoding::percent_decode_str;
 
-/// What stands in a secret's place.
-const HIDDEN: &str = "***";
+use super::secrets::{HIDDEN, SecretNames, SecretValues};
+use crate::Route;
+use crate::config::hide_url_passwords;
 
-/// The names of what isn't logged, of any case.
-#[derive(Debug, Default)]
-pub(super) struct Redact(Vec<String>);
+/// Redacts the log lines of one request.
+pub(crate) struct Redactor {
+    names: Arc<SecretNames>,
+    values: SecretValues,
+}
 
-impl Redact {
-    pub(super) fn new(names: &[String]) -> Self {
-        Self(names.to_vec())
+impl Redactor {
+    pub(super) fn new(names: Arc<SecretNames>) -> Self {
+        Self { names, values: SecretValues::default() }
     }
 
-    fn hides(&self, name: &str) -> bool {
-        self.0.iter().any(|hidden| hidden.eq_ignore_ascii_case(name))
+    /// The secret values seen so far.
+    pub(super) fn values(&self) -> &SecretValues {
+        &self.values
     }
 
-    /// A query or a urlencoded form, without its secrets.
+    /// Redacts text of any format by name. A declared content type may be wrong, so JSON members,
+    /// `name=value` and URL passwords are all looked for.
+    pub(super) fn text(&self, text: &str) -> String {
+        hide_url_passwords(&self.assignments(&self.json(text)))
+    }
+
+    /// Redacts a query or a urlencoded form.
     pub(super) fn pairs(&self, text: &str) -> String {
-        let mut out = String::with_capacity(text.len());
-        for (index, pair) in text.split('&').enumerate() {
-            if index > 0 {
-                out.push('&');
+        let redact = |pair: &str| match pair.split_once('=') {
+            Some((name, value))
+                if self.names.contains(&decoded(name)) || self.has_secret(&decoded(value)) =>
+            {
+                self.remember_encoded(value);
+                format!("{name}={HIDDEN}")
             }
-            match pair.split_once('=') {
-                Some((name, _)) if self.hides(&decoded(name)) => {
-                    out.push_str(name);
-                    out.push('=');
-                    out.push_str(HIDDEN);
-                }
-                _ => out.push_str(pair),
-            }
-        }
-        out
+            _ => pair.to_owned(),
+        };
+        self.json(text).split('&').map(redact).collect::<Vec<_>>().join("&")
     }
 
-    /// A path with its query, without the query's secrets.
-    pub(super) fn target<'t>(&self, target: &'t str) -> Cow<'t, str> {
-        match target.split_once('?') {
-            Some((path, query)) => Cow::Owned(format!("{path}?{}", self.pairs(query))),
-            None => Cow::Borrowed(target),
+    /// Redacts the path parameters and the query of a request target.
+    pub(super) fn target(&self, target: &str, root: &str, route: Option<&Route>) -> String {
+        let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
+        let template = format!("{root}{}", route.map_or("", |route| route.path));
+        let mut patterns = template.split('/');
+        let mut is_secret = false;
+        let segments = path.split('/').map(|segment| {
+            // Segments beyond the template belong to its last parameter.
+            if let Some(pattern) = patterns.next() {
+                is_secret = pattern.contains('{') && self.names.contains(pattern);
+            }
+            if !is_secret {
+                return segment;
+            }
+            self.remember_encoded(segment);
+            HIDDEN
+        });
+        let path = segments.collect::<Vec<_>>().join("/");
+        match query.strip_prefix('?') {
+            Some(query) => format!("{path}?{}", self.pairs(query)),
+            None => path,
         }
     }
 
-    /// Headers, one to a line, without their secrets.
-    pub(super) fn headers(&self, headers: &HeaderMap) -> String {
-        let mut out = String::new();
+    /// Remembers the values of secret headers, and the tokens, cookies and passwords in them.
+    pub(super) fn remember_headers(&self, headers: &HeaderMap) {
         for (name, value) in headers {
-            if !out.is_empty() {
-                out.push('\n');
-            }
-            let text = if self.hides(name.as_str()) || value.is_sensitive() {
-                Cow::Borrowed(HIDDEN)
-            } else {
-                String::from_utf8_lossy(value.as_bytes())
-            };
-            // Writing to a string can't fail.
-            let _ = write!(out, "{name}: {text}");
-        }
-        out
-    }
-
-    /// JSON, or its beginning, without the values of secret members, whatever they are.
-    pub(super) fn json(&self, text: &str) -> String {
-        let mut out = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(at) = rest.find('"') {
-            let end = at + string_end(&rest[at..]);
-            let (before, after) = rest.split_at(end);
-            out.push_str(before);
-            rest = after;
-            let value = after.trim_start_matches(WHITE);
-            let Some(value) = value.strip_prefix(':') else { continue };
-            if !self.hides(&unescaped(&before[at..])) {
+            if !value.is_sensitive() && !self.names.contains(name.as_str()) {
                 continue;
             }
-            let value = value.trim_start_matches(WHITE);
-            let value_at = rest.len() - value.len();
-            out.push_str(&rest[..value_at]);
-            out.push('"');
-            out.push_str(HIDDEN);
-            out.push('"');
+            let text = String::from_utf8_lossy(value.as_bytes());
+            let cookies = text.split(';').filter_map(|cookie| Some(cookie.split_once('=')?.1));
+            match name.as_str() {
+                "cookie" => cookies.for_each(|value| self.remember_encoded(value)),
+                "set-cookie" => cookies.take(1).for_each(|value| self.remember_encoded(value)),
+                "authorization" | "proxy-authorization" => {
+                    let token = text.split_once(' ').map_or(&*text, |(_, token)| token.trim());
+                    self.values.insert(token);
+                    let basic = BASE64_STANDARD.decode(token).unwrap_or_default();
+                    if let Ok(Some((_, password))) =
+                        str::from_utf8(&basic).map(|it| it.split_once(':'))
+                    {
+                        self.values.insert(password);
+                    }
+                }
+                _ => self.values.insert(&text),
+            }
+        }
+    }
+
+    /// Formats redacted headers, one per line.
+    pub(super) fn headers(&self, headers: &HeaderMap) -> String {
+        self.remember_headers(headers);
+        let lines = headers.iter().map(|(name, value)| {
+            if value.is_sensitive() || self.names.contains(name.as_str()) {
+                format!("{name}: {HIDDEN}")
+            } else {
+                format!("{name}: {}", self.text(&String::from_utf8_lossy(value.as_bytes())))
+            }
+        });
+        lines.collect::<Vec<_>>().join("\n")
+    }
+
+    /// Hides the `detail` members of problem details if they may quote a secret. Looking for known
+    /// values is not enough, since a message can shorten or reformat a value.
+    pub(super) fn problem(&self, text: &str) -> String {
+        if self.values.body_is_sensitive()
+            || text.split(['`', '"']).any(|word| self.names.contains(word))
+        {
+            hide_members(text, |name, _| name == "detail")
+        } else {
+            text.to_owned()
+        }
+    }
+
+    /// Whether a decoded value has a secret inside, as a URL or a JSON document can.
+    fn has_secret(&self, value: &str) -> bool {
+        value.contains(['=', ':']) && self.text(value) != value
+    }
+
+    /// Redacts the secret members of a JSON document, which may be truncated.
+    fn json(&self, text: &str) -> String {
+        hide_members(text, |name, rest| {
+            if !self.names.contains(name) {
+                return false;
+            }
+            self.remember_json(&rest[..value_end(rest)]);
+            true
+        })
+    }
+
+    /// Redacts `name=value` in running text, such as the URL in a `Location` header.
+    fn assignments(&self, text: &str) -> String {
+        let mut out = String::with_capacity(text.len());
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once('=') {
+            out.extend([before, "="]);
+            rest = after;
+            let is_separator = |c: char| !c.is_alphanumeric() && !"-_.%[]".contains(c);
+            if self.names.contains(&decoded(before.rsplit(is_separator).next().unwrap_or(before))) {
+                let end = if after.starts_with('"') {
+                    string_end(after)
+                } else {
+                    after.find(['&', ';', '"', '`', ' ', '\r', '\n']).unwrap_or(after.len())
+                };
+                self.remember_encoded(&after[..end]);
+                out.push_str(HIDDEN);
+                rest = &after[end..];
+            }
+        }
+        out + rest
+    }
+
+    fn remember_encoded(&self, value: &str) {
+        self.values.insert(value.trim_matches('"'));
+        self.values.insert(&percent_decode_str(value).decode_utf8_lossy());
+        self.values.insert(&decoded(value));
+    }
+
+    /// Remembers the strings and numbers in a JSON value, except member names.
+    fn remember_json(&self, mut rest: &str) {
+        while let Some(at) = rest.find(|c: char| c == '"' || c.is_ascii_digit()) {
+            let (scalar, after) = rest[at..].split_at(value_end(&rest[at..]));
+            if !after.trim_start().starts_with(':') {
+                self.values.insert(&unescaped(scalar.trim_end()));
+            }
+            rest = after;
+        }
+    }
+}
+
+/// Hides the values of the JSON members for which `hides(name, text after the colon)` is true.
+fn hide_members(text: &str, hides: impl Fn(&str, &str) -> bool) -> String {
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some(at) = rest.find('"') {
+        let (before, after) = rest.split_at(at + string_end(&rest[at..]));
+        out.push_str(before);
+        rest = after;
+        let Some(value) = after.trim_start_matches(WHITE).strip_prefix(':') else { continue };
+        let value = value.trim_start_matches(WHITE);
+        if hides(&unescaped(&before[at..]), value) {
+            out.extend([&rest[..rest.len() - value.len()], "\"", HIDDEN, "\""]);
             rest = &value[value_end(value)..];
         }
-        out.push_str(rest);
-        out
     }
+    out + rest
 }
 
 const WHITE: [char; 4] = [' ', '\t', '\r', '\n'];
 
-fn decoded(name: &str) -> Cow<'_, str> {
-    form_urlencoded::parse(name.as_bytes()).next().map_or(Cow::Borrowed(name), |(name, _)| name)
+/// Decodes a name or value of a urlencoded form.
+fn decoded(text: &str) -> String {
+    percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
 /// The text of a JSON string, with its quotes; one that isn't whole is taken as it is.
@@ -153,8 +261,9 @@ fn value_end(text: &str) -> usize {
 mod tests {
     use super::*;
 
-    fn redact() -> Redact {
-        Redact::new(&["Password".to_owned(), "token".to_owned(), "authorization".to_owned()])
+    fn redact() -> Redactor {
+        let names = ["Password", "token", "authorization"].map(str::to_owned);
+        Redactor::new(Arc::new(SecretNames::new(&names, &[])))
     }
 
     #[test]
@@ -165,7 +274,7 @@ mod tests {
             ("/a?token=x&b=1&PASSWORD=", "/a?token=***&b=1&PASSWORD=***"),
             ("/a?%74oken=x=y&&token", "/a?%74oken=***&&token"),
         ] {
-            assert_eq!(redact().target(target), expected);
+            assert_eq!(redact().target(target, "", None), expected);
         }
     }
 

@@ -4,8 +4,9 @@ use std::net::IpAddr;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use http::HeaderMap;
-use http::header::{AUTHORIZATION, FORWARDED, HOST, HeaderValue, VIA, WWW_AUTHENTICATE};
+use http::Version;
+use http::header::{AUTHORIZATION, HOST, HeaderValue, WWW_AUTHENTICATE};
+use http::request::Parts;
 use subtle::ConstantTimeEq;
 
 use crate::auth::after_scheme;
@@ -26,7 +27,7 @@ pub(super) enum Access {
 
 impl Access {
     pub(super) fn new(user: &str, password: &str) -> Self {
-        if user.is_empty() && password.is_empty() {
+        if password.is_empty() {
             return Self::Loopback;
         }
         Self::Basic(BASE64_STANDARD.encode(format!("{user}:{password}")))
@@ -37,16 +38,16 @@ impl Access {
     }
 
     /// The answer to those who may not; `None` for those who may.
-    pub(super) fn refuse(&self, headers: &HeaderMap, peer: IpAddr) -> Option<Response> {
+    pub(super) fn refuse(&self, head: &Parts, peer: IpAddr) -> Option<Response> {
         match self {
             Self::Loopback => {
                 let is_here = peer.to_canonical().is_loopback()
-                    && !is_forwarded(headers)
-                    && has_own_host(headers);
+                    && !is_proxied(head)
+                    && names_this_machine(head);
                 (!is_here).then(|| Problem::new(403).with_detail(ONLY_HERE).into_response())
             }
             Self::Basic(expected) => {
-                let header = headers.get(AUTHORIZATION);
+                let header = head.headers.get(AUTHORIZATION);
                 // Still encoded, as the expected ones are.
                 let given = header.and_then(|header| after_scheme(header, "basic"));
                 let given = given.unwrap_or_default();
@@ -56,20 +57,57 @@ impl Access {
     }
 }
 
-const ONLY_HERE: &str = "without GDD_MANAGE_USER and GDD_MANAGE_PASS only the machine itself may \
-                         ask, by its address or as localhost, and through no proxy";
+const ONLY_HERE: &str = "without GDD_MANAGE_USER and GDD_MANAGE_PASS these pages are served only \
+    to this machine: by its address or as localhost, over HTTP/1.1 or HTTP/2, without a proxy";
 
-/// Whether a proxy says that it passes on what somebody else asks.
-fn is_forwarded(headers: &HeaderMap) -> bool {
-    let names = [FORWARDED.as_str(), VIA.as_str(), "x-forwarded-for", "x-real-ip"];
-    names.iter().any(|name| headers.contains_key(*name))
+/// Prefixes of the header names that proxies, load balancers and tunnels add.
+const PROXY_HEADERS: &[&str] = &[
+    "cdn-loop",
+    "cf-",
+    "client-ip",
+    "fastly-",
+    "fly-",
+    "forwarded",
+    "front-end-https",
+    "l5d-",
+    "proxy-",
+    "tailscale-",
+    "true-client-ip",
+    "via",
+    "x-amzn-trace-id",
+    "x-azure-",
+    "x-client-ip",
+    "x-cluster-client-ip",
+    "x-envoy-",
+    "x-forwarded",
+    "x-host",
+    "x-nginx-",
+    "x-origin",
+    "x-proxy",
+    "x-real-",
+    "x-remote-",
+    "x-rewrite-url",
+    "x-scheme",
+    "x-url-scheme",
+    "x-varnish",
+];
+
+/// Whether the request shows a sign of a proxy. By default nginx adds no header, but it sends
+/// HTTP/1.0, which browsers and curl do not.
+fn is_proxied(head: &Parts) -> bool {
+    let is_proxy_header = |name: &str| PROXY_HEADERS.iter().any(|prefix| name.starts_with(prefix));
+    head.version < Version::HTTP_11
+        || head.headers.keys().any(|name| is_proxy_header(name.as_str()))
 }
 
-/// Whether the host that is asked for, if it is said, is a name that nobody else can own. A page of
-/// the web may have its name point to this machine, and read here what it likes.
-fn has_own_host(headers: &HeaderMap) -> bool {
-    let Some(host) = headers.get(HOST) else { return true };
-    let Ok(host) = host.to_str() else { return false };
+/// Checks every host that the request names: in `Host`, in `:authority` and in an absolute URL.
+fn names_this_machine(head: &Parts) -> bool {
+    head.uri.host().is_none_or(is_local_host)
+        && head.headers.get_all(HOST).iter().all(|host| host.to_str().is_ok_and(is_local_host))
+}
+
+/// Whether `host` is an address or a name outside the public DNS. This prevents DNS rebinding.
+fn is_local_host(host: &str) -> bool {
     // The colons of an address of IPv6 stand in brackets.
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
@@ -98,17 +136,25 @@ fn challenge() -> Response {
 mod tests {
     use std::net::Ipv4Addr;
 
+    use http::HeaderMap;
+
     use super::*;
     use crate::Scheme;
 
     const FAR: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
+
+    fn head(headers: HeaderMap) -> Parts {
+        let mut head = http::Request::new(()).into_parts().0;
+        head.headers = headers;
+        head
+    }
 
     fn status(access: &Access, header: Option<&str>, peer: IpAddr) -> u16 {
         let mut headers = HeaderMap::new();
         if let Some(header) = header {
             headers.insert(AUTHORIZATION, HeaderValue::from_str(header).unwrap());
         }
-        access.refuse(&headers, peer).map_or(200, |refusal| refusal.status().as_u16())
+        access.refuse(&head(headers), peer).map_or(200, |refusal| refusal.status().as_u16())
     }
 
     #[test]
@@ -142,7 +188,7 @@ mod tests {
         assert_eq!(status(&access, Some("Bearer x"), here), 401);
         assert_eq!(status(&access, Some("B"), here), 401);
         assert_eq!(status(&Access::new("", "secret"), Some(&basic(":secret")), FAR), 200);
-        assert_eq!(status(&Access::new("admin", ""), Some(&basic("admin:")), FAR), 200);
+        assert_eq!(status(&Access::new("admin", ""), Some(&basic("admin:")), FAR), 403);
     }
 
     #[test]
@@ -151,7 +197,7 @@ mod tests {
         let here = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let is_refused = |name: &'static str, value: &'static str| {
             let headers = [(name.parse().unwrap(), HeaderValue::from_static(value))];
-            access.refuse(&headers.into_iter().collect(), here).is_some()
+            access.refuse(&head(headers.into_iter().collect()), here).is_some()
         };
         for name in ["forwarded", "via", "x-forwarded-for", "x-real-ip"] {
             assert!(is_refused(name, "10.0.0.1"), "{name}");

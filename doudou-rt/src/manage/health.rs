@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::html::Html;
 use super::json_response;
+use crate::config::hide_url_passwords;
 use crate::error::Chain;
 use crate::service::BoxFuture;
 use crate::{BoxError, Problem, Response};
@@ -210,7 +211,10 @@ impl Health {
         while let Some(end) = tasks.join_next_with_id().await {
             let (id, error) = match end {
                 Ok((id, error)) => (id, error),
-                Err(error) => (error.id(), Some("the check panicked".to_owned())),
+                Err(error) => {
+                    tracing::error!(error = error.to_string(), "a readiness check panicked");
+                    (error.id(), Some("the check panicked".to_owned()))
+                }
             };
             let place = ids.iter().position(|it| *it == id);
             if let Some(outcome) = place.and_then(|place| outcomes.get_mut(place)) {
@@ -245,7 +249,7 @@ async fn within(
     let Ok(result) = timeout(limit, run()).await else {
         return Some(format!("no answer within {limit:?}"));
     };
-    result.err().map(|error| Chain(&*error).to_string())
+    result.err().map(|error| hide_url_passwords(&Chain(&*error).to_string()))
 }
 
 impl Check {

@@ -2,6 +2,8 @@
 
 use std::fmt::{self, Display, Write as _};
 
+use crate::escape::needs_escape;
+
 /// HTML that can be sent as it is. Texts come in escaped, and by no other way.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Html(String);
@@ -127,20 +129,18 @@ struct Escape<'a, 'f>(&'a mut fmt::Formatter<'f>);
 
 impl fmt::Write for Escape<'_, '_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        let mut rest = text;
-        while let Some(at) = rest.find(['&', '<', '>', '"', '\'']) {
-            let (before, after) = rest.split_at(at);
-            self.0.write_str(before)?;
-            self.0.write_str(match after.as_bytes()[0] {
-                b'&' => "&amp;",
-                b'<' => "&lt;",
-                b'>' => "&gt;",
-                b'"' => "&quot;",
-                _ => "&#39;",
-            })?;
-            rest = &after[1..];
-        }
-        self.0.write_str(rest)
+        text.chars().try_for_each(|c| match c {
+            '&' => self.0.write_str("&amp;"),
+            '<' => self.0.write_str("&lt;"),
+            '>' => self.0.write_str("&gt;"),
+            '"' => self.0.write_str("&quot;"),
+            '\'' => self.0.write_str("&#39;"),
+            // CSS isolation is not enough: U+2069 and U+2029 end it, and tooltips have none.
+            _ if needs_escape(c) && !c.is_ascii_whitespace() => {
+                write!(self.0, "{}", c.escape_default())
+            }
+            _ => self.0.write_char(c),
+        })
     }
 }
 
@@ -171,5 +171,14 @@ mod tests {
             let piece = piece.to_string();
             assert!(piece.contains(ESCAPED) && !piece.contains("<b "), "{piece}");
         }
+    }
+
+    #[test]
+    fn a_name_cannot_reorder_the_text_after_it() {
+        for c in ('\u{2028}'..='\u{202e}').chain('\u{2066}'..='\u{2069}') {
+            let event = Html::words([Html::code(format_args!("two{c}")), Html::text("joined")]);
+            assert_eq!(event.to_string(), format!("<code>two{}</code> joined", c.escape_unicode()));
+        }
+        assert_eq!(Html::text("שלום\n").to_string(), "שלום\n");
     }
 }

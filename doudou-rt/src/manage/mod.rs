@@ -32,6 +32,7 @@ use http::header::{
     ALLOW, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION,
     REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS,
 };
+use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use node::Node;
 pub(crate) use node::{DOUDOU, RUST};
@@ -150,14 +151,9 @@ impl Manage {
     ///
     /// Everybody may ask for the health: a probe comes from elsewhere and knows no password. What
     /// was wrong is told only to those who may see the rest.
-    pub(crate) async fn answer(
-        &self,
-        method: &Method,
-        path: &str,
-        headers: &HeaderMap,
-        peer: IpAddr,
-    ) -> Response {
-        let refusal = self.access.refuse(headers, peer);
+    pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
+        let (method, path, headers) = (&head.method, head.uri.path(), &head.headers);
+        let refusal = self.access.refuse(&head, peer);
         let is_read = matches!(*method, Method::GET | Method::HEAD);
         let mut response = match (path.strip_prefix(PREFIX), refusal) {
             // A challenge here would be one for all paths beside it: a browser would send the

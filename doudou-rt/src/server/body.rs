@@ -172,6 +172,9 @@ impl Body for Incoming {
                     && let Some(bytes) = frame.data_ref()
                 {
                     tee.pass(bytes);
+                    if this.source.is_end_stream() {
+                        tee.inspect();
+                    }
                 }
                 match this.remaining.checked_sub(length) {
                     Some(remaining) => this.remaining = remaining,
@@ -184,6 +187,9 @@ impl Body for Incoming {
                 Poll::Ready(Some(Err(error)))
             }
             Poll::Ready(None) => {
+                if let Some(tee) = this.extra.as_ref().and_then(|extra| extra.tee.as_ref()) {
+                    tee.inspect();
+                }
                 this.ended = true;
                 Poll::Ready(None)
             }

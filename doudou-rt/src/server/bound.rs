@@ -58,6 +58,7 @@ impl<S> Bound<S> {
         options: Options,
         sockets: [Option<TcpListener>; 2],
     ) -> Result<Self, ServeError> {
+        config.check()?;
         services.check()?;
         let timeouts = services.timeouts()?;
         let Options { life, defaults, layered, hooks, mut checks, per_core, .. } = options;
@@ -166,8 +167,8 @@ impl<S> Bound<S> {
         }
         if self.manage().is_some_and(Manage::is_open) {
             tracing::warn!(
-                "{root}{} answers this machine only; set GDD_MANAGE_USER and GDD_MANAGE_PASS to open it \
-                 to others",
+                "{root}{} answers this machine only, but a proxy on this machine can open it to \
+                 everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS",
                 manage::PREFIX
             );
         }

@@ -1,7 +1,6 @@
 //! One connection: hyper around the service, and what every request meets on its way.
 
 use std::convert::Infallible;
-use std::fmt::Display;
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -28,7 +27,7 @@ use tokio::time::sleep;
 
 use super::activity::Activity;
 use super::entrance::Entrance;
-use super::panic::{Panic, catch_panic_now};
+use super::panic::catch_panic_now;
 use super::socket::Socket;
 use super::tls::Tls;
 use super::worker::Gate;
@@ -247,7 +246,6 @@ fn answer<S: Stack>(
         let connection = &in_flight.connection;
         let shared = &*connection.shared;
         let mut arrival = shared.front.arrive(&mut request, connection.peer);
-        let settle = Settle { method: &method, path: &path };
 
         let root = &shared.config.route_root_path;
         let refusal = framing::refusal(&request);
@@ -261,10 +259,10 @@ fn answer<S: Stack>(
         } else if let Some(manage) = &shared.manage
             && Manage::owns(request.uri().path())
         {
-            let path = request.uri().path();
             let peer = arrival.address().unwrap_or(connection.peer.ip());
+            let head = request.into_parts().0;
             // Boxed, so that the requests of the service don't carry its size.
-            let answer = Box::pin(manage.answer(&method, path, request.headers(), peer));
+            let answer = Box::pin(manage.answer(head, peer));
             outcome = Outcome::Ours(answer.await);
         } else if !shared.only_manage {
             let tee = arrival.tee(request.headers());
@@ -299,21 +297,27 @@ fn answer<S: Stack>(
                 }
                 poll.map_or_else(|panic| Poll::Ready(Err(panic)), |poll| poll.map(Ok))
             });
-            if let Err(failure) = settle.settle(end.await, &arrival.current) {
-                outcome = Outcome::Failed(failure);
+            let failure = match end.await {
+                Ok(Ok::<(), S::Error>(())) => None,
+                Ok(Err(error)) => Some(("a layer failed", error.into().to_string())),
+                Err(panic) => Some(("a handler panicked", panic.message().to_owned())),
+            };
+            if let Some((message, error)) = failure {
+                shared.front.log_failure(&arrival.current, &method, path.as_str(), message, &error);
+                let problem =
+                    Problem::new(500).with_detail("the service failed; its log has the cause");
+                outcome = Outcome::Failed(problem.into());
             }
         }
-
         let mut response = match outcome {
             Outcome::Service(response) => {
-                response.map(|body| Outgoing { body: Either::Left(body), watch: None, in_flight })
+                response.map(|body| Outgoing::new(Either::Left(body), in_flight))
             }
             Outcome::Ours(response) => {
-                response.map(|body| Outgoing { body: Either::Right(body), watch: None, in_flight })
+                response.map(|body| Outgoing::new(Either::Right(body), in_flight))
             }
             Outcome::Failed(failure) => {
-                let response = failure.into_response();
-                response.map(|body| Outgoing { body: Either::Right(body), watch: None, in_flight })
+                failure.into_response().map(|body| Outgoing::new(Either::Right(body), in_flight))
             }
         };
         let status = response.status();
@@ -327,12 +331,13 @@ fn answer<S: Stack>(
             response.body_mut().watch = arrival.watch(status, response.headers(), has_body);
         }
         let headers = response.headers_mut();
-        if let Some(id) = arrival.current.id
+        if let Some(id) = &arrival.current.id
             && !headers.keys().any(|name| *name == ID_NAME)
         {
             // As many headers as a map can hold aren't sent anyway.
-            let _ = headers.try_append(X_REQUEST_ID, id);
+            let _ = headers.try_append(X_REQUEST_ID, id.clone());
         }
+        response.body_mut().request = Some((arrival.current, method, path));
         Ok(response)
     }
 }
@@ -357,42 +362,6 @@ struct Path(Option<PathAndQuery>);
 impl Path {
     fn as_str(&self) -> &str {
         self.0.as_ref().map_or("", PathAndQuery::path)
-    }
-}
-
-/// Turns what isn't the service's own answer into one.
-struct Settle<'a> {
-    method: &'a Method,
-    path: &'a Path,
-}
-
-impl Settle<'_> {
-    #[inline]
-    fn settle<T, E: Into<BoxError>>(
-        &self,
-        done: Result<Result<T, E>, Panic>,
-        request: &Current,
-    ) -> Result<T, Rejection> {
-        match done {
-            Ok(Ok(value)) => Ok(value),
-            Ok(Err(error)) => Err(self.fail(request, "a layer failed", &error.into())),
-            Err(panic) => Err(self.fail(request, "a handler panicked", panic.message())),
-        }
-    }
-
-    /// Logs a failure, and answers 500 without its text.
-    #[cold]
-    fn fail(&self, request: &Current, what: &str, error: &(impl Display + ?Sized)) -> Rejection {
-        let Self { method, path } = self;
-        tracing::error!(
-            request_id = request.request_id(),
-            trace_id = request.trace_id(),
-            %method,
-            path = path.as_str(),
-            %error,
-            "{what}"
-        );
-        Problem::new(500).with_detail("the service failed; its log has the cause").into()
     }
 }
 
@@ -432,6 +401,8 @@ pin_project! {
         #[pin]
         body: Either<B, crate::Body>,
         watch: Option<Box<Watch>>,
+        // Identifies the request in the log if the body panics.
+        request: Option<(Current, Method, Path)>,
         in_flight: InFlight,
     }
 }
@@ -440,6 +411,21 @@ impl<B> Outgoing<B>
 where
     B: Body<Data = Bytes, Error: Into<BoxError>>,
 {
+    fn new(body: Either<B, crate::Body>, in_flight: InFlight) -> Self {
+        Self { body, watch: None, request: None, in_flight }
+    }
+
+    /// Logs a panic of the body and returns the error that aborts the response.
+    #[cold]
+    fn panicked(&self, error: &str) -> BoxError {
+        const MESSAGE: &str = "a response body panicked";
+        if let Some((current, method, path)) = &self.request {
+            let front = &self.in_flight.connection.shared.front;
+            front.log_failure(current, method, path.as_str(), MESSAGE, error);
+        }
+        MESSAGE.into()
+    }
+
     #[cold]
     fn poll_watched(
         self: Pin<&mut Self>,
@@ -480,11 +466,15 @@ where
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         // A part waits for the client until the next one is asked for.
         self.as_mut().project().in_flight.offer(false);
-        let frame = if self.watch.is_some() {
-            self.as_mut().poll_watched(context)
-        } else {
-            self.as_mut().project().body.poll_frame(context)
-        };
+        let frame = catch_panic_now(|| {
+            if self.watch.is_some() {
+                self.as_mut().poll_watched(context)
+            } else {
+                self.as_mut().project().body.poll_frame(context)
+            }
+        });
+        let frame =
+            frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
         self.project().in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
         frame
     }

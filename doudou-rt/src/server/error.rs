@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use crate::Route;
-use crate::config::ConfigError;
+use crate::config::{ConfigError, looks_like_a_key};
 use crate::registry::JoinError;
 
 /// Why a server couldn't start, or didn't end as it should.
@@ -141,12 +141,23 @@ pub enum TlsError {
         /// The file of the key.
         key: PathBuf,
     },
+    /// A variable contains a key or certificate instead of a file name. The value is not shown.
+    #[error("{variable} contains a key or certificate; it must be the name of a PEM file")]
+    NotAFileName {
+        /// Name of the variable.
+        variable: &'static str,
+    },
 }
 
 impl TlsError {
     /// Whether the settings ask for TLS.
     pub(super) fn check_both(cert: &Path, key: &Path) -> Result<bool, Self> {
         let (cert_name, key_name) = ("GDD_TLS_CERT", "GDD_TLS_KEY");
+        for (variable, file) in [(cert_name, cert), (key_name, key)] {
+            if looks_like_a_key(&file.to_string_lossy()) && !file.exists() {
+                return Err(Self::NotAFileName { variable });
+            }
+        }
         match (cert.as_os_str().is_empty(), key.as_os_str().is_empty()) {
             (true, true) => Ok(false),
             (false, false) => Ok(true),

@@ -9,6 +9,7 @@ use tokio::time::sleep;
 
 use super::{ServeError, cores};
 use crate::Config;
+use crate::config::unless_secret;
 
 /// How long accepting rests after an error of the system, such as too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
@@ -28,7 +29,7 @@ async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdList
         TcpListener::bind((host, port)).await
     };
     listener.and_then(TcpListener::into_std).map_err(|source| {
-        let host = if host.is_empty() { "all interfaces" } else { host };
+        let host = if host.is_empty() { "all interfaces" } else { unless_secret(host) };
         ServeError::Bind { address: format!("{host}, port {port}"), variable, source }
     })
 }

@@ -1,19 +1,24 @@
 //! Where log lines go.
 
-use std::env;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::sync::Arc;
+use std::{env, fmt};
 
-use tracing::Level;
+use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::Directive;
-use tracing_subscriber::fmt::writer::MakeWriterExt;
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
+use tracing_subscriber::fmt::writer::{BoxMakeWriter, MakeWriterExt};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::registry::LookupSpan;
 
 use super::ServeError;
 use crate::Config;
 use crate::config::LogFormat;
+use crate::escape::Escaping;
 
 /// The file in `GDD_LOG_PATH`.
 const FILE: &str = "app.log";
@@ -34,19 +39,22 @@ pub(super) fn init(config: &Config) -> Result<(), ServeError> {
             }
         }
     };
-    let builder = tracing_subscriber::fmt().with_env_filter(filter);
-    let is_json = config.log_format == LogFormat::Json;
-    // An error says that there is a subscriber already: it stays.
-    if config.log_path.as_os_str().is_empty() {
-        let builder = builder.with_ansi(io::stdout().is_terminal());
-        let _ = if is_json { builder.json().try_init() } else { builder.try_init() };
-        return Ok(());
-    }
-    let file = open(&config.log_path)?;
-    // A line is written once, for both: colours would stand in the file.
-    let builder = builder.with_ansi(false).with_writer(io::stdout.and(Arc::new(file)));
-    let done = if is_json { builder.json().try_init() } else { builder.try_init() };
-    if done.is_err() {
+    let has_file = !config.log_path.as_os_str().is_empty();
+    let writer = if has_file {
+        BoxMakeWriter::new(io::stdout.and(Arc::new(open(&config.log_path)?)))
+    } else {
+        BoxMakeWriter::new(io::stdout)
+    };
+    // Both outputs get the same bytes, and a file must not contain colours.
+    let colours = !has_file && io::stdout().is_terminal();
+    let builder =
+        tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(writer);
+    // This fails if the program has installed a subscriber, which then stays.
+    let installed = match config.log_format {
+        LogFormat::Text => builder.fmt_fields(EscapedFields).try_init(),
+        LogFormat::Json => builder.json().map_event_format(EscapedJson).try_init(),
+    };
+    if installed.is_err() && has_file {
         tracing::warn!("GDD_LOG_PATH has no effect: the program has set up its own logging");
     }
     Ok(())
@@ -60,4 +68,32 @@ fn open(folder: &Path) -> Result<File, ServeError> {
         OpenOptions::new().append(true).create(true).open(&file)
     };
     open().map_err(|source| ServeError::LogFile { file: file.clone(), source })
+}
+
+/// Formats the fields of events and spans as text, with control characters escaped.
+struct EscapedFields;
+
+impl<'w> FormatFields<'w> for EscapedFields {
+    fn format_fields<R: RecordFields>(&self, writer: Writer<'w>, fields: R) -> fmt::Result {
+        DefaultFields::new().format_fields(Writer::new(&mut Escaping::text(writer)), fields)
+    }
+}
+
+/// Wraps the JSON format, which by itself escapes only the control characters below U+0020.
+struct EscapedJson<F>(F);
+
+impl<S, N, F> FormatEvent<S, N> for EscapedJson<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+    F: FormatEvent<S, N>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        self.0.format_event(context, Writer::new(&mut Escaping::json_lines(writer)), event)
+    }
 }

@@ -400,6 +400,7 @@ impl<S: Stack> Server<S> {
         let unknown = if self.config.is_none() { config::unknown_variables() } else { Vec::new() };
         let config = self.take_config()?;
         logging::init(&config)?;
+        panic::install_hook();
         for variable in unknown {
             tracing::warn!("{variable}");
         }

@@ -1,10 +1,50 @@
 //! A panic in a handler ends its request, not the connection or the process.
 
 use std::any::Any;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::cell::Cell;
 use std::future::poll_fn;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::io::{self, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
 use std::pin::Pin;
+use std::sync::Once;
 use std::task::Poll;
+
+use crate::layer::Current;
+
+thread_local! {
+    /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.
+    static CATCHING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Installs a hook that logs the panics that the server does not catch, such as those of spawned
+/// tasks. The program's own hook still runs.
+pub(super) fn install_hook() {
+    static INSTALLED: Once = Once::new();
+    INSTALLED.call_once(|| {
+        let previous = take_hook();
+        // A second `take_hook` returns the default hook. If the comparison misses, the only effect
+        // is that the default hook prints the message unchanged.
+        let is_default = std::ptr::eq(&*previous, &*take_hook());
+        set_hook(Box::new(move |panic| {
+            let message = panic.payload_as_str().unwrap_or("no message");
+            let error = Current::get().loggable(message);
+            let location = panic.location().map(ToString::to_string).unwrap_or_default();
+            if !CATCHING.get() {
+                tracing::error!(location, %error, "a task or thread panicked");
+            }
+            if !is_default || error == message {
+                return previous(panic);
+            }
+            // Standard error usually ends up in the same log as standard output.
+            let _ = writeln!(io::stderr(), "panicked at {location}: {error}");
+            let backtrace = Backtrace::capture();
+            if backtrace.status() == BacktraceStatus::Captured {
+                let _ = writeln!(io::stderr(), "{backtrace}");
+            }
+        }));
+    });
+}
 
 /// Runs a future whose panic is a value.
 pub(super) async fn catch_panic<F: Future + ?Sized>(
@@ -19,13 +59,16 @@ pub(super) async fn catch_panic<F: Future + ?Sized>(
 
 /// Runs a function whose panic is a value.
 pub(super) fn catch_panic_now<T>(function: impl FnOnce() -> T) -> Result<T, Panic> {
+    let outer = CATCHING.replace(true);
     // After a panic nothing of it is used again, and what it shared with others is guarded by
     // their locks' poison.
-    catch_unwind(AssertUnwindSafe(function)).map_err(Panic)
+    let result = catch_unwind(AssertUnwindSafe(function)).map_err(Panic);
+    CATCHING.set(outer);
+    result
 }
 
 /// What a panic was thrown with.
-pub(super) struct Panic(Box<dyn Any + Send>);
+pub(super) struct Panic(pub(super) Box<dyn Any + Send>);
 
 impl Panic {
     /// The text of the panic, if it has one.

@@ -122,9 +122,15 @@ fn read<T>(
 ) -> Result<Vec<T>, TlsError> {
     let unreadable = |source| TlsError::Unreadable { variable, file: file.clone(), source };
     let pem = fs::read(file).map_err(unreadable)?;
+    // The parser's own messages quote lines of the file, which may hold the key.
+    let reason = |error| match error {
+        PemError::MissingSectionEnd { .. } => "a section has no `-----END` line",
+        PemError::IllegalSectionStart { .. } => "a `-----BEGIN` line is malformed",
+        _ => "a section cannot be decoded",
+    };
     items(&pem).map_err(|error| TlsError::Malformed {
         variable,
         file: file.clone(),
-        problem: format!("isn't well-formed PEM ({error})"),
+        problem: format!("isn't well-formed PEM ({})", reason(error)),
     })
 }

@@ -17,6 +17,7 @@ use super::activity::{Activity, Clock, Limits, Verdict};
 use super::connection::{self, Connection, Shared};
 use super::handle::{Stage, reached};
 use super::listen::{accept, accept_backlog};
+use super::panic::Panic;
 use super::ticks::Ticks;
 
 /// How long a stopping server leaves connections open that have no request, for one that may be
@@ -220,12 +221,9 @@ impl<S> Drop for Connections<S> {
     }
 }
 
-/// Logs a panic that ended a connection: one of a response's body, since those of handlers are
-/// answered.
+/// Logs a panic that ended a connection's task, for example in the destructor of a body.
 fn log_panic(end: Result<(), JoinError>) {
-    if let Err(error) = end
-        && error.is_panic()
-    {
-        tracing::error!("a connection was cut by a panic in a response's body");
+    if let Err(Ok(panic)) = end.map_err(JoinError::try_into_panic) {
+        tracing::error!(error = Panic(panic).message(), "a connection task panicked");
     }
 }

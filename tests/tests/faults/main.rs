@@ -12,6 +12,8 @@ mod frames;
 mod heads;
 mod http2;
 mod idle;
+mod logs;
+mod management;
 mod metrics;
 mod panics;
 mod process;

@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use crate::process::{MIB, Target};
+use crate::process::{MIB, Target, curl};
 use crate::wire::Wire;
 
 const PANIC: &str = "GET /panic HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -52,5 +52,17 @@ fn a_panic_within_a_body_cuts_its_connection_and_no_other() {
         assert!(bytes < 20 * 1024, "{bytes} bytes");
         assert!(other.ping());
     }
-    assert!(target.log().contains("cut by a panic in a response's body"));
+    assert_eq!(target.log().matches("panicked").count(), 100);
+}
+
+#[test]
+fn a_panic_within_a_body_is_logged_with_its_request() {
+    let mut target = Target::start(&[]);
+    for version in ["--http1.1", "--http2-prior-knowledge"] {
+        let id = format!("x-request-id: {version}");
+        curl(&[version, "-H", &id], &format!("http://{}/panic-late", target.address));
+        target.wait_for_log(&format!(
+            "request_id=\"{version}\" method=GET path=\"/panic-late\" error=the body gave up"
+        ));
+    }
 }

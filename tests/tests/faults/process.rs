@@ -27,6 +27,13 @@ impl Target {
 
     /// Starts it with a limit of open files, if one is given.
     pub(crate) fn start_with_files(files: Option<u64>, variables: &[(&str, &str)]) -> Self {
+        let mut program = Self::spawn(files, variables);
+        let address = program.wait_for_address();
+        Self { program, address }
+    }
+
+    /// Starts the server without waiting for it.
+    pub(crate) fn spawn(files: Option<u64>, variables: &[(&str, &str)]) -> Program {
         let path = std::env::var("PATH").unwrap_or_default();
         let usual = [
             ("PATH", &*path),
@@ -35,13 +42,11 @@ impl Target {
             ("GDD_BANNER", "off"),
             ("GDD_MANAGE_ENABLE", "on"),
         ];
-        let mut program = program::start(
+        program::start(
             limited(files, env!("CARGO_BIN_EXE_fault-target")).stdin(Stdio::null()),
             program::home(env!("CARGO_TARGET_TMPDIR"), "faults"),
             usual.into_iter().chain(variables.iter().copied()),
-        );
-        let address = program.wait_for_address();
-        Self { program, address }
+        )
     }
 
     /// The memory that it has now, in KiB.
@@ -116,4 +121,11 @@ pub(crate) fn limited(files: Option<u64>, program: &str) -> Command {
 pub(crate) fn most_files() -> u64 {
     let output = Command::new("sh").args(["-c", "ulimit -H -n"]).output().unwrap();
     String::from_utf8(output.stdout).unwrap().trim().parse().unwrap_or(u64::MAX)
+}
+
+/// Runs curl and returns the status of the response.
+pub(crate) fn curl(arguments: &[&str], url: &str) -> String {
+    let mut curl = Command::new("curl");
+    curl.args(["-q", "-s", "-m", "60", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}"]);
+    String::from_utf8(curl.args(arguments).arg(url).output().unwrap().stdout).unwrap()
 }

@@ -1,5 +1,7 @@
 //! What the tests of faults attack: the shop, and beside it a service that misbehaves.
 
+mod careless;
+
 use std::convert::Infallible;
 use std::io::Write;
 use std::iter::once;
@@ -130,7 +132,7 @@ impl http_body::Body for Zeros {
 async fn main() -> Result<(), ServeError> {
     let faults = Faults::default();
     let pings = Arc::clone(&faults.pings);
-    Server::new((ShopServer::new(Memory::new(), Door), faults)).run().await?;
+    Server::new((ShopServer::new(Memory::new(), Door), careless::Careless, faults)).run().await?;
     // Who reads it may be gone.
     let _ = writeln!(std::io::stdout(), "pings: {}", pings.load(Ordering::SeqCst));
     Ok(())

@@ -1,0 +1,137 @@
+//! The names and the values that are kept out of logs.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Mutex, PoisonError};
+
+use crate::{Route, Scheme};
+
+/// Placeholder for a secret.
+pub(super) const HIDDEN: &str = "***";
+
+/// Maximum number of spellings remembered per request, which bounds the search. A request with
+/// more has its texts hidden entirely.
+const MAX_VALUES: usize = 256;
+
+/// Values shorter than this many bytes are hidden only where they form a whole word.
+const SHORT: usize = 4;
+
+/// The names in `GDD_LOG_REDACT`, and those of the credentials that routes declare.
+pub(super) struct SecretNames(Vec<Vec<u8>>);
+
+impl SecretNames {
+    pub(super) fn new(configured: &[String], routes: &[&Route]) -> Self {
+        let declared = routes.iter().flat_map(|route| route.security).map(|scheme| match scheme {
+            Scheme::ApiKey { name, .. } => *name,
+            _ => "authorization",
+        });
+        let names =
+            configured.iter().map(String::as_str).chain(declared.map(|name| -> &str { name }));
+        let mut names: Vec<Vec<u8>> = names.map(|name| normalized(name).collect()).collect();
+        names.retain(|name| !name.is_empty());
+        names.sort_unstable();
+        names.dedup();
+        Self(names)
+    }
+
+    /// Whether `name`, or a part of a nested name like `user[password]`, is secret.
+    pub(super) fn contains(&self, name: &str) -> bool {
+        const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];
+        let is_listed = |name| self.0.iter().any(|it| normalized(name).eq(it.iter().copied()));
+        is_listed(name) || name.contains(NESTING) && name.split(NESTING).any(is_listed)
+    }
+}
+
+/// Ignores case, `-` and `_`, so that `access_token` also matches `accessToken`.
+fn normalized(name: &str) -> impl Iterator<Item = u8> {
+    name.bytes().filter(|byte| !b"-_".contains(byte)).map(|byte| byte.to_ascii_lowercase())
+}
+
+/// The secret values of one request and its response.
+#[derive(Default)]
+pub(super) struct SecretValues {
+    spellings: Mutex<Vec<String>>,
+    sensitive_body: AtomicBool,
+}
+
+impl SecretValues {
+    /// Remembers a value as it is, and as JSON and `Debug` quote it.
+    pub(super) fn insert(&self, value: &str) {
+        let mut spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
+        if value.is_empty()
+            || spellings.len() > MAX_VALUES
+            || spellings.iter().any(|it| it == value)
+        {
+            return;
+        }
+        spellings.push(value.to_owned());
+        if value.contains(|c: char| !c.is_ascii_graphic() || matches!(c, '"' | '\\')) {
+            let unquoted = |text: String| text[1..text.len() - 1].to_owned();
+            let json = |text: &str| unquoted(serde_json::Value::from(text).to_string());
+            let debug = unquoted(format!("{value:?}"));
+            spellings.extend([json(value), json(&debug), debug]);
+        }
+    }
+
+    /// Records that the request body has a secret, or a part that was not searched.
+    pub(super) fn mark_body_sensitive(&self) {
+        self.sensitive_body.store(true, Relaxed);
+    }
+
+    pub(super) fn body_is_sensitive(&self) -> bool {
+        self.sensitive_body.load(Relaxed)
+    }
+
+    /// Replaces every remembered value in `text`. A truncated text may also end inside a value.
+    pub(super) fn hide(&self, text: &str, is_truncated: bool) -> String {
+        let spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
+        if spellings.len() > MAX_VALUES {
+            return HIDDEN.to_owned();
+        }
+        // Values may overlap, so all are marked before any is replaced.
+        let mut hidden = vec![false; text.len()];
+        for value in spellings.iter() {
+            for (start, _) in text.match_indices(value.as_str()) {
+                let end = start + value.len();
+                let is_in_word = text[..start].ends_with(char::is_alphanumeric)
+                    || text[end..].starts_with(char::is_alphanumeric);
+                if value.len() >= SHORT || !is_in_word {
+                    hidden[start..end].fill(true);
+                }
+            }
+            let mut starts = text.len().saturating_sub(value.len())..text.len();
+            if is_truncated
+                && let Some(start) =
+                    starts.find(|at| value.as_bytes().starts_with(&text.as_bytes()[*at..]))
+            {
+                hidden[start..].fill(true);
+            }
+        }
+        let mut out = String::with_capacity(text.len());
+        for (at, c) in text.char_indices() {
+            if !hidden[at] {
+                out.push(c);
+            } else if at == 0 || !hidden[at - 1] {
+                out.push_str(HIDDEN);
+            }
+        }
+        out
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_hidden_when_quoted_overlapping_or_truncated() {
+        let values = SecretValues::default();
+        for value in ["abcd", "cdef", "42", "q\"é"] {
+            values.insert(value);
+        }
+        assert_eq!(values.hide(r#"xabcdefx 42 420 q\"é abc"#, false), "x***x *** 420 *** abc");
+        assert_eq!(values.hide("is abc", true), "is ***");
+        (0..MAX_VALUES).for_each(|number| values.insert(&number.to_string()));
+        assert_eq!(values.hide("anything", false), "***");
+    }
+}

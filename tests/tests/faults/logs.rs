@@ -1,0 +1,98 @@
+//! A caller can neither forge a log line nor get a secret logged.
+
+use crate::process::{Target, curl};
+
+const VERBOSE: [(&str, &str); 3] =
+    [("GDD_ACCESS_LOG", "on"), ("GDD_LOG_BODIES", "1"), ("GDD_LOG_LEVEL", "debug")];
+
+/// Stops the server and returns both of its outputs.
+fn outputs(mut target: Target) -> String {
+    target.signal("TERM");
+    target.wait();
+    target.log() + &target.output("stderr")
+}
+
+#[test]
+fn control_characters_are_escaped_in_every_field() {
+    for format in ["text", "json"] {
+        let target = Target::start(&[("GDD_LOG_FORMAT", format)]);
+        for how in ["error", "panic", "task", "log"] {
+            let text = format!("{how}\nforged\r\u{1b}[31m\u{85}\u{2028}\u{202e}");
+            curl(&["--data-binary", &text], &format!("http://{}/repeat/{how}/x", target.address));
+            assert_eq!(
+                target.log().lines().filter(|line| line.contains(&format!("{how}\\"))).count(),
+                1,
+                "{how}"
+            );
+        }
+        let log = outputs(target);
+        assert!(log.contains(r"\nforged\r\u{1b}[31m") && !log.contains("\nforged"), "{log}");
+        assert!(!log.contains(['\r', '\u{1b}', '\u{85}', '\u{2028}', '\u{202e}']), "{log:?}");
+        for line in log.lines().filter(|line| line.starts_with('{')) {
+            serde_json::from_str::<serde_json::Value>(line).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_secret_is_hidden_wherever_it_comes_from_and_wherever_it_is_quoted() {
+    const JSON: &str = "content-type: application/json";
+    let target = Target::start(&VERBOSE);
+    let cases = [
+        ("s3cret", JSON, ""),
+        ("x?token=s3cret", JSON, ""),
+        ("x?access_token=s3cret", JSON, ""),
+        ("x?sig=s3cret", JSON, ""),
+        ("x?user%5Bpassword%5D=s3cret", JSON, ""),
+        ("x?next=%2F%3Ftoken%3Ds3cret", JSON, ""),
+        ("x", "x-service-key: s3cret", ""),
+        ("x", "authorization: Bearer s3cret", ""),
+        ("x", "authorization: Basic YTpzM2NyZXQ=", "s3cret"),
+        ("x", "cookie: a=b; sid=s3cret", ""),
+        ("x", "referer: /login?token=s3cret", ""),
+        ("x", JSON, r#"{"password":1903181512345}"#),
+        ("x", JSON, r#"{"refreshToken":["s3cret"],"again":"s3cret"}"#),
+        ("x", JSON, r#"{"url":"mysql://root:s3cret@db/shop"}"#),
+        ("x", "transfer-encoding: chunked", "password=s3cret"),
+        ("x", "accept: */*", r#"{"password":"s3cret"}"#),
+        ("x", "content-type: text/plain", "password=s3cret"),
+    ];
+    for (path, header, body) in cases {
+        for (how, status) in [("problem", "400"), ("error", "500"), ("panic", "500")] {
+            let url = format!("http://{}/repeat/{how}/{path}", target.address);
+            assert_eq!(curl(&["-H", header, "-d", body], &url), status);
+        }
+    }
+    // The server does not search these bodies.
+    let late = format!(r#"{}{{"password":"s3cret"}}"#, " ".repeat(5000));
+    for arguments in [["-F", "password=s3cret"], ["-d", &late]] {
+        curl(&arguments, &format!("http://{}/repeat/problem/x", target.address));
+    }
+    let log = outputs(target);
+    assert_eq!(log.matches("the body of a response").count(), 3 * cases.len() + 2);
+    let leaks: Vec<_> =
+        log.lines().filter(|it| it.contains("s3cret") || it.contains("1903181512345")).collect();
+    assert!(leaks.is_empty(), "{leaks:#?}");
+}
+
+#[test]
+fn declared_credentials_are_hidden_whatever_the_list_says() {
+    let target = Target::start(&[&VERBOSE[..], &[("GDD_LOG_REDACT", "pin")]].concat());
+    let headers =
+        ["-H", "authorization: Bearer s3cret1", "-H", "cookie: a=shown; sid=s3cret2", "-d", ""];
+    curl(&headers, &format!("http://{}/repeat/problem/x?sig=s3cret3", target.address));
+    let log = outputs(target);
+    assert!(log.contains("a=shown; sid=***") && !log.contains("s3cret"), "{log}");
+}
+
+#[test]
+fn a_failed_start_shows_no_pasted_key() {
+    let key = "-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----";
+    for name in ["GDD_TLS_KEY", "GDD_TLS_CERT"] {
+        let mut program =
+            Target::spawn(None, &[("GDD_TLS_KEY", "a"), ("GDD_TLS_CERT", "b"), (name, key)]);
+        assert_eq!(program.exit_code(), Some(1));
+        let error = program.output("stderr");
+        assert!(error.contains(&format!("{name} contains a key")) && !error.contains("s3cret"));
+    }
+}

@@ -263,27 +263,11 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
 pub(crate) fn limit(attribute: &Attribute) -> Result<u64, Finding> {
     let number = attribute.parse_args::<LitInt>().and_then(|number| number.base10_parse::<u64>());
     let text = attribute.parse_args::<LitStr>().map(|text| text.value());
-    let bytes = number.ok().or_else(|| size(&text.ok()?));
+    let bytes = number.ok().or_else(|| doudou_text::parse_size(&text.ok()?));
     bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
         Finding::over(attribute, "`#[limit]` takes a number of bytes", "")
             .with_help("write `#[limit(\"10MiB\")]`; the units are B, KiB, MiB, GiB, kB, MB and GB")
     })
-}
-
-fn size(text: &str) -> Option<u64> {
-    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let unit: u64 = match unit.trim() {
-        "" | "B" => 1,
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        "kB" | "KB" => 1_000,
-        "MB" => 1_000_000,
-        "GB" => 1_000_000_000,
-        _ => return None,
-    };
-    number.parse::<u64>().ok()?.checked_mul(unit)
 }
 
 #[cfg(test)]
@@ -350,6 +334,8 @@ mod tests {
 
     #[test]
     fn limits_have_units() {
+        let size = |text: &str| limit(&syn::parse_quote!(#[limit(#text)])).ok();
+        assert_eq!(size("10mib"), Some(10 << 20));
         assert_eq!(size("10MiB"), Some(10 << 20));
         assert_eq!(size("3 kB"), Some(3_000));
         assert_eq!(size("7"), Some(7));

@@ -586,7 +586,7 @@ mod tests {
             ("GDD_MEM_UDP_BUFFER", "1KiB"),
             ("GDD_MEM_UDP_BUFFER", "64KiB"),
             ("GDD_MEM_JOIN_WAIT", "-1"),
-            ("GDD_MEM_DRAIN", "1 s"),
+            ("GDD_MEM_DRAIN", "1 x"),
             ("GDD_MEM_MAX_MEMBERS", "0"),
             ("GDD_MEM_ON_CONFLICT", "fight"),
             ("GDD_MEM_CLUSTER", &"x".repeat(256)),

@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 use std::str::FromStr;
 
+use ipnet::Ipv6Net;
+
 /// An address, or all addresses that begin alike: `10.0.0.0/8` (RFC 4632), `2001:db8::/32`.
 ///
 /// ```
@@ -16,23 +18,20 @@ use std::str::FromStr;
 /// # Ok::<(), doudou_rt::config::NetworkError>(())
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Network {
-    /// As IPv6 has it, where an IPv4 address is one of `::ffff:0:0/96`.
-    address: Ipv6Addr,
-    /// How many bits count.
-    prefix: u32,
-}
+pub struct Network(
+    /// IPv4 networks are stored within `::ffff:0:0/96`, so that mapped addresses match them.
+    Ipv6Net,
+);
 
 /// The bits in front of an IPv4 address within IPv6.
-const MAPPED: u32 = 96;
+const MAPPED: u8 = 96;
 
 impl Network {
     /// Whether an address belongs to the network. An IPv4 address within IPv6 is the same as
     /// without.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
-        let differ = wide(address).to_bits() ^ self.address.to_bits();
-        differ.leading_zeros() >= self.prefix
+        self.0.contains(&wide(address))
     }
 }
 
@@ -54,31 +53,25 @@ impl FromStr for Network {
             None => (text, None),
         };
         let address: IpAddr = address.parse().map_err(|_| wrong())?;
-        let bits = if address.is_ipv4() { 32 } else { 128 };
+        let offset = if address.is_ipv4() { MAPPED } else { 0 };
         let prefix = match prefix {
-            Some(prefix) => prefix.parse().map_err(|_| wrong())?,
-            None => bits,
+            Some(prefix) => prefix.parse::<u8>().map_err(|_| wrong())?.saturating_add(offset),
+            None => 128,
         };
-        if prefix > bits {
-            return Err(wrong());
-        }
-        let before = if address.is_ipv4() { MAPPED } else { 0 };
-        Ok(Self { address: wide(address), prefix: before + prefix })
+        Ipv6Net::new(wide(address), prefix).map(Self).map_err(|_| wrong())
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.address.to_ipv4_mapped() {
-            Some(address) if self.prefix >= MAPPED => {
-                write!(f, "{address}/{}", self.prefix - MAPPED)
-            }
-            _ => write!(f, "{}/{}", self.address, self.prefix),
+        match (self.0.addr().to_ipv4_mapped(), self.0.prefix_len().checked_sub(MAPPED)) {
+            (Some(address), Some(prefix)) => write!(f, "{address}/{prefix}"),
+            _ => write!(f, "{}", self.0),
         }
     }
 }
 
-/// Why a text isn't a [`Network`].
+/// The error returned when parsing a [`Network`] fails.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the network is `{text}`, but must be an address, or a network like `10.0.0.0/8`")]
 pub struct NetworkError {

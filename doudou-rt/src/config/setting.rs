@@ -187,9 +187,8 @@ impl<T: Show> Show for Option<T> {
 /// A size.
 impl Show for u64 {
     fn show(&self) -> Option<String> {
-        let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-        let unit = units.iter().find(|(size, _)| *self >= *size && self.is_multiple_of(*size));
-        Some(unit.map_or_else(|| self.to_string(), |(size, unit)| format!("{}{unit}", self / size)))
+        let (count, unit) = doudou_text::binary_unit(*self).unwrap_or((*self, ""));
+        Some(format!("{count}{unit}"))
     }
 }
 

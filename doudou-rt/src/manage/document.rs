@@ -4,13 +4,14 @@ use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
+use doudou_text::yaml;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use super::{with_type, yaml};
+use super::with_type;
 use crate::config::RootPath;
 use crate::{Description, Problem, Response};
 
@@ -194,5 +195,21 @@ mod tests {
         for none in [None, Some("{}"), Some("not a document"), Some(r#"{"info":{"version":1}}"#)] {
             assert_eq!(version(none), "", "{none:?}");
         }
+    }
+
+    #[test]
+    fn it_is_the_yaml_that_the_build_script_writes() {
+        let as_yaml = |json: &str| yaml::from_json(json.as_bytes()).unwrap();
+        let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/cases");
+        let mut count = 0;
+        for case in fs::read_dir(cases).unwrap() {
+            let case = case.unwrap().path();
+            let json = fs::read_to_string(case.join("openapi.json"));
+            let expected = fs::read_to_string(case.join("openapi.yaml"));
+            let (Ok(json), Ok(expected)) = (json, expected) else { continue };
+            assert_eq!(as_yaml(&json), expected, "{}", case.display());
+            count += 1;
+        }
+        assert!(count > 0, "no case has a document in both forms");
     }
 }

@@ -15,7 +15,6 @@ mod routes;
 mod settings;
 mod swagger;
 mod times;
-mod yaml;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

@@ -36,22 +36,13 @@ const LAST: u64 = 253_402_300_799;
 
 impl fmt::Display for Utc {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = seconds(self.0).min(LAST);
-        let (days, time) = (seconds / 86_400, seconds % 86_400);
-        // In a calendar whose years begin in March the leap day is the last of its year.
-        let days = days + 719_468;
-        let (era, day) = (days / 146_097, days % 146_097);
-        let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
-        let day = day - (365 * year + year / 4 - year / 100);
-        let month = (5 * day + 2) / 153;
-        let day = day - (153 * month + 2) / 5 + 1;
-        let (year, month) = match month {
-            0..10 => (era * 400 + year, month + 3),
-            _ => (era * 400 + year + 1, month - 9),
-        };
-        let (hours, minutes, seconds) = (time / 3_600, time / 60 % 60, time % 60);
-        let (between, end) = if f.alternate() { ("T", "Z") } else { (" ", "") };
-        write!(f, "{year:04}-{month:02}-{day:02}{between}{hours:02}:{minutes:02}:{seconds:02}{end}")
+        let time = UNIX_EPOCH + Duration::from_secs(seconds(self.0).min(LAST));
+        let text = humantime::format_rfc3339_seconds(time).to_string();
+        if f.alternate() {
+            f.write_str(&text)
+        } else {
+            f.write_str(&text.trim_end_matches('Z').replace('T', " "))
+        }
     }
 }
 

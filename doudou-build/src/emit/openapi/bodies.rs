@@ -94,10 +94,6 @@ fn with_limit(param: &Param) -> String {
 }
 
 fn amount(bytes: u64) -> String {
-    let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
-    let unit = units.into_iter().find(|(_, shift)| bytes.trailing_zeros() >= *shift);
-    unit.map_or_else(
-        || format!("{bytes} bytes"),
-        |(unit, shift)| format!("{} {unit}", bytes >> shift),
-    )
+    let (count, unit) = doudou_text::binary_unit(bytes).unwrap_or((bytes, "bytes"));
+    format!("{count} {unit}")
 }

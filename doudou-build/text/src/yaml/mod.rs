@@ -1,34 +1,59 @@
-//! A document as YAML, which is made from its JSON: block style, the members in their order, and
-//! quotes around what a reader of YAML 1.1 (<https://yaml.org/spec/1.1/>) or of the core schema of
-//! YAML 1.2 (<https://yaml.org/spec/1.2.2/>) could take for something else.
+//! Writes JSON documents as block-style YAML, keeping the order of members.
 //!
-//! The build script writes its YAML in the same way: both give the same bytes for one document.
+//! This is not a library's writer because a string must be quoted whenever a parser of either
+//! [YAML 1.1](https://yaml.org/spec/1.1/) or [1.2](https://yaml.org/spec/1.2.2/) could misread it.
 
 use std::fmt::{self, Write as _};
 
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_core::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
 /// Longer keys must be announced by a `?`; the limit is 1024 characters, quotes and all.
 const LONGEST_KEY: usize = 200;
 
-/// Words that are a value of their own for some reader, whatever their case.
+/// Words that some parser reads as a non-string, in any case.
 const WORDS: [&str; 12] =
     ["null", "true", "false", "yes", "no", "on", "off", "y", "n", "~", "=", "<<"];
 
-/// A text of JSON as YAML, with a line break at its end.
-pub(super) fn from_json(json: &[u8]) -> serde_json::Result<String> {
-    let node = serde_json::from_slice(json)?;
-    let mut out = String::new();
-    push(&mut out, &node, 0, Position::Line);
-    Ok(out)
+/// Converts JSON to YAML that ends with a line break.
+///
+/// # Errors
+///
+/// Fails if `json` is not valid JSON.
+pub fn from_json(json: &[u8]) -> serde_json::Result<String> {
+    Ok(serde_json::from_slice::<Node>(json)?.to_yaml())
 }
 
-/// JSON whose objects keep the order of their members.
-enum Node {
+/// A JSON value whose objects keep the order of their members.
+#[derive(Debug)]
+pub enum Node {
+    /// Null, a boolean, a number or a string.
     Scalar(Value),
+    /// An array.
     List(Vec<Self>),
+    /// An object.
     Object(Vec<(String, Self)>),
+}
+
+impl Node {
+    /// Returns the value as YAML that ends with a line break.
+    pub fn to_yaml(&self) -> String {
+        let mut out = String::new();
+        push(&mut out, self, 0, Position::Line);
+        out
+    }
+}
+
+impl From<Value> for Node {
+    fn from(value: Value) -> Self {
+        match value {
+            Value::Array(items) => Self::List(items.into_iter().map(Self::from).collect()),
+            Value::Object(members) => Self::Object(
+                members.into_iter().map(|(name, value)| (name, value.into())).collect(),
+            ),
+            scalar => Self::Scalar(scalar),
+        }
+    }
 }
 
 impl<'de> Deserialize<'de> for Node {
@@ -87,7 +112,7 @@ impl<'de> Deserialize<'de> for Node {
     }
 }
 
-/// What stands before a piece.
+/// The syntax that precedes a node.
 #[derive(Clone, Copy, PartialEq)]
 enum Position {
     /// The indentation of a line of its own.
@@ -175,7 +200,7 @@ fn push_scalar(out: &mut String, value: &Value, indent: usize) {
     }
 }
 
-/// Whether a text of several lines can stand as a block.
+/// Whether a multi-line string can be written as a block scalar.
 fn is_block(text: &str) -> bool {
     let first = text.lines().next().unwrap_or_default();
     text.contains('\n')
@@ -211,7 +236,7 @@ fn line(text: &str) -> String {
     quoted + "\""
 }
 
-/// What both versions let stand in a line as it is. A tab they do too, but not everywhere.
+/// Whether both YAML versions allow the character unescaped anywhere in a line.
 fn is_printable(c: char) -> bool {
     matches!(c,
         ' '..='~'
@@ -224,7 +249,7 @@ fn is_printable(c: char) -> bool {
         | '\u{10000}'..='\u{10FFFF}')
 }
 
-/// Whether a printable text means itself without quotes.
+/// Whether a printable string can be written without quotes.
 fn is_plain(text: &str) -> bool {
     let Some(first) = text.chars().next() else { return false };
     !"-?:,[]{}#&*!|>'\"%@` ".contains(first)
@@ -236,8 +261,7 @@ fn is_plain(text: &str) -> bool {
         && !is_number_like(text)
 }
 
-/// Whether a reader could see a number, a date, a time or an angle of sixty parts. No more than
-/// that begins so and consists of such characters.
+/// Whether a parser could read the text as a number, a timestamp or a sexagesimal value.
 fn is_number_like(text: &str) -> bool {
     let bare = text.trim_start_matches(['+', '-']).to_ascii_lowercase();
     let consists_of =
@@ -253,7 +277,7 @@ fn is_number_like(text: &str) -> bool {
     }
 }
 
-/// A number that YAML 1.1 takes for one too: with a point and a sign before its exponent.
+/// Adds the decimal point and the exponent sign that YAML 1.1 requires.
 fn number_text(number: &str) -> String {
     let Some((digits, exponent)) = number.split_once(['e', 'E']) else { return number.to_owned() };
     let point = if digits.contains('.') { "" } else { ".0" };
@@ -262,40 +286,4 @@ fn number_text(number: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::path::Path;
-
-    use super::*;
-
-    fn yaml(json: &str) -> String {
-        from_json(json.as_bytes()).unwrap()
-    }
-
-    #[test]
-    fn members_stay_in_their_order_and_texts_are_quoted_where_they_must_be() {
-        let json = r#"{"openapi":"3.0.3","z":1e300,"a":[{"k":"a: b","b":null},[],{}],"t":"x\n y\u2028",
-            "m":"One.\n\n  Two","no":[-1,18446744073709551615,1.5,true]}"#;
-        let expected = "openapi: '3.0.3'\nz: 1.0e+300\na:\n  - k: 'a: b'\n    b: null\n  - []\n  - {}\n\
-                        t: \"x\\n y\\u2028\"\nm: |-\n  One.\n\n    Two\n'no':\n  - -1\n  \
-                        - 18446744073709551615\n  - 1.5\n  - true\n";
-        assert_eq!(yaml(json), expected);
-        assert!(from_json(b"{").is_err());
-    }
-
-    /// The documents that the build script has written in both forms.
-    #[test]
-    fn it_is_the_yaml_that_the_build_script_writes() {
-        let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/cases");
-        let mut count = 0;
-        for case in fs::read_dir(cases).unwrap() {
-            let case = case.unwrap().path();
-            let json = fs::read_to_string(case.join("openapi.json"));
-            let expected = fs::read_to_string(case.join("openapi.yaml"));
-            let (Ok(json), Ok(expected)) = (json, expected) else { continue };
-            assert_eq!(yaml(&json), expected, "{}", case.display());
-            count += 1;
-        }
-        assert!(count > 0, "no case has a document in both forms");
-    }
-}
+mod tests;

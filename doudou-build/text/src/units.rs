@@ -1,0 +1,84 @@
+//! Durations and sizes in settings, attributes and annotations.
+
+use std::time::Duration;
+
+/// Parses a duration like `500ms`, `1.5s` or `1m30s`. A whole number without a unit is seconds.
+///
+/// Returns `None` for any other text and on overflow.
+pub fn parse_duration(text: &str) -> Option<Duration> {
+    match text.parse() {
+        Ok(seconds) => Some(Duration::from_secs(seconds)),
+        // humantime reads `5M` as five months, which is an easy typo for five minutes.
+        Err(_) if text.contains('M') => None,
+        Err(_) => humantime::parse_duration(text).ok(),
+    }
+}
+
+/// Parses a whole number with an optional unit (B, KiB, MiB, GiB, kB, MB or GB, in any case).
+///
+/// Returns the number of bytes, or `None` for any other text and on overflow.
+// A table of seven units does not justify another dependency of every build script.
+pub fn parse_size(text: &str) -> Option<u64> {
+    let (number, unit) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let bytes = match unit.trim().to_ascii_lowercase().as_str() {
+        "" | "b" => 1,
+        "kib" => 1 << 10,
+        "mib" => 1 << 20,
+        "gib" => 1 << 30,
+        "kb" => 1_000,
+        "mb" => 1_000_000,
+        "gb" => 1_000_000_000,
+        _ => return None,
+    };
+    number.parse::<u64>().ok()?.checked_mul(bytes)
+}
+
+/// Expresses `bytes` in the largest of GiB, MiB and KiB that gives a whole number above zero.
+pub fn binary_unit(bytes: u64) -> Option<(u64, &'static str)> {
+    let mut units = [(30, "GiB"), (20, "MiB"), (10, "KiB")].into_iter();
+    let (shift, unit) = units.find(|(shift, _)| bytes > 0 && bytes.trailing_zeros() >= *shift)?;
+    Some((bytes >> shift, unit))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_have_units_or_are_seconds() {
+        for (text, millis) in [
+            ("0", 0),
+            ("0s", 0),
+            ("+20", 20_000),
+            ("015s", 15_000),
+            ("500ms500ms", 1_000),
+            ("30s1h1m", 3_690_000),
+            ("1.5s", 1_500),
+            ("2 min", 120_000),
+            ("1d", 86_400_000),
+        ] {
+            assert_eq!(parse_duration(text), Some(Duration::from_millis(millis)), "{text}");
+        }
+        for wrong in ["", "s", "-1s", "15x", "1s2", "5M", "99999999999999999999s"] {
+            assert_eq!(parse_duration(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn sizes_have_units_or_are_bytes() {
+        for (text, bytes) in [
+            ("42", 42),
+            ("7B", 7),
+            ("10mib", 10 << 20),
+            ("512 KiB ", 512 << 10),
+            ("3KB", 3_000),
+            ("1gb", 1_000_000_000),
+        ] {
+            assert_eq!(parse_size(text), Some(bytes), "{text}");
+        }
+        for wrong in ["", "MiB", "-1", "1.5MiB", "1 apple", "99999999999GiB"] {
+            assert_eq!(parse_size(wrong), None, "{wrong}");
+        }
+    }
+}

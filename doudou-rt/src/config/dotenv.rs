@@ -37,8 +37,9 @@ pub(super) fn look_up(name: &str, files: &Variables) -> Option<String> {
 /// Reads the `.env` files of the working directory, or else of its parent; none is fine.
 pub(super) fn load() -> Result<Variables, ConfigError> {
     let profile = env::var(PROFILE).ok();
-    for directory in ["", ".."] {
-        if let Some(variables) = of_directory(Path::new(directory), profile.as_deref())? {
+    let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    for directory in [Some(PathBuf::new()), package, Some("..".into())].into_iter().flatten() {
+        if let Some(variables) = of_directory(&directory, profile.as_deref())? {
             return Ok(variables);
         }
     }

@@ -43,166 +43,190 @@ use crate::registry::OnConflict;
 /// for nobody.
 #[derive(Clone, PartialEq)]
 pub struct Config {
-    /// `GDD_ENV`: the profile, which chooses among the `.env` files. Default: empty.
+    /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
+    /// Default: unset.
     pub env: String,
-    /// `GDD_MODE`: whether the service joins a cluster. Default: mono.
+    /// `GDD_MODE`: `mono` runs standalone, `micro` joins a cluster. Default: `mono`.
     pub mode: Mode,
-    /// `GDD_SERVICE_NAME`: the name of the service in its cluster. Default: empty.
+    /// `GDD_SERVICE_NAME`: service name advertised to the cluster; empty uses the names of the
+    /// served traits. Default: unset.
     pub service_name: String,
-    /// `GDD_BANNER`: whether the start shows the banner. Default: true.
+    /// `GDD_BANNER`: prints a banner at startup (on by default, unlike go-doudou). Default: `on`.
     pub banner: bool,
-    /// `GDD_BANNER_TEXT`: the text that the banner draws. Default: `doudou`.
+    /// `GDD_BANNER_TEXT`: text of the banner. Default: `doudou`.
     pub banner_text: String,
-    /// `GDD_LOG_LEVEL`: the least severe level that is logged. Default: info. `RUST_LOG` wins.
+    /// `GDD_LOG_LEVEL`: minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG`
+    /// overrides it. Default: `info`.
     pub log_level: Level,
-    /// `GDD_LOG_FORMAT`: what a log line looks like. Default: text.
+    /// `GDD_LOG_FORMAT`: format of log lines. Default: `text`.
     pub log_format: LogFormat,
-    /// `GDD_LOG_PATH`: the folder of a file `app.log`, to which all is logged too. Default: empty,
-    /// no file.
+    /// `GDD_LOG_PATH`: directory for `app.log`, a copy of the log; created if missing; empty writes
+    /// no file. Default: unset.
     pub log_path: PathBuf,
-    /// `GDD_LOG_REDACT`: names of headers, query parameters, fields of forms and members of JSON
-    /// whose values aren't logged. Default: those that usually hold secrets.
+    /// `GDD_LOG_REDACT`: names of headers, parameters and body fields whose values are hidden in
+    /// logs; credentials declared with `#[security]` are always hidden. Default: common names such
+    /// as `authorization` and `password`.
     pub log_redact: Vec<String>,
-    /// `GDD_LOG_BODIES`: the share of requests, from 0 to 1, whose bodies are logged. Default: 0.
+    /// `GDD_LOG_BODIES`: fraction of requests whose bodies are logged at level debug, up to 4 KiB
+    /// each. Default: `0`.
     pub log_bodies: f64,
-    /// `GDD_ACCESS_LOG`: whether every request is logged. Default: false.
+    /// `GDD_ACCESS_LOG`: logs one line per request at level info, with route, status, duration and
+    /// size. Default: `off`.
     pub access_log: bool,
-    /// `GDD_HOST`: the address or name to listen on. Default: empty, all interfaces.
+    /// `GDD_HOST`: address to listen on; empty means all interfaces. Default: unset.
     pub host: String,
-    /// `GDD_PORT`: the port to listen on; 0 takes a free one. Default: 6060.
+    /// `GDD_PORT`: port to listen on; 0 or an empty value picks a free port and logs it. Default:
+    /// `6060`.
     pub port: u16,
-    /// `GDD_ROUTE_ROOT_PATH`: where all paths of the server begin. Default: empty.
+    /// `GDD_ROUTE_ROOT_PATH`: prefix of all paths, including `/go-doudou/`; with `/api`, the route
+    /// `/users` is served at `/api/users`. Default: unset.
     pub route_root_path: RootPath,
-    /// `GDD_TRUSTED_PROXIES`: the proxies whose word about a request's origin counts. Default: none.
+    /// `GDD_TRUSTED_PROXIES`: proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted.
+    /// Default: unset.
     pub trusted_proxies: Vec<Network>,
-    /// `GDD_TLS_CERT`: the file of the certificate chain (PEM). Default: empty, no TLS.
+    /// `GDD_TLS_CERT`: PEM file with the certificate chain; enables HTTPS together with
+    /// `GDD_TLS_KEY`; SIGHUP reloads both. Default: unset.
     pub tls_cert: PathBuf,
-    /// `GDD_TLS_KEY`: the file of the private key (PEM). Default: empty, no TLS.
+    /// `GDD_TLS_KEY`: PEM file with the private key of the first certificate. Default: unset.
     pub tls_key: PathBuf,
-    /// `GDD_READY_TIMEOUT`: how long a check of `/go-doudou/health/ready` may take. Default: 900 ms.
+    /// `GDD_READY_TIMEOUT`: timeout of each readiness check; the default is below the 1 s probe
+    /// timeout of Kubernetes. Default: `900ms`.
     pub ready_timeout: Duration,
-    /// `GDD_SHUTDOWN_DELAY`: how long a stopping server still accepts connections, so that load
-    /// balancers notice that it isn't ready. Default: 0.
+    /// `GDD_SHUTDOWN_DELAY`: time during which a stopping server fails readiness but still accepts
+    /// connections. Default: `0s`.
     pub shutdown_delay: Duration,
-    /// `GDD_GRACE_TIMEOUT`: how long a stopping server waits for its connections. Default: 15 s.
+    /// `GDD_GRACE_TIMEOUT`: maximum time for open requests and shutdown hooks to finish; 0 does not
+    /// wait. Default: `15s`.
     pub grace_timeout: Duration,
-    /// `GDD_READ_TIMEOUT`: how long the head of a request may take, and then how long its body
-    /// may. Default: 15 s.
+    /// `GDD_READ_TIMEOUT`: timeout for reading a request head, and separately for its body; 0
+    /// disables it. Default: `15s`.
     pub read_timeout: Duration,
-    /// `GDD_WRITE_TIMEOUT`: how long a client may take nothing of its response. Default: 15 s.
+    /// `GDD_WRITE_TIMEOUT`: maximum time in which a client reads nothing of a response; 0 disables
+    /// it. Default: `15s`.
     pub write_timeout: Duration,
-    /// `GDD_IDLE_TIMEOUT`: how long a connection may wait for its next request. Default: 60 s.
+    /// `GDD_IDLE_TIMEOUT`: maximum idle time before a connection is closed; 0 disables it. Default:
+    /// `60s`.
     pub idle_timeout: Duration,
-    /// `GDD_BODY_LIMIT`: the largest request body, in bytes. Default: 10 MiB.
+    /// `GDD_BODY_LIMIT`: maximum size of a request body, in bytes. Default: `10MiB`.
     pub body_limit: u64,
-    /// `GDD_HEADER_LIMIT`: the largest head of a request, in bytes. Default: 64 KiB.
+    /// `GDD_HEADER_LIMIT`: maximum size of a request head, in bytes. Default: `64KiB`.
     pub header_limit: u64,
-    /// `GDD_MAX_CONNECTIONS`: how many connections may be open at once; 0 is no limit. Default: 0.
+    /// `GDD_MAX_CONNECTIONS`: maximum number of open connections; further ones wait in the backlog;
+    /// 0 is unlimited. Default: `0`.
     pub max_connections: u32,
-    /// `GDD_MANAGE_ENABLE`: whether `/go-doudou/` is served. Default: false.
+    /// `GDD_MANAGE_ENABLE`: serves the management pages, metrics and health checks under
+    /// `/go-doudou/`. Default: `off`.
     pub manage_enable: bool,
-    /// `GDD_MANAGE_USER`: the user name for `/go-doudou/`. Default: empty.
+    /// `GDD_MANAGE_USER`: user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`. Default: unset.
     pub manage_user: String,
-    /// `GDD_MANAGE_PASS`: the password for `/go-doudou/`. Default: empty.
+    /// `GDD_MANAGE_PASS`: password for `/go-doudou/`; without one, only requests from this machine
+    /// are served. Default: unset.
     pub manage_pass: Secret,
-    /// `GDD_MANAGE_PORT`: the port of `/go-doudou/`; 0 takes a free one. Default: none, that of the
-    /// service.
+    /// `GDD_MANAGE_PORT`: separate port for `/go-doudou/`; 0 picks a free port and logs it; unset
+    /// uses the service's port. Default: unset.
     pub manage_port: Option<u16>,
-    /// `GDD_METRICS_BUCKETS`: the upper bounds of the buckets of response times, in seconds.
-    /// Default: those of Prometheus, from 0.005 to 10.
+    /// `GDD_METRICS_BUCKETS`: upper bounds of the response time histogram, in seconds. Default:
+    /// `0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10`.
     pub metrics_buckets: Vec<f64>,
-    /// `GDD_WEIGHT`: the share of the requests that this node gets in relation to others. With 0
-    /// it gets none unless nobody has more, or, with `mem_weight_interval`, what fits its load.
-    /// Default: 1.
+    /// `GDD_WEIGHT`: load balancing weight of this node; with 0 it gets requests only if all
+    /// weights are 0, unless `GDD_MEM_WEIGHT_INTERVAL` is set. Default: `1`.
     pub weight: u32,
-    /// `GDD_MEM_SEED`: nodes of the cluster to join, as `host` or `host:port`; their port is 56199
-    /// unless they say another, and an IPv6 address with a port has brackets. Default: none.
+    /// `GDD_MEM_SEED`: nodes to contact in order to join the cluster, on port 56199 by default;
+    /// with none, this node waits to be contacted. Default: unset.
     pub mem_seed: Vec<String>,
-    /// `GDD_MEM_NAME`: the name of this node. Default: empty, the name of the host.
+    /// `GDD_MEM_NAME`: unique name of this node; empty uses the host name. Default: unset.
     pub mem_name: String,
-    /// `GDD_MEM_HOST`: the address or name that other nodes reach this one by; with a dot in front,
-    /// what follows the name of the host. Default: empty, the address that the service listens on,
-    /// or else the one that leads out of this machine.
+    /// `GDD_MEM_HOST`: address advertised to nodes and clients; a suffix is appended to the host
+    /// name, and names are resolved every minute; empty uses the listening address, or else that of
+    /// the outgoing interface. Default: unset.
     pub mem_host: String,
-    /// `GDD_MEM_PORT`: the port that nodes talk on, over UDP and TCP; 0 takes a free one.
-    /// Default: 0.
+    /// `GDD_MEM_PORT`: UDP and TCP port for gossip; 0 or an empty value picks a free port and logs
+    /// it. Default: `0`.
     pub mem_port: u16,
-    /// `GDD_MEM_CLUSTER`: the cluster. Nodes of others aren't heard. Default: empty.
+    /// `GDD_MEM_CLUSTER`: cluster name; packets from other clusters are dropped. Default: unset.
     pub mem_cluster: String,
-    /// `GDD_MEM_SECRET_KEY`: keys of 32 bytes in base64, with commas between them. The first seals
-    /// what nodes tell each other, all open it. Default: empty, nothing is encrypted.
+    /// `GDD_MEM_SECRET_KEY`: gossip encryption keys; the first encrypts and all decrypt, so keys
+    /// can be rotated node by node; empty disables encryption. Default: unset.
     pub mem_secret_key: Secret,
-    /// `GDD_MEM_CIDRS_ALLOWED`: the networks whose nodes are heard. Default: none, which is all.
+    /// `GDD_MEM_CIDRS_ALLOWED`: networks from which gossip is accepted; empty allows all. Default:
+    /// unset.
     pub mem_cidrs_allowed: Vec<Network>,
-    /// `GDD_MEM_ZONE`: where this node is. Default: empty.
+    /// `GDD_MEM_ZONE`: zone of this node, for clients that prefer their own zone. Default: unset.
     pub mem_zone: String,
-    /// `GDD_MEM_WEIGHT`: the older name of `GDD_WEIGHT`, which it wins over. Default: none.
+    /// `GDD_MEM_WEIGHT`: older name of `GDD_WEIGHT`; takes precedence if both are set. Default:
+    /// unset.
     pub mem_weight: Option<u32>,
-    /// `GDD_MEM_WEIGHT_INTERVAL`: how often a node whose weight is 0 computes it from its load.
-    /// Default: 0, never.
+    /// `GDD_MEM_WEIGHT_INTERVAL`: interval at which a node with weight 0 derives a weight of 1 to
+    /// 100 from its load; 0 disables it. Default: `0s`.
     pub mem_weight_interval: Duration,
-    /// `GDD_MEM_ON_CONFLICT`: what a node does when its name is taken. Default: fail.
+    /// `GDD_MEM_ON_CONFLICT`: action if the node name is taken: `fail` keeps retrying, `suffix`
+    /// appends a suffix. Default: `fail`.
     pub mem_on_conflict: OnConflict,
-    /// `GDD_MEM_JOIN_WAIT`: how long the server isn't ready at most because it hasn't joined any
-    /// node yet. Default: 0.
+    /// `GDD_MEM_JOIN_WAIT`: maximum time for which readiness fails while the node has not joined
+    /// another node. Default: `0s`.
     pub mem_join_wait: Duration,
-    /// `GDD_MEM_DRAIN`: how long a node that says it is about to end stays a member, so that
-    /// nobody begins anything new with it. Default: 1 s.
+    /// `GDD_MEM_DRAIN`: time during which a stopping node keeps serving after announcing that it
+    /// drains; a longer `GDD_SHUTDOWN_DELAY` extends it. Default: `1s`.
     pub mem_drain: Duration,
-    /// `GDD_MEM_PROFILE`: the network that the times fit which aren't set. Default: lan.
+    /// `GDD_MEM_PROFILE`: preset for the timings that are not set; `wan` has go-doudou's, which
+    /// give a silent node at least 30 s to recover instead of 4 s. Default: `lan`.
     pub mem_profile: MemProfile,
-    /// `GDD_MEM_DEAD_TIMEOUT`: how long a dead node stays listed. Default: 30 s.
+    /// `GDD_MEM_DEAD_TIMEOUT`: time for which a dead node stays listed. Default: `30s`.
     pub mem_dead_timeout: Duration,
-    /// `GDD_MEM_SYNC_INTERVAL`: how often nodes compare all they know; 0 is never. Default: 5 s.
+    /// `GDD_MEM_SYNC_INTERVAL`: interval of the full state sync between nodes; 0 disables it.
+    /// Default: `5s`.
     pub mem_sync_interval: Duration,
-    /// `GDD_MEM_RECLAIM_TIMEOUT`: how long a node that wants a name waits at most for the word of
-    /// the one that has it; 0 never takes over the name of a node that isn't known to be dead.
-    /// Default: 3 s.
+    /// `GDD_MEM_RECLAIM_TIMEOUT`: time to wait for a reply from the holder of this node's name
+    /// before taking it over; 0 waits until the holder is declared dead. Default: `3s`.
     pub mem_reclaim_timeout: Duration,
-    /// `GDD_MEM_PROBE_INTERVAL`: how often a node asks another whether it lives. Default: that of
-    /// the profile, 1 s or 5 s.
+    /// `GDD_MEM_PROBE_INTERVAL`: interval between failure detection probes; `lan` 1s, `wan` 5s.
+    /// Default: unset.
     pub mem_probe_interval: Option<Duration>,
-    /// `GDD_MEM_PROBE_TIMEOUT`: how long an answer may take before others are asked to ask.
-    /// Default: that of the profile, 500 ms or 3 s.
+    /// `GDD_MEM_PROBE_TIMEOUT`: timeout of a direct probe, after which other nodes probe the target
+    /// indirectly; `lan` 500ms, `wan` 3s. Default: unset.
     pub mem_probe_timeout: Option<Duration>,
-    /// `GDD_MEM_SUSPICION_MULT`: a node that doesn't answer is dead after this × max(1, log10 n) ×
-    /// the probe interval. Default: that of the profile, 4 or 6.
+    /// `GDD_MEM_SUSPICION_MULT`: suspicion multiplier: among n nodes, a node is declared dead
+    /// multiplier × max(1, log10 n) probe intervals after an unanswered probe; `lan` 4, `wan` 6.
+    /// Default: unset.
     pub mem_suspicion_mult: Option<u32>,
-    /// `GDD_MEM_RETRANSMIT_MULT`: news are passed on this × ⌈log10(n + 1)⌉ times. Default: 4.
+    /// `GDD_MEM_RETRANSMIT_MULT`: retransmit multiplier: among n nodes, an update is sent
+    /// multiplier × ⌈log10(5(n − 1))⌉ times. Default: `4`.
     pub mem_retransmit_mult: u32,
-    /// `GDD_MEM_GOSSIP_NODES`: how many nodes are told the news at a time. Default: that of the
-    /// profile, 3 or 4.
+    /// `GDD_MEM_GOSSIP_NODES`: number of nodes contacted per gossip round; `lan` 3, `wan` 4.
+    /// Default: unset.
     pub mem_gossip_nodes: Option<u32>,
-    /// `GDD_MEM_GOSSIP_INTERVAL`: how often nodes are told the news. Default: that of the profile,
-    /// 200 ms or 500 ms.
+    /// `GDD_MEM_GOSSIP_INTERVAL`: interval between gossip rounds; `lan` 200ms, `wan` 500ms.
+    /// Default: unset.
     pub mem_gossip_interval: Option<Duration>,
-    /// `GDD_MEM_INDIRECT_CHECKS`: how many others are asked to ask a node that doesn't answer.
-    /// Default: 3.
+    /// `GDD_MEM_INDIRECT_CHECKS`: number of nodes that probe a target indirectly after a direct
+    /// probe fails. Default: `3`.
     pub mem_indirect_checks: u32,
-    /// `GDD_MEM_TCP_TIMEOUT`: how long an exchange over TCP may take. Default: that of the profile,
-    /// 10 s or 30 s.
+    /// `GDD_MEM_TCP_TIMEOUT`: timeout of a TCP exchange between nodes; `lan` 10s, `wan` 30s.
+    /// Default: unset.
     pub mem_tcp_timeout: Option<Duration>,
-    /// `GDD_MEM_UDP_BUFFER`: the largest datagram, in bytes. Default: 1232, which fits everywhere.
+    /// `GDD_MEM_UDP_BUFFER`: maximum datagram size in bytes, the same on all nodes; the default
+    /// fits the minimum IPv6 MTU. Default: `1232`.
     pub mem_udp_buffer: u64,
-    /// `GDD_MEM_MAX_MEMBERS`: how many members are taken in. Default: 10,000.
+    /// `GDD_MEM_MAX_MEMBERS`: maximum number of members; further ones are rejected. Default:
+    /// `10000`.
     pub mem_max_members: u32,
-    /// `GDD_MEM_SNAPSHOT`: a file of the members that were there, which are joined beside the seeds
-    /// after a restart. Default: empty, none.
+    /// `GDD_MEM_SNAPSHOT`: file that stores the known members, which serve as additional seeds
+    /// after a restart. Default: unset.
     pub mem_snapshot: PathBuf,
-    /// `GDD_MEM_LOG_DISABLE`: whether the cluster logs warnings and errors only. Default: false.
+    /// `GDD_MEM_LOG_DISABLE`: limits the cluster's log to warnings and errors. Default: `off`.
     pub mem_log_disable: bool,
-    /// `GDD_ETCD_ENDPOINTS`: the members of etcd, as `host:port` or URLs, for
-    /// `Etcd::from_config`. Default: none.
+    /// `GDD_ETCD_ENDPOINTS`: etcd endpoints for `Etcd::from_config`, on port 2379 by default.
+    /// Default: unset.
     pub etcd_endpoints: Vec<String>,
-    /// `GDD_ETCD_USER`: the user that asks etcd. Default: empty, nobody.
+    /// `GDD_ETCD_USER`: etcd user name. Default: unset.
     pub etcd_user: String,
-    /// `GDD_ETCD_PASS`: its password. Default: empty.
+    /// `GDD_ETCD_PASS`: etcd password. Default: unset.
     pub etcd_pass: Secret,
-    /// `GDD_ETCD_LEASE`: how long a node stays registered in etcd after it was last heard of.
-    /// Default: 5 s.
+    /// `GDD_ETCD_LEASE`: time to live of a node's registration in etcd, in whole seconds. Default:
+    /// `5s`.
     pub etcd_lease: Duration,
-    /// `GDD_OUTPUT`: the folder that a client's downloads are saved in. Default: empty, the working
-    /// directory.
+    /// `GDD_OUTPUT`: directory in which clients save downloads; empty means the working directory.
+    /// Default: unset.
     pub output: PathBuf,
 }
 

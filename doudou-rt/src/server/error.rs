@@ -77,6 +77,14 @@ pub enum ServeError {
     /// A second signal, or [`Handle::shutdown_now`](super::Handle::shutdown_now).
     #[error("the server was told to end at once")]
     EndedAtOnce,
+    /// The address given to [`listen`](super::Server::listen) is invalid or unavailable.
+    #[error("couldn't listen on `{address}`, the address given to `Server::listen`")]
+    Listen {
+        /// The address as it was given.
+        address: String,
+        /// The underlying error.
+        source: io::Error,
+    },
 }
 
 impl fmt::Debug for ServeError {

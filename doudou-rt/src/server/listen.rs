@@ -14,6 +14,19 @@ use crate::config::unless_secret;
 /// How long accepting rests after an error of the system, such as too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
 
+/// Splits the argument of `Server::listen` into host and port.
+pub(super) fn split_address(address: &str) -> Result<(String, u16), ServeError> {
+    if let Some((host, port)) = address.rsplit_once(':')
+        && let Ok(port) = port.parse()
+        && (!host.contains(':') || host.starts_with('[') && host.ends_with(']'))
+    {
+        return Ok((host.to_owned(), port));
+    }
+    let expected = "expected `host:port`, like `127.0.0.1:8080`, `[::1]:8080` or `:8080`";
+    let source = io::Error::new(io::ErrorKind::InvalidInput, expected);
+    Err(ServeError::Listen { address: unless_secret(address).to_owned(), source })
+}
+
 /// Listens on a host and a port. `variable` sets the port, for the error.
 async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdListener, ServeError> {
     let listener = if host.is_empty() {

@@ -143,6 +143,8 @@ struct Options {
     hooks: Vec<Hook>,
     checks: Vec<Check>,
     per_core: bool,
+    /// The address given to [`Server::listen`].
+    address: Option<String>,
     cancel_on_disconnect: bool,
     introduction: Introduction,
 }
@@ -156,6 +158,7 @@ impl Options {
             hooks: Vec::new(),
             checks: Vec::new(),
             per_core: false,
+            address: None,
             cancel_on_disconnect: false,
             introduction: Introduction::default(),
         }
@@ -220,6 +223,19 @@ impl<S> Server<S> {
     #[must_use]
     pub fn config(mut self, config: Config) -> Self {
         self.config = Some(config);
+        self
+    }
+
+    /// Listens on `address` instead of `GDD_HOST` and `GDD_PORT`. All other settings still apply.
+    ///
+    /// Takes a [`SocketAddr`](std::net::SocketAddr) or a string: `127.0.0.1:8080`, `[::1]:8080`,
+    /// `localhost:8080`, or `:8080` for all interfaces. Port 0 picks a free port. A socket passed
+    /// by systemd takes precedence.
+    ///
+    /// An invalid or unavailable address fails the start with [`ServeError::Listen`].
+    #[must_use]
+    pub fn listen(mut self, address: impl fmt::Display) -> Self {
+        self.options.address = Some(address.to_string());
         self
     }
 
@@ -442,11 +458,23 @@ impl<S: Stack> Server<S> {
     }
 
     async fn bind_to(
-        self,
-        config: Config,
+        mut self,
+        mut config: Config,
         sockets: [Option<TcpListener>; 2],
     ) -> Result<Bound<S>, ServeError> {
-        Bound::new(self.service, self.services, config, self.options, sockets).await
+        let address = self.options.address.take();
+        if let Some(address) = &address {
+            (config.host, config.port) = listen::split_address(address)?;
+        }
+        match (
+            Bound::new(self.service, self.services, config, self.options, sockets).await,
+            address,
+        ) {
+            (Err(ServeError::Bind { variable: "GDD_PORT", source, .. }), Some(address)) => {
+                Err(ServeError::Listen { address, source })
+            }
+            (bound, _) => bound,
+        }
     }
 }
 

@@ -108,6 +108,22 @@ fn the_environment_wins_over_the_file_in_the_working_directory() {
 }
 
 #[test]
+fn under_cargo_the_file_of_the_package_is_read_if_the_working_directory_has_none() {
+    let package = home();
+    std::fs::write(package.join(".env"), "GDD_ROUTE_ROOT_PATH=/package\n").unwrap();
+    for has_own_file in [false, true] {
+        let home = home();
+        if has_own_file {
+            std::fs::write(home.join(".env"), "").unwrap();
+        }
+        let variables = [("CARGO_MANIFEST_DIR", package.to_str().unwrap())];
+        let log = Example::spawn(home, &variables).started().log();
+        assert_eq!(log.contains("/package/user"), !has_own_file, "{log}");
+    }
+    std::fs::remove_dir_all(package).unwrap();
+}
+
+#[test]
 fn a_restart_finds_the_users_where_they_were_left() {
     let database = home().join("users.db");
     let url = format!("sqlite://{}?mode=rwc", database.display());

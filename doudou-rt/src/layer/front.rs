@@ -212,6 +212,7 @@ impl Front {
         let route = self.routes.get(self.index(method, path)).copied();
         let path = Redactor::new(self.secret_names.clone()).target(path, self.root.as_str(), route);
         tracing::error!(
+            target: "doudou_rt::server::connection",
             request_id = request.request_id(),
             trace_id = request.trace_id(),
             %method,

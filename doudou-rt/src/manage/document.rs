@@ -129,6 +129,9 @@ fn below(root: &RootPath, text: &'static str) -> Bytes {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::path::Path;
+
     use super::*;
 
     fn served(root: &str, text: &'static str) -> String {

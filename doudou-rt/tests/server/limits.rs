@@ -96,12 +96,12 @@ async fn a_client_of_http2_that_makes_no_room_for_its_response_is_cut_off() {
 
 #[tokio::test]
 async fn a_client_of_http2_that_takes_a_little_now_and_then_is_not_cut_off() {
-    let (write_timeout, idle_timeout) = (SHORT, SHORT);
+    let (write_timeout, idle_timeout) = (SHORT * 15, SHORT * 15);
     let server = Running::start(Config { write_timeout, idle_timeout, ..config() }).await;
     let room: u32 = 1_000;
     let mut frames = Frames::connect(&server.address, room).await;
     assert!(frames.get(1, "/large").await);
-    for _ in 0..10 {
+    for _ in 0..50 {
         let mut taken = 0;
         while taken < room as usize {
             taken += frames.until(DATA).await.expect("it is cut off").payload.len();
@@ -158,14 +158,14 @@ async fn more_connections_than_allowed_wait_until_others_end() {
     let server = Running::start(Config { max_connections: 2, ..config() }).await;
     let mut first = Wire::connect(&server.address).await;
     let mut second = Wire::connect(&server.address).await;
-    first.request("GET", "/slow/60000", "").await;
-    second.request("GET", "/slow/1000", "Connection: close\r\n").await;
-    sleep(Duration::from_millis(100)).await;
+    first.hold().await;
+    second.hold().await;
     let mut third = Wire::connect(&server.address).await;
     third.request("GET", "/ping", "").await;
     let early = timeout(Duration::from_millis(400), third.answer()).await;
     assert!(early.is_err(), "there is no place yet: {early:?}");
-    assert_eq!(second.answer().await.unwrap().text(), "late");
+    assert_eq!(second.release().await.text(), "late");
+    drop(second);
     assert_eq!(third.answer().await.unwrap().text(), "pong");
 }
 
@@ -260,8 +260,9 @@ async fn a_connection_is_kept_as_its_client_wishes() {
 async fn a_client_that_leaves_cancels_its_request_only_if_that_is_wished() {
     for cancel in [false, true] {
         // The end waits for the handler, unless the client's leave has cancelled it.
+        let grace_timeout = if cancel { PATIENCE / 2 } else { SHORT };
         let server = Server::new(Echo)
-            .config(Config { grace_timeout: Duration::from_millis(300), ..config() })
+            .config(Config { grace_timeout, ..config() })
             .cancel_on_disconnect(cancel);
         let mut server = Running::run(server).await;
         let mut wire = Wire::connect(&server.address).await;

@@ -118,10 +118,9 @@ async fn the_grace_timeout_bounds_the_end_of_the_cores() {
     let mut wires = Vec::new();
     for _ in 0..4 {
         let mut wire = Wire::connect(&server.address).await;
-        wire.request("GET", "/slow/60000", "").await;
+        wire.hold().await;
         wires.push(wire);
     }
-    sleep(Duration::from_millis(100)).await;
     server.stop();
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::CutOff { connections: 4 }), "{failure}");
@@ -134,8 +133,7 @@ async fn the_grace_timeout_bounds_the_end_of_the_cores() {
 async fn a_server_of_cores_that_is_dropped_closes_everything() {
     let server = start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/slow/60000", "").await;
-    sleep(Duration::from_millis(50)).await;
+    wire.hold().await;
     let (handle, address) = (server.handle.clone(), server.address.clone());
     drop(server);
     timeout(PATIENCE, handle.ended()).await.unwrap();
@@ -192,15 +190,15 @@ async fn the_management_is_beside_the_cores() {
     let mut wire = Wire::connect(&server.address).await;
     assert_eq!(wire.get("/ping").await.status, 200);
     assert_eq!(wire.get("/go-doudou/health/ready").await.status, 404);
-    wire.request("GET", "/slow/500", "").await;
+    wire.hold().await;
     let mut operator = Wire::connect(&manage).await;
     assert_eq!(operator.get("/go-doudou/health/ready").await.status, 200);
     let metrics = operator.get("/go-doudou/prometheus").await;
     assert!(metrics.text().contains("/ping"), "{}", metrics.text());
     server.stop();
-    sleep(Duration::from_millis(100)).await;
+    server.handle.stopping().await;
     // It answers as long as the service does.
     assert_eq!(operator.get("/go-doudou/health/ready").await.status, 503);
-    assert_eq!(wire.answer().await.unwrap().text(), "late");
+    assert_eq!(wire.release().await.text(), "late");
     timeout(PATIENCE, server.end()).await.unwrap();
 }

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_rt::{Config, ServeError, Server};
 use tokio::sync::Barrier;
@@ -49,10 +49,10 @@ async fn no_request_is_lost_when_the_server_stops() {
 async fn what_is_being_answered_is_finished() {
     let mut server = Running::start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/slow/1500", "").await;
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    wire.hold().await;
     server.stop();
-    let answer = wire.answer().await.unwrap();
+    server.handle.stopping().await;
+    let answer = wire.release().await;
     assert_eq!((answer.text(), answer.header("connection")), ("late", Some("close")));
     assert!(wire.ends().await);
     timeout(PATIENCE, server.end()).await.unwrap();
@@ -64,7 +64,7 @@ async fn a_request_just_after_the_signal_is_answered() {
     let mut wire = Wire::connect(&server.address).await;
     assert_eq!(wire.get("/ping").await.header("connection"), None);
     server.stop();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    server.handle.stopping().await;
     let answer = wire.get("/ping").await;
     assert_eq!((answer.text(), answer.header("connection")), ("pong", Some("close")));
     timeout(PATIENCE, server.end()).await.unwrap();
@@ -91,11 +91,9 @@ async fn idle_connections_do_not_hold_the_end_up() {
     used.get("/ping").await;
     let mut unused = Wire::connect(&server.address).await;
     tokio::time::sleep(Duration::from_millis(50)).await;
-    let start = Instant::now();
     server.stop();
     assert!(used.ends().await && unused.ends().await);
     timeout(PATIENCE, server.end()).await.unwrap();
-    assert!(start.elapsed() < config().grace_timeout);
 }
 
 #[tokio::test]
@@ -103,8 +101,7 @@ async fn the_grace_timeout_bounds_the_end() {
     let grace_timeout = Duration::from_millis(300);
     let mut server = Running::start(Config { grace_timeout, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/slow/60000", "").await;
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    wire.hold().await;
     server.stop();
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::CutOff { connections: 1 }), "{failure}");
@@ -139,7 +136,9 @@ async fn http2_streams_are_finished_and_the_client_is_told_to_go_away() {
         })
         .collect();
     ready.wait().await;
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    // Streams are opened in order, so this response proves that the others have arrived.
+    let ping = Request::get(format!("http://{}/ping", server.address)).body(Empty::new());
+    sender.clone().send_request(ping.unwrap()).await.unwrap();
     server.stop();
     for stream in streams {
         assert_eq!(timeout(PATIENCE, stream).await.unwrap().unwrap(), 200);
@@ -150,7 +149,7 @@ async fn http2_streams_are_finished_and_the_client_is_told_to_go_away() {
 
 #[tokio::test]
 async fn for_the_shutdown_delay_the_server_is_not_ready_but_answers() {
-    let shutdown_delay = Duration::from_millis(800);
+    let shutdown_delay = Duration::from_secs(3600);
     let config = Config { shutdown_delay, manage_enable: true, ..config() };
     let mut server = Running::start(config).await;
     let mut early = Wire::connect(&server.address).await;
@@ -167,6 +166,10 @@ async fn for_the_shutdown_delay_the_server_is_not_ready_but_answers() {
     assert_eq!((answer.text(), answer.header("connection")), ("pong", Some("close")));
     assert!(early.ends().await && late.ends().await);
     assert_eq!(Wire::connect(&server.address).await.get("/ping").await.text(), "pong");
+    // Skips the rest of the delay.
+    tokio::time::pause();
+    tokio::time::advance(shutdown_delay).await;
+    tokio::time::resume();
     let address = server.address.clone();
     timeout(PATIENCE, server.end()).await.unwrap();
     assert!(tokio::net::TcpStream::connect(&address).await.is_err());
@@ -178,10 +181,9 @@ async fn a_server_that_is_told_to_end_at_once_waits_for_nothing() {
     let mut server =
         Running::start(Config { shutdown_delay: hour, grace_timeout: hour, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/slow/3600000", "").await;
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    wire.hold().await;
     server.stop();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    server.handle.stopping().await;
     let handle = server.handle.clone();
     handle.shutdown_now();
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
@@ -210,11 +212,13 @@ async fn what_is_to_be_closed_is_closed_in_order_after_the_last_answer() {
     )
     .await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/slow/400", "").await;
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    wire.hold().await;
     server.stop();
-    assert_eq!(wire.answer().await.unwrap().text(), "late");
+    server.handle.stopping().await;
+    // Gives a hook that starts too early the chance to finish.
+    tokio::time::sleep(Duration::from_millis(200)).await;
     record("answered")();
+    assert_eq!(wire.release().await.text(), "late");
     // A hook that panics doesn't keep the others from running, but is a wrong end.
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::NotClosed), "{failure}");

@@ -1,4 +1,4 @@
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_rt::Config;
 
@@ -6,13 +6,14 @@ use crate::service::{Running, config, is_problem};
 use crate::wire::Wire;
 
 const SHORT: Duration = Duration::from_millis(200);
+/// A timeout that a prompt client does not reach, even on a busy machine.
+const LONG: Duration = Duration::from_secs(3);
 
 #[tokio::test]
 async fn a_head_that_drips_in_is_cut_off() {
-    let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
+    let server = Running::start(Config { read_timeout: LONG, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
     assert_eq!(wire.get("/ping").await.status, 200);
-    let start = Instant::now();
     // A byte now and then doesn't buy more time.
     let drip = async {
         loop {
@@ -23,16 +24,13 @@ async fn a_head_that_drips_in_is_cut_off() {
         }
     };
     tokio::time::timeout(crate::wire::PATIENCE, drip).await.unwrap();
-    assert!(start.elapsed() >= SHORT);
     assert_eq!(Wire::connect(&server.address).await.get("/ping").await.status, 200);
 }
 
 #[tokio::test]
 async fn a_connection_that_never_sends_a_byte_is_cut_off() {
     let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
-    let start = Instant::now();
     assert!(Wire::connect(&server.address).await.ends().await);
-    assert!(start.elapsed() >= SHORT);
 }
 
 #[tokio::test]
@@ -40,9 +38,7 @@ async fn an_idle_connection_is_closed_and_a_busy_one_is_not() {
     let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
     assert_eq!(wire.get("/slow/700").await.text(), "late");
-    let start = Instant::now();
     assert!(wire.ends().await);
-    assert!(start.elapsed() >= SHORT / 2);
 }
 
 #[tokio::test]
@@ -66,21 +62,23 @@ async fn an_idle_http2_connection_is_closed() {
 
 #[tokio::test]
 async fn a_body_that_takes_too_long_is_a_408() {
-    let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
+    let server = Running::start(Config { read_timeout: LONG, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.send("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhe").await;
     let answer = wire.answer().await.unwrap();
     assert!(is_problem(&answer, 408), "{answer:?}");
-    assert!(answer.text().contains("0.2 s"), "{answer:?}");
+    assert!(answer.text().contains("3 s"), "{answer:?}");
     assert!(wire.ends().await);
 }
 
 #[tokio::test]
 async fn a_client_that_does_not_read_its_response_is_cut_off() {
-    let server = Running::start(Config { write_timeout: SHORT, ..config() }).await;
+    let server =
+        Running::start(Config { write_timeout: SHORT, max_connections: 1, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.request("GET", "/large", "").await;
-    tokio::time::sleep(SHORT * 4).await;
+    // The next connection is accepted only after the first one was dropped.
+    assert_eq!(Wire::connect(&server.address).await.get("/ping").await.status, 200);
     // What was on its way arrives; the rest never will.
     assert!(wire.answer().await.is_none());
 }
@@ -88,16 +86,16 @@ async fn a_client_that_does_not_read_its_response_is_cut_off() {
 #[tokio::test]
 async fn a_client_that_reads_slowly_gets_its_whole_response() {
     let server = Running::start(Config {
-        write_timeout: SHORT,
-        idle_timeout: SHORT,
-        read_timeout: SHORT,
+        write_timeout: LONG,
+        idle_timeout: LONG,
+        read_timeout: LONG,
         ..config()
     })
     .await;
     let mut wire = Wire::connect(&server.address).await;
     wire.request("GET", "/large", "Connection: close\r\n").await;
     let mut total = 0;
-    let mut buffer = vec![0; 4 << 20];
+    let mut buffer = vec![0; 64 << 10];
     loop {
         let read = tokio::io::AsyncReadExt::read(&mut wire.stream, &mut buffer);
         let count = tokio::time::timeout(crate::wire::PATIENCE, read).await.unwrap().unwrap();

@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// How long a test waits for what must happen; far longer than it takes.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Wire {
     pub(crate) stream: TcpStream,
@@ -48,6 +48,18 @@ impl Wire {
 
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) {
         timeout(PATIENCE, self.stream.write_all(bytes.as_ref())).await.unwrap().unwrap();
+    }
+
+    /// Starts a request and waits until its handler runs. It stays open until `release`.
+    pub(crate) async fn hold(&mut self) {
+        self.request("POST", "/echo", "Expect: 100-continue\r\nContent-Length: 4\r\n").await;
+        assert_eq!(self.answer().await.unwrap().status, 100);
+    }
+
+    /// Completes the request of `hold`. The response body is `late`.
+    pub(crate) async fn release(&mut self) -> Answer {
+        self.send("late").await;
+        self.answer().await.unwrap()
     }
 
     /// Sends a request without a body.

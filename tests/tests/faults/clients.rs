@@ -79,12 +79,12 @@ fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() 
 
 #[test]
 fn a_client_that_takes_an_endless_answer_slowly_keeps_it() {
-    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s")]);
+    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "4s")]);
     let mut wire = Wire::connect(&target.address);
     wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     assert_eq!(wire.head().unwrap().status, 200);
     // Longer than the timeout, and less than the system's buffers hold.
-    for _ in 0..25 {
+    for _ in 0..70 {
         sleep(Duration::from_millis(100));
         let mut taken = 0;
         while taken < 256 * 1024 {

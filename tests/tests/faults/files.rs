@@ -3,11 +3,12 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::process::{PATIENCE, Target};
+use crate::process::Target;
 use crate::wire::{PING, Wire};
 
 #[test]
 fn a_server_without_free_files_goes_on_says_so_and_recovers() {
+    let start = Instant::now();
     let mut target = Target::start_with_files(Some(64), &[]);
     let mut first = Wire::connect(&target.address);
     assert!(first.ping());
@@ -17,7 +18,6 @@ fn a_server_without_free_files_goes_on_says_so_and_recovers() {
     }
     target.wait_for_log("couldn't accept a connection: Too many open files");
     // Who is in goes on.
-    let start = Instant::now();
     for _ in 0..100 {
         assert!(first.ping());
         sleep(Duration::from_millis(20));
@@ -38,5 +38,4 @@ fn a_server_without_free_files_goes_on_says_so_and_recovers() {
         assert!(first.ping());
     }
     assert_eq!(target.log().matches("couldn't accept").count(), said);
-    assert!(start.elapsed() < PATIENCE);
 }

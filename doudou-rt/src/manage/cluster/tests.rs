@@ -1,6 +1,6 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use http::Method;
+use http::Request;
 use http::header::{ACCEPT, VARY};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
@@ -87,7 +87,9 @@ fn management(registry: Option<Registry>, config: &Config) -> Manage {
 
 async fn ask(manage: &Manage, place: &str, headers: &HeaderMap) -> Response {
     let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
-    manage.answer(&Method::GET, &format!("/go-doudou/{place}"), headers, peer).await
+    let mut request = Request::get(format!("/go-doudou/{place}")).body(()).unwrap();
+    request.headers_mut().clone_from(headers);
+    manage.answer(request.into_parts().0, peer).await
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Where values come from: the process first, then the `.env` files of its profile.
+//! Variable lookup: the process environment first, then the `.env` files of the profile.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -14,9 +14,9 @@ pub(super) type Variables = HashMap<String, String>;
 /// Looks a variable up: in the process environment, then in the `.env` files that
 /// [`Config::from_env`](super::Config::from_env) reads.
 ///
-/// The files are read once per process, at the first call. One that can't be read is logged as a
-/// warning and all count as empty: [`Config::from_env`](super::Config::from_env) reports it as
-/// an error.
+/// The files are read once per process, at the first call. If one cannot be read, a warning is
+/// logged and all are ignored; [`Config::from_env`](super::Config::from_env) returns an error
+/// instead.
 #[must_use]
 pub fn var(name: &str) -> Option<String> {
     static FILES: OnceLock<Variables> = OnceLock::new();
@@ -34,7 +34,8 @@ pub(super) fn look_up(name: &str, files: &Variables) -> Option<String> {
     env::var(name).ok().or_else(|| files.get(name).cloned())
 }
 
-/// Reads the `.env` files of the working directory, or else of its parent; none is fine.
+/// Reads the `.env` files of the first directory that has any: the working directory, the package
+/// directory (when started by cargo), or the parent of the working directory.
 pub(super) fn load() -> Result<Variables, ConfigError> {
     let profile = env::var(PROFILE).ok();
     let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
@@ -49,8 +50,7 @@ pub(super) fn load() -> Result<Variables, ConfigError> {
 /// The variable that names the profile.
 const PROFILE: &str = "GDD_ENV";
 
-/// Reads the files of a directory, if it has any. The profile is that of the process, or else the
-/// one that `.env` names.
+/// Reads the files of a directory; `None` if it has none. Without `profile`, `.env` may name one.
 fn of_directory(directory: &Path, profile: Option<&str>) -> Result<Option<Variables>, ConfigError> {
     let base = read(directory.join(".env"))?;
     let named = base.as_ref().and_then(|base| base.get(PROFILE));
@@ -62,7 +62,7 @@ fn of_directory(directory: &Path, profile: Option<&str>) -> Result<Option<Variab
     if !profile.is_empty() {
         names.push(format!(".env.{profile}.local"));
     }
-    // Tests are the same everywhere.
+    // Tests must not depend on a developer's local overrides.
     if profile != "test" {
         names.push(".env.local".to_owned());
     }
@@ -83,7 +83,7 @@ fn of_directory(directory: &Path, profile: Option<&str>) -> Result<Option<Variab
     }))
 }
 
-/// Reads a file, if it is there.
+/// Reads a file; `None` if it does not exist.
 fn read(file: PathBuf) -> Result<Option<Variables>, ConfigError> {
     match fs::read_to_string(&file) {
         Ok(text) => parse(file, &text).map(Some),
@@ -92,7 +92,7 @@ fn read(file: PathBuf) -> Result<Option<Variables>, ConfigError> {
     }
 }
 
-/// Reads the text of a `.env` file. The first of two assignments to one name holds.
+/// Parses a `.env` file. If a name is assigned twice, the first value wins.
 fn parse(file: PathBuf, text: &str) -> Result<Variables, ConfigError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut variables = Variables::new();

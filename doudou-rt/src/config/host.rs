@@ -1,8 +1,8 @@
-//! The machine that a server runs on.
+//! The host name.
 
 use std::{env, fs};
 
-/// The name of this machine, or `localhost` if nobody tells it.
+/// Returns the host name, or `localhost` if it is unknown.
 pub(crate) fn host_name() -> String {
     let kernel = fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let variables = ["HOSTNAME", "COMPUTERNAME"].into_iter().filter_map(|name| env::var(name).ok());

@@ -1,5 +1,4 @@
-//! The settings of a server: every `GDD_*` variable, where its value comes from, and what a wrong
-//! one is told.
+//! Server settings: the `GDD_*` variables, their sources and their errors.
 
 mod dotenv;
 mod host;
@@ -30,17 +29,17 @@ pub use variables::{VARIABLES, Variable};
 use crate::escape::OneLine;
 use crate::registry::OnConflict;
 
-/// How a server listens, waits, logs and shows itself.
+/// The settings of a server.
 ///
-/// [`Config::from_env`] reads it from the environment; tests and embedders fill the fields:
+/// [`Config::from_env`] reads them from the environment. A program can also set the fields:
 ///
 /// ```
 /// let config = doudou_rt::Config { port: 0, ..Default::default() };
 /// assert_eq!(config.host, "");
 /// ```
 ///
-/// A duration of zero turns its limit off, except for `grace_timeout` and `ready_timeout`: zero waits
-/// for nobody.
+/// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
+/// immediately.
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
@@ -336,26 +335,27 @@ impl fmt::Debug for Config {
 impl Config {
     /// Reads the settings from the process environment and from `.env` files.
     ///
-    /// A variable of the process wins, then come `.env.{GDD_ENV}.local`, `.env.local` (not for
-    /// the profile `test`), `.env.{GDD_ENV}` and `.env`. They are looked for in the working
-    /// directory, and if none of them is there, in its parent. An empty value counts as unset,
-    /// but an empty `GDD_PORT` asks for a free port.
+    /// The process environment takes precedence, then `.env.{GDD_ENV}.local`, `.env.local` (except
+    /// for the profile `test`), `.env.{GDD_ENV}` and `.env`. The files come from the first
+    /// directory that has any: the working directory, the package directory (when started by
+    /// cargo), or the parent of the working directory. An empty value counts as unset, but an empty
+    /// `GDD_PORT` picks a free port.
     ///
-    /// Names that begin with `GDD_` and stand for nothing are told by [`unknown_variables`].
+    /// [`unknown_variables`] reports misspelled `GDD_*` names.
     ///
     /// # Errors
     ///
-    /// A line of a file that can't be read, or all values that don't fit their variable.
+    /// Fails if a file cannot be read or parsed, or with a list of all invalid values.
     pub fn from_env() -> Result<Self, ConfigError> {
         let files = dotenv::load()?;
         Self::from_lookup(|name| dotenv::look_up(name, &files))
     }
 
-    /// Reads the settings from a look-up of variables by name.
+    /// Reads the settings through a function that returns the value of a variable.
     ///
     /// # Errors
     ///
-    /// All values that don't fit their variable.
+    /// Fails with a list of all invalid values.
     pub fn from_lookup(look_up: impl Fn(&str) -> Option<String>) -> Result<Self, ConfigError> {
         let mut config = Self::default();
         let mut wrong = Vec::new();
@@ -386,8 +386,7 @@ impl Config {
         Ok(())
     }
 
-    /// Whether the fields that make a node of a cluster hold what their variables may: a program
-    /// can fill in more.
+    /// Validates the cluster fields, which a program may have set without parsing them.
     pub(crate) fn check_cluster(&self) -> Result<(), ConfigError> {
         let mut wrong = Vec::new();
         for variable in VARIABLES.iter().filter(|variable| variable.is_of_cluster()) {
@@ -407,46 +406,46 @@ impl Config {
     }
 }
 
-/// Whether a service stands alone.
+/// Whether a service runs standalone or in a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Mode {
-    /// It does.
+    /// Runs standalone, without joining a cluster.
     #[default]
     Mono,
-    /// It is a node of a cluster.
+    /// Joins a cluster as a node.
     Micro,
 }
 
-/// The network that lies between the nodes of a cluster.
+/// A preset of gossip timings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum MemProfile {
-    /// A fast one: a death is noticed within seconds.
+    /// For fast networks. A failure is detected within seconds.
     #[default]
     Lan,
-    /// A slow one, with the times of go-doudou: a death is noticed within a minute or two.
+    /// For slow networks, with go-doudou's timings. A failure is detected within a minute or two.
     Wan,
 }
 
-/// What a log line looks like.
+/// The format of log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum LogFormat {
-    /// For people: time, level, message, fields.
+    /// Human-readable: time, level, message, fields.
     #[default]
     Text,
-    /// For collectors: one JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// Why the settings couldn't be read.
+/// An error in the settings.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigError {
-    /// A `.env` file is there but can't be opened.
+    /// A `.env` file exists but cannot be read.
     #[error("couldn't read {}", file.display())]
     Unreadable {
         /// The file.
         file: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: std::io::Error,
     },
     /// A line of a `.env` file isn't an assignment. Its text isn't shown: it may hold a secret.
@@ -454,10 +453,10 @@ pub enum ConfigError {
     Line {
         /// The file.
         file: PathBuf,
-        /// The number of the line, from 1.
+        /// Line number, starting at 1.
         line: usize,
     },
-    /// Values that don't fit their variables; all of them.
+    /// All invalid values.
     #[error("{}", WrongValue::list(.0))]
     Values(Vec<WrongValue>),
     /// The management pages are enabled with a user name but no password.
@@ -468,7 +467,7 @@ pub enum ConfigError {
     MissingPassword,
 }
 
-/// A value that doesn't fit its variable.
+/// An invalid value of a variable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrongValue {
     /// The name of the variable.
@@ -489,7 +488,7 @@ impl WrongValue {
         Self { name: variable.name, value, accepts: variable.accepts }
     }
 
-    /// The value of a variable of the table.
+    /// Creates the error for the variable `name` in [`VARIABLES`].
     pub(crate) fn of(name: &'static str, value: &str) -> Self {
         let variable = VARIABLES.iter().find(|variable| variable.name == name);
         let accepts = variable.map_or("", |variable| variable.accepts);

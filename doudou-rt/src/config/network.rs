@@ -1,4 +1,4 @@
-//! Networks of addresses.
+//! IP networks.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use ipnet::Ipv6Net;
 
-/// An address, or all addresses that begin alike: `10.0.0.0/8` (RFC 4632), `2001:db8::/32`.
+/// An IP address or a CIDR network (RFC 4632), like `10.0.0.0/8` or `2001:db8::/32`.
 ///
 /// ```
 /// use doudou_rt::config::Network;
@@ -23,19 +23,18 @@ pub struct Network(
     Ipv6Net,
 );
 
-/// The bits in front of an IPv4 address within IPv6.
+/// Prefix length of the IPv4-mapped range of IPv6.
 const MAPPED: u8 = 96;
 
 impl Network {
-    /// Whether an address belongs to the network. An IPv4 address within IPv6 is the same as
-    /// without.
+    /// Whether the network contains `address`. An IPv4-mapped address equals its IPv4 address.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
         self.0.contains(&wide(address))
     }
 }
 
-/// The address as IPv6 has it.
+/// Converts an address to IPv6, mapping it if it is IPv4.
 fn wide(address: IpAddr) -> Ipv6Addr {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped(),

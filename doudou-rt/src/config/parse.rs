@@ -1,4 +1,4 @@
-//! Reads the values of variables: switches, levels, durations, sizes and lists.
+//! Parsers for the values of variables. Each returns `None` for an invalid value.
 
 use std::net::IpAddr;
 use std::str::FromStr;
@@ -20,7 +20,7 @@ pub(super) fn switch(text: &str) -> Option<bool> {
     }
 }
 
-/// Reads a level; go-doudou's `panic` and `fatal` are errors here.
+/// Parses a log level. go-doudou's `panic` and `fatal` mean `error`.
 pub(super) fn level(text: &str) -> Option<Level> {
     match text.to_ascii_lowercase().as_str() {
         "panic" | "fatal" | "error" => Some(Level::ERROR),
@@ -54,7 +54,7 @@ pub(super) fn profile(text: &str) -> Option<String> {
     text.chars().all(is_part).then(|| text.to_owned())
 }
 
-/// Reads names with commas between them, in lower case.
+/// Parses comma-separated names and converts them to lower case.
 pub(super) fn names(text: &str) -> Option<Vec<String>> {
     list(text, |name| (!name.is_empty()).then(|| name.to_ascii_lowercase()))
 }
@@ -84,12 +84,12 @@ pub(super) fn seeds(text: &str) -> Option<Vec<String>> {
     list(text, |seed| Seed::from_str(seed).is_ok().then(|| seed.to_ascii_lowercase()))
 }
 
-/// Reads texts with commas between them.
+/// Parses comma-separated, non-empty strings.
 pub(super) fn items(text: &str) -> Option<Vec<String>> {
     list(text, |item| (!item.is_empty()).then(|| item.to_owned()))
 }
 
-/// Reads the name of a node: what fits into 63 bytes.
+/// Parses a node name of at most 63 bytes.
 pub(super) fn node_name(text: &str) -> Option<String> {
     label(text).filter(|name| name.len() <= 63)
 }
@@ -100,7 +100,7 @@ pub(super) fn label(text: &str) -> Option<String> {
     fits.then(|| text.to_owned())
 }
 
-/// Reads an address, a name of a host, or what follows one.
+/// Parses an IP address, a host name, or a domain suffix that starts with a dot.
 pub(super) fn host(text: &str) -> Option<String> {
     let bare = text.trim_start_matches('[').trim_end_matches(']');
     if bare.parse::<IpAddr>().is_ok() {
@@ -110,7 +110,7 @@ pub(super) fn host(text: &str) -> Option<String> {
     (text.is_empty() || is_host_name(name)).then(|| text.to_ascii_lowercase())
 }
 
-/// Whether a text is the name of a host as a URL may have it.
+/// Whether `text` is a host name that is valid in a URL.
 pub(crate) fn is_host_name(text: &str) -> bool {
     let is_label = |label: &str| {
         let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
@@ -119,7 +119,7 @@ pub(crate) fn is_host_name(text: &str) -> bool {
     text.len() <= 253 && text.trim_end_matches('.').split('.').all(is_label)
 }
 
-/// Reads keys of 32 bytes in base64; the empty text is no key.
+/// Parses comma-separated 32-byte keys in base64. An empty string gives no keys.
 pub(crate) fn secret_keys(text: &str) -> Option<Vec<[u8; 32]>> {
     list(text, |key| STANDARD.decode(key).ok()?.try_into().ok())
 }
@@ -129,18 +129,18 @@ pub(super) fn count(text: &str) -> Option<u32> {
     text.parse().ok().filter(|count| *count > 0)
 }
 
-/// Reads what a datagram may carry, and what every network lets through.
+/// Parses a UDP payload size.
 pub(super) fn datagram_size(text: &str) -> Option<u64> {
     size(text).filter(|bytes| (1200..=65_507).contains(bytes))
 }
 
-/// Reads a value that needn't be there.
+/// Parses an optional value. An empty string gives `Some(None)`.
 #[expect(clippy::option_option, reason = "a value that isn't there isn't a wrong one")]
 pub(super) fn optional<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Option<Option<T>> {
     if text.is_empty() { Some(None) } else { read(text).map(Some) }
 }
 
-/// Reads bounds that rise.
+/// Parses positive, strictly increasing histogram bounds.
 pub(super) fn buckets(text: &str) -> Option<Vec<f64>> {
     let bounds: Vec<f64> = list(text, |bound| bound.parse().ok())?;
     let rise = bounds.windows(2).all(|pair| pair[0] < pair[1]);
@@ -153,7 +153,7 @@ pub(super) fn share(text: &str) -> Option<f64> {
     text.parse().ok().filter(|share| (0.0..=1.0).contains(share))
 }
 
-/// Reads items with commas between them; the empty text is the empty list.
+/// Parses a comma-separated list, which may be empty.
 fn list<T>(text: &str, item: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
     if text.is_empty() {
         Some(Vec::new())
@@ -162,7 +162,7 @@ fn list<T>(text: &str, item: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
     }
 }
 
-/// Reads a port; the empty text stands for a free one.
+/// Parses a port. An empty string gives 0, which picks a free port.
 pub(super) fn port(text: &str) -> Option<u16> {
     if text.is_empty() { Some(0) } else { text.parse().ok() }
 }
@@ -172,17 +172,17 @@ pub(super) fn positive_duration(text: &str) -> Option<Duration> {
     duration(text).filter(|duration| !duration.is_zero())
 }
 
-/// Reads a duration of which whole numbers are milliseconds, as go-doudou has it in some places.
+/// Parses a duration whose default unit is milliseconds, as in some go-doudou settings.
 pub(super) fn millis(text: &str) -> Option<Duration> {
     text.parse().ok().map(Duration::from_millis).or_else(|| duration(text))
 }
 
-/// Reads such a duration that isn't zero.
+/// Like [`millis`], but rejects zero.
 pub(super) fn positive_millis(text: &str) -> Option<Duration> {
     millis(text).filter(|duration| !duration.is_zero())
 }
 
-/// Reads a size that hyper can keep the head of a request in.
+/// Parses a size in the range that hyper supports for request heads.
 pub(super) fn header_size(text: &str) -> Option<u64> {
     size(text).filter(|bytes| (8 << 10..=u64::from(u32::MAX)).contains(bytes))
 }

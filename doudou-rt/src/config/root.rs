@@ -1,4 +1,4 @@
-//! The root of a server's paths.
+//! The prefix of all paths of a server.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,13 +6,13 @@ use std::str::FromStr;
 
 use crate::codec::canonical;
 
-/// The form of a root, fit for the sentence "must be …".
+/// The accepted form, worded to follow "must be".
 pub(super) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, outside `/go-doudou`, \
     without empty, `.` or `..` segments and without characters that need percent-encoding";
 
-/// Where all paths of a server begin, such as `/api`: `GDD_ROUTE_ROOT_PATH`.
+/// The prefix of all paths of a server, such as `/api` (`GDD_ROUTE_ROOT_PATH`).
 ///
-/// A slash at the end doesn't count, and so `/` is the default, the empty root.
+/// A trailing slash is ignored, so `/` equals the default, the empty prefix.
 ///
 /// ```
 /// use doudou_rt::config::RootPath;
@@ -26,27 +26,27 @@ pub(super) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, outside `/go
 pub struct RootPath(String);
 
 impl RootPath {
-    /// The path, without a slash at its end.
+    /// Returns the prefix without a trailing slash.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Whether paths begin with nothing else.
+    /// Whether there is no prefix.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The path of a route as callers know it.
+    /// Prepends the prefix to the path of a route.
     pub(crate) fn join(&self, path: &'static str) -> Cow<'static, str> {
         if self.is_empty() { Cow::Borrowed(path) } else { Cow::Owned(format!("{self}{path}")) }
     }
 
-    /// What follows the root in a path; `None` for a path outside. At the root itself that is
-    /// `/`, the path of a URL that has none.
+    /// Removes the prefix from `path`; `None` if the path is outside it. The prefix alone gives
+    /// `/`.
     ///
-    /// Only a path that spells the root with encoded characters is copied.
+    /// Allocates only if the prefix is percent-encoded in `path`.
     pub(crate) fn strip<'p>(&self, path: &'p str) -> Option<Cow<'p, str>> {
         let rest = match path.strip_prefix(&self.0) {
             Some(rest) => Cow::Borrowed(rest),
@@ -87,14 +87,14 @@ impl fmt::Display for RootPath {
     }
 }
 
-/// Why a text isn't a [`RootPath`].
+/// The error returned when parsing a [`RootPath`] fails.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the root path is `{path}`, but must be {ACCEPTS}")]
 pub struct RootPathError {
     path: String,
 }
 
-/// Whether a byte stands in the segment of a path as it is (RFC 3986, section 3.3).
+/// Whether a byte is allowed unencoded in a path segment (RFC 3986, section 3.3).
 fn stands_for_itself(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@".contains(&byte)
 }

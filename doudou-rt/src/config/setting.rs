@@ -1,5 +1,4 @@
-//! The settings of a server as operators are shown them: every variable, its value, and where the
-//! value comes from.
+//! The effective value and the source of each setting, for the management pages.
 
 use std::env;
 use std::fmt::Display;
@@ -14,25 +13,25 @@ use super::{
 };
 use crate::registry::OnConflict;
 
-/// A variable and what it is in a server.
+/// A variable with its effective value.
 #[derive(Debug)]
 pub(crate) struct Setting {
     pub(crate) variable: &'static Variable,
-    /// The value in the form of the variable; `None` when it is a secret, or may hold one.
+    /// The formatted value; `None` if it is or may contain a secret.
     pub(crate) value: Option<String>,
     pub(crate) origin: Origin,
 }
 
-/// Where a value comes from.
+/// The source of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Origin {
-    /// Nobody has said another.
+    /// The built-in default.
     Default,
     /// The environment of the process.
     Environment,
     /// A `.env` file.
     File,
-    /// The program has filled in the field itself.
+    /// Set in code.
     Program,
 }
 
@@ -53,13 +52,13 @@ pub(crate) fn settings(config: &Config) -> Vec<Setting> {
     settings_from(config, process, dotenv::var)
 }
 
-/// The names of the variables that mean something in a cluster only, and that somebody has set.
+/// Returns the names of the cluster variables that differ from their defaults.
 pub(crate) fn cluster_variables(config: &Config) -> impl Iterator<Item = &'static str> {
     let ours = VARIABLES.iter().filter(|variable| variable.is_of_cluster());
     ours.filter(|it| !is_unchanged_by(it, it.default, config)).map(|it| it.name)
 }
 
-/// As [`settings`], with a look-up of the process's own variables, and one of all.
+/// Like [`settings`]. `process` looks in the environment; `all` looks in the files too.
 fn settings_from(
     config: &Config,
     process: impl Fn(&str) -> Option<String>,
@@ -83,7 +82,7 @@ fn settings_from(
     VARIABLES.iter().map(setting).collect()
 }
 
-/// Whether a text that the variable has in the environment is where the value comes from.
+/// Whether setting the variable to `text` produces the effective value.
 fn gives(variable: &Variable, text: &str, config: &Config) -> bool {
     (!text.is_empty() || variable.empty_is_a_value)
         && is_unchanged_by(variable, text.trim(), config)
@@ -94,9 +93,9 @@ fn is_unchanged_by(variable: &Variable, text: &str, config: &Config) -> bool {
     (variable.set)(&mut other, text).is_some() && other == *config
 }
 
-/// A value in the form in which its variable takes it.
+/// Formats a value in the syntax of its variable.
 pub(super) trait Show {
-    /// `None` for what isn't to be shown.
+    /// Returns `None` for a secret.
     fn show(&self) -> Option<String>;
 }
 
@@ -112,7 +111,7 @@ macro_rules! show_by_display {
 
 show_by_display!(String f64 u16 u32 RootPath);
 
-/// An empty secret is shown: that there is none is good to know.
+/// An empty secret is shown, so that operators see that it is missing.
 impl Show for Secret {
     fn show(&self) -> Option<String> {
         self.expose().is_empty().then(String::new)
@@ -177,7 +176,7 @@ impl Show for OnConflict {
     }
 }
 
-/// What needn't be there is shown as the empty text.
+/// `None` is shown as an empty string.
 impl<T: Show> Show for Option<T> {
     fn show(&self) -> Option<String> {
         self.as_ref().map_or_else(|| Some(String::new()), Show::show)
@@ -197,7 +196,7 @@ impl Show for Duration {
         Some(match (self.subsec_nanos(), self.as_millis()) {
             (0, _) => format!("{}s", self.as_secs()),
             (nanos, millis) if nanos % 1_000_000 == 0 => format!("{millis}ms"),
-            // Only a program can say so.
+            // Finer than milliseconds.
             _ => format!("{self:?}"),
         })
     }
@@ -235,7 +234,7 @@ mod tests {
         let process = |name: &str| match name {
             "GDD_PORT" => Some(String::new()),
             "GDD_IDLE_TIMEOUT" => Some("1m".to_owned()),
-            // The program has said otherwise.
+            // Overridden in code below.
             "GDD_HOST" => Some("0.0.0.0".to_owned()),
             _ => None,
         };
@@ -289,7 +288,7 @@ mod tests {
             VARIABLES.iter().filter(|it| secret.iter().any(|word| it.name.contains(word)))
         {
             let mut config = Config::default();
-            // A key, and a password as well.
+            // Valid both as a key and as a password.
             let secret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
             (variable.set)(&mut config, secret).unwrap();
             assert_eq!((variable.show)(&config), None, "{}", variable.name);

@@ -1,14 +1,14 @@
-//! Variables that look like ours and aren't.
+//! Detection of misspelled `GDD_*` variables.
 
 use std::env;
 use std::fmt;
 
 use super::{VARIABLES, dotenv};
 
-/// A variable that begins with `GDD_` and that nothing reads.
+/// A `GDD_*` variable that the runtime does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownVariable {
-    /// Its name.
+    /// The name as it was set.
     pub name: String,
     /// The variable that was probably meant.
     pub meant: Option<&'static str>,
@@ -24,8 +24,8 @@ impl fmt::Display for UnknownVariable {
     }
 }
 
-/// The variables of the process and of the `.env` files that begin with `GDD_` and stand for
-/// nothing, in alphabetical order. [`Server::run`](crate::Server::run) logs a warning for each.
+/// Returns the unknown `GDD_*` variables of the environment and the `.env` files, sorted by name.
+/// [`Server::run`](crate::Server::run) logs a warning for each.
 ///
 /// A file that can't be read counts as empty.
 #[must_use]

@@ -1,4 +1,5 @@
-//! The one table of variables. Parsing, help and error texts all follow from it.
+//! The table of variables, from which parsing, documentation and error messages are derived. To
+//! change a default, change it here and in `Config::default`.
 
 use std::fmt::Debug;
 use std::path::PathBuf;
@@ -10,28 +11,28 @@ use super::{Config, parse, root};
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Variable {
-    /// Its name in the environment.
+    /// Name in the environment.
     pub name: &'static str,
-    /// The form of its value, fit for the sentence "must be …".
+    /// The accepted form, worded to follow "must be".
     pub accepts: &'static str,
-    /// The value that stands for the variable when it isn't set.
+    /// The value used when the variable is not set.
     pub default: &'static str,
-    /// What it does.
+    /// Description, in Markdown.
     pub doc: &'static str,
-    /// Whether its value isn't to be shown.
+    /// Whether the value must never be shown.
     pub(super) is_secret: bool,
-    /// Whether an empty value means something else than none.
+    /// Whether an empty value differs from an unset one.
     pub(super) empty_is_a_value: bool,
-    /// Takes the value over; `None` when it doesn't fit.
+    /// Parses and stores a value; `None` if it is invalid.
     pub(super) set: fn(&mut Config, &str) -> Option<()>,
-    /// The value in the form that `set` takes; `None` when it mustn't be shown.
+    /// Formats the value as `set` accepts it; `None` for a secret.
     pub(super) show: fn(&Config) -> Option<String>,
     /// Returns the name and value of the variable's field in [`Config`].
     pub(super) field: fn(&Config) -> (&'static str, &dyn Debug),
 }
 
 impl Variable {
-    /// Whether it means something in a cluster only.
+    /// Whether the variable applies only in a cluster.
     pub(super) fn is_of_cluster(&self) -> bool {
         self.name.starts_with("GDD_MEM_") || self.name == "GDD_WEIGHT"
     }
@@ -219,7 +220,7 @@ pub const VARIABLES: &[Variable] = &[
         "directory in which clients save downloads; empty means the working directory"),
 ];
 
-/// Draws the variables as a Markdown table with aligned columns.
+/// Formats the variables as a Markdown table with aligned columns.
 pub(super) fn table() -> String {
     let code = |text: &str| if text.is_empty() { String::new() } else { format!("`{text}`") };
     let mut rows = vec![["Variable", "Default", "Value", "Meaning"].map(str::to_owned)];

@@ -20,11 +20,10 @@ pub(super) const ACCESS: &str = "doudou_rt::access";
 /// The target of the log of bodies.
 pub(super) const BODIES: &str = "doudou_rt::bodies";
 
-/// The most that is logged of a body.
+/// Maximum number of bytes logged per body.
 const MOST_OF_A_BODY: usize = 4096;
 
-/// What will be logged of a request. It is logged when it is dropped, which is when the last
-/// byte of the response was given to the connection, or when that will never be.
+/// An access log entry. It is written on drop, when the response is complete or aborted.
 #[derive(Debug)]
 pub(crate) struct Record {
     pub(super) start: Instant,
@@ -39,7 +38,7 @@ pub(crate) struct Record {
     pub(super) user_agent: Option<HeaderValue>,
     pub(super) status: Option<StatusCode>,
     pub(super) bytes: u64,
-    /// All of the response was given to the connection.
+    /// Whether the whole response was passed to the connection.
     pub(super) is_whole: bool,
 }
 
@@ -79,7 +78,7 @@ impl fmt::Display for Peer {
     }
 }
 
-/// The beginning of a body, copied while it passes. It is logged when it is dropped.
+/// Copies the start of a body and logs it on drop.
 pub(crate) struct Tee {
     direction: Direction,
     request_id: Option<HeaderValue>,
@@ -96,13 +95,13 @@ pub(super) enum Direction {
     Response,
 }
 
-/// What can be shown of a body.
+/// The format of a body, which determines how it is redacted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
     Problem,
     Form,
     Text,
-    /// Nothing: it isn't text, or a secret in it couldn't be told from the rest.
+    /// Not logged: binary, compressed, or in a format that cannot be redacted.
     Other,
 }
 
@@ -144,7 +143,7 @@ impl Tee {
         }
     }
 
-    /// Copies what may be logged of some bytes that pass.
+    /// Counts `bytes` and copies them, up to the limit.
     pub(crate) fn pass(&mut self, bytes: &Bytes) {
         self.total += bytes.len() as u64;
         if self.content != Content::Other {

@@ -1,4 +1,4 @@
-//! The answer of a layer that may refuse a request.
+//! The response future of layers that may reject a request.
 
 use std::fmt;
 use std::future::{Ready, ready};
@@ -12,7 +12,7 @@ use pin_project_lite::pin_project;
 use crate::{Body, BoxError};
 
 pin_project! {
-    /// The answer of what is behind a layer, or the layer's own.
+    /// A future that yields the inner service's response or the layer's rejection.
     pub struct Answer<F> {
         #[pin]
         kind: Kind<F>,

@@ -1,5 +1,4 @@
-//! The request whose handler runs now: for what is logged on its behalf, and for the calls that it
-//! makes.
+//! The thread-local context of the running handler, for logs and outgoing calls.
 
 use std::cell::RefCell;
 use std::fmt::Display;
@@ -13,12 +12,12 @@ use super::{TraceContext, deadline};
 use crate::config::hide_url_passwords;
 use crate::escape::OneLine;
 
-/// What is known of a request wherever its handler runs.
+/// The id, trace and deadline of a request.
 #[derive(Clone)]
 pub(crate) struct Current {
     pub(crate) id: Option<HeaderValue>,
     pub(crate) trace: Option<Box<TraceContext>>,
-    /// When its caller gives up.
+    /// The time at which the caller stops waiting.
     pub(crate) deadline: Option<Instant>,
     /// Set if the request is written to the access log or the body log.
     pub(crate) redactor: Option<Arc<Redactor>>,
@@ -29,7 +28,7 @@ thread_local! {
 }
 
 impl Current {
-    /// What is known where no handler runs.
+    /// The empty context, outside of handlers.
     pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None, redactor: None };
 
     /// The request whose handler runs on this thread.
@@ -38,14 +37,14 @@ impl Current {
         current.ok().flatten().unwrap_or(Self::NOTHING)
     }
 
-    /// Whether there is anything to know.
+    /// Whether the context has an id, a trace or a deadline.
     #[inline]
     pub(crate) fn is_known(&self) -> bool {
         self.id.is_some() || self.trace.is_some() || self.deadline.is_some()
     }
 
-    /// When the caller of the request with these headers, whose handler begins on this thread,
-    /// gives up. The headers are asked only where nobody has read them.
+    /// Returns the deadline of the current request. Without a current request, parses it from
+    /// `headers`.
     pub(crate) fn deadline(headers: &HeaderMap) -> Option<Instant> {
         let of_current = CURRENT.try_with(|current| {
             let current = current.try_borrow().ok()?;
@@ -54,10 +53,10 @@ impl Current {
         of_current.ok().flatten().unwrap_or_else(|| deadline::of(headers))
     }
 
-    /// Before a part of a handler runs, makes the request the current one; after it, whatever it
-    /// ended with, the same again takes it back.
+    /// Exchanges this context with the thread's. Call it before and after each poll of a handler,
+    /// even after a panic.
     pub(crate) fn swap(&mut self) {
-        // At the end of a thread there is nothing to swap with.
+        // The thread-local is unavailable while the thread exits.
         let _ = CURRENT.try_with(|current| {
             if let Ok(mut current) = current.try_borrow_mut() {
                 std::mem::swap(&mut *current, self);
@@ -65,7 +64,7 @@ impl Current {
         });
     }
 
-    /// Does a part of what a handler does for the request, be it that it panics.
+    /// Runs `work` with this context, and restores the previous one even on panic.
     #[cfg(feature = "client")]
     pub(crate) fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
         struct Swapped<'a>(&'a mut Current);
@@ -79,14 +78,14 @@ impl Current {
         work()
     }
 
-    /// The request whose handler runs, and which has this time.
+    /// Returns the current context with the deadline from `headers`, if they have one.
     #[cfg(feature = "client")]
     pub(crate) fn with_deadline(headers: &HeaderMap) -> Option<Self> {
         let deadline = Some(deadline::of(headers)?);
         Some(Self { deadline, ..Self::get() })
     }
 
-    /// Gives the request whose handler runs another place, in its trace or in a new one.
+    /// Replaces the trace context of the current request.
     #[cfg(feature = "otel")]
     pub(super) fn join(trace: TraceContext) {
         let mut current = Self::get();

@@ -1,19 +1,18 @@
-//! When the one who waits for a request gives up: the header that says it.
+//! The header that propagates a caller's deadline.
 
 use std::time::{Duration, Instant};
 
 use http::header::{HeaderMap, HeaderName};
 
-/// The header that the time of a request travels in: how much is left when it is sent, in whole
-/// milliseconds. A point in time would need clocks that agree; what is lost here is the way over
-/// the network, by which the caller gives up earlier.
+/// The caller's remaining time, in whole milliseconds. A duration needs no synchronized clocks, but
+/// ignores the network delay.
 pub(crate) const X_REQUEST_TIMEOUT: HeaderName = HeaderName::from_static("x-request-timeout");
 
-/// The most time that a request is believed to have.
+/// Upper limit for the header's value.
 const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// When the time of a request with these headers, which has just come, is over. Zero is over now,
-/// and more than a day is a day. What isn't one header of digits says nothing.
+/// Returns the deadline of a request that has just arrived, at most one day ahead. `None` unless
+/// there is exactly one header, consisting of digits.
 #[cold]
 pub(crate) fn of(headers: &HeaderMap) -> Option<Instant> {
     let mut lines = headers.get_all(X_REQUEST_TIMEOUT).iter();

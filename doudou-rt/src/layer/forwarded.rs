@@ -1,4 +1,4 @@
-//! Where a request came from, as trusted proxies tell it.
+//! Determines the client address from the headers of trusted proxies.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -10,37 +10,36 @@ const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
-/// What a trusted proxy says about the request as its client sent it: an extension of the
-/// request, if a proxy of `GDD_TRUSTED_PROXIES` says any of it.
+/// The original scheme and host of a proxied request. It is a request extension if a proxy in
+/// `GDD_TRUSTED_PROXIES` reports either.
 ///
-/// It is read from `Forwarded` (RFC 7239), or from `X-Forwarded-Proto` and `X-Forwarded-Host` beside
-/// `X-Forwarded-For`. A proxy must set the headers that it is asked for, or remove them: one that
-/// doesn't know a header passes on what the client made up.
+/// The values come from `Forwarded` (RFC 7239), or from `X-Forwarded-Proto` and `X-Forwarded-Host`
+/// together with `X-Forwarded-For`. The proxy must set or remove these headers; otherwise clients
+/// can forge them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Forwarded {
     /// The scheme that the client used, in lower case: `https`.
     pub proto: Option<String>,
-    /// The host that the client asked for, with its port if it isn't the scheme's.
+    /// The requested host, with the port unless it is the scheme's default.
     pub host: Option<String>,
 }
 
-/// Where a request came from.
+/// The origin of a forwarded request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// The client, or the last proxy that is known. Its port is 0 if no proxy told it.
+    /// The client, or the last known proxy. The port is 0 if it was not reported.
     pub(crate) peer: SocketAddr,
-    /// The client is somebody behind that proxy.
+    /// Whether `peer` is a proxy and the real client is unknown.
     pub(crate) is_hidden: bool,
     pub(crate) forwarded: Forwarded,
 }
 
 impl Origin {
-    /// The origin of a request that came over a connection with `peer`; `None` if that is `peer`
-    /// itself, and it says no more.
+    /// Determines the origin of a request from `peer`; `None` if it was not forwarded.
     ///
-    /// Headers count only if `peer` is trusted. From others they are removed, so that nobody
-    /// behind believes them; that somebody is behind `peer` is true even so.
+    /// If `peer` is not trusted, its forwarding headers are removed and the client counts as
+    /// unknown.
     pub(super) fn find(
         headers: &mut HeaderMap,
         peer: SocketAddr,
@@ -59,7 +58,8 @@ impl Origin {
             (None, None) => return None,
             (Some(chain), None) | (None, Some(chain)) => chain,
             (Some(one), Some(other)) => {
-                // A proxy that writes one of them passes on the other as the client sent it.
+                // A proxy that sets one header passes the other on unchecked. If they disagree,
+                // both are ignored.
                 let agree = one.client(is_trusted).map(|it| it.0.ip())
                     == other.client(is_trusted).map(|it| it.0.ip());
                 if agree { one } else { Chain::default() }
@@ -72,14 +72,14 @@ impl Origin {
         Some(Self { peer: client, is_hidden: false, forwarded: hop.forwarded.clone() })
     }
 
-    /// Whether the client is this machine itself.
+    /// Returns the address to use for access control.
     pub(crate) fn address(&self) -> IpAddr {
-        // Somebody unknown isn't who the proxy is.
+        // An unknown client must not inherit the proxy's access.
         if self.is_hidden { IpAddr::V6(std::net::Ipv6Addr::UNSPECIFIED) } else { self.peer.ip() }
     }
 }
 
-/// Whom each proxy got the request from, the client first.
+/// The hops of a request, starting at the client.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Chain(Vec<Hop>);
 
@@ -91,8 +91,8 @@ struct Hop {
 }
 
 impl Chain {
-    /// The last one that isn't trusted, or the first one if all are. `None` when somebody on the
-    /// way there isn't known.
+    /// Returns the last untrusted hop, or the first hop if all are trusted. `None` if a hop on the
+    /// way has no address.
     fn client(&self, is_trusted: impl Fn(IpAddr) -> bool) -> Option<(SocketAddr, &Hop)> {
         let mut found = None;
         for hop in self.0.iter().rev() {
@@ -105,14 +105,14 @@ impl Chain {
         found
     }
 
-    /// The trusted proxy that got the request from somebody who isn't known.
+    /// Returns the trusted proxy nearest to an unknown hop.
     fn last_known(&self, is_trusted: impl Fn(IpAddr) -> bool) -> Option<SocketAddr> {
         let known = self.0.iter().rev().map_while(|hop| hop.from);
         known.take_while(|from| is_trusted(from.ip())).last()
     }
 }
 
-/// Reads `Forwarded`. What isn't of its form is a chain of nobody.
+/// Parses `Forwarded`. A malformed header gives an empty chain.
 fn standard(headers: &HeaderMap) -> Chain {
     let mut hops = Vec::new();
     for line in headers.get_all(FORWARDED) {
@@ -122,7 +122,7 @@ fn standard(headers: &HeaderMap) -> Chain {
     Chain(hops)
 }
 
-/// Reads the elements of a line, which have commas between them.
+/// Parses the comma-separated elements of one header line.
 fn elements(line: &str) -> Option<Vec<Hop>> {
     let mut rest = line;
     let mut hops = Vec::new();
@@ -143,7 +143,7 @@ fn elements(line: &str) -> Option<Vec<Hop>> {
                 None => break,
             }
         }
-        // An empty element says nothing (RFC 9110, section 5.6.1).
+        // Empty elements are ignored (RFC 9110, section 5.6.1).
         if !is_empty {
             hops.push(hop);
         }
@@ -156,7 +156,7 @@ fn elements(line: &str) -> Option<Vec<Hop>> {
 }
 
 impl Hop {
-    /// Takes a parameter over; `None` when it can't be there twice.
+    /// Stores a parameter; `None` if it is a duplicate.
     fn set(&mut self, name: &str, value: &str) -> Option<()> {
         let is_new = if name.eq_ignore_ascii_case("for") {
             let is_new = self.from.is_none();
@@ -173,7 +173,7 @@ impl Hop {
     }
 }
 
-/// Reads a token or a quoted string, and what follows it.
+/// Parses a token or a quoted string, and returns it with the remaining input.
 fn value(text: &str) -> Option<(String, &str)> {
     let Some(quoted) = text.strip_prefix('"') else {
         let end = text.find([' ', '\t', ';', ',']).unwrap_or(text.len());
@@ -197,10 +197,10 @@ fn is_token(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(is_of_token)
 }
 
-/// Reads `X-Forwarded-For` and its neighbours; `None` when there is none of them.
+/// Parses the `X-Forwarded-*` headers; `None` without `X-Forwarded-For`.
 ///
-/// Of several schemes or hosts each belongs to the address at its place, if there are as many;
-/// else the last one counts, which the nearest proxy wrote.
+/// Lists of equal length are matched by position. Otherwise the last scheme or host applies, which
+/// the nearest proxy wrote.
 fn usual(headers: &HeaderMap) -> Option<Chain> {
     let list = |name: &HeaderName| -> Option<Vec<String>> {
         let mut items = Vec::new();
@@ -282,7 +282,7 @@ mod tests {
             ("10.3.3.3, 10.2.2.2", "10.3.3.3:0"),
             ("2001:db8::1, fd00::1", "[2001:db8::1]:0"),
             ("[2001:db8::1]:7", "[2001:db8::1]:7"),
-            // What is not known can't be looked behind.
+            // Hops before an unknown one cannot be trusted.
             ("1.1.1.1, unknown, 10.2.2.2", "10.2.2.2:0 hidden"),
             ("1.1.1.1, unknown", "10.0.0.1:5000 hidden"),
             ("", "10.0.0.1:5000 hidden"),

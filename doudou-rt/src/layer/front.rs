@@ -1,4 +1,4 @@
-//! What stands in front of all layers: the id, the origin, the metrics and the logs of requests.
+//! The built-in steps before all layers: request id, client address, metrics and logs.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -22,18 +22,18 @@ use crate::config::{Network, RootPath};
 use crate::manage::{self, Manage};
 use crate::{Config, Route};
 
-/// The name of the header with the id, in one place, to compare others with.
+/// A static, so that comparisons need no temporary.
 pub(crate) static ID_NAME: HeaderName = X_REQUEST_ID;
 static TRACE_NAME: HeaderName = TRACEPARENT;
 static TIMEOUT_NAME: HeaderName = X_REQUEST_TIMEOUT;
 
-/// What the server does with every request before its layers.
+/// Runs the built-in steps for each request.
 ///
-/// What is switched off costs a comparison. An id, and the time for the metrics, allocate nothing.
+/// A disabled step costs one comparison. Ids and timing need no allocation per request.
 pub(crate) struct Front {
     metrics: Option<Arc<Metrics>>,
     ids: Option<RequestIds>,
-    /// Somebody may look for the id among the headers of a request.
+    /// Whether a generated id is added to the request headers.
     shows_ids: bool,
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
@@ -42,17 +42,17 @@ pub(crate) struct Front {
     route: fn(&Method, &str) -> Option<usize>,
     /// The routes of the services, and then those of the management.
     routes: Box<[&'static Route]>,
-    /// How many of them are the services'.
+    /// Number of service routes in `routes`.
     services: usize,
     pages: &'static [Route],
-    /// The time that each route has by its annotation; empty when none has one.
+    /// Each route's `timeout` annotation; empty if no route has one.
     timeouts: Box<[Option<Duration>]>,
 }
 
-/// What is logged of requests.
+/// Settings of the access log and the body log.
 struct Logs {
     access: bool,
-    /// The numbers below it are the share of requests whose bodies are logged.
+    /// Sampling threshold: `GDD_LOG_BODIES` scaled to the range of `u64`.
     bodies: u64,
     next: AtomicU64,
 }
@@ -60,7 +60,7 @@ struct Logs {
 impl Logs {
     fn new(config: &Config) -> Option<Box<Self>> {
         let Config { access_log: access, log_bodies, .. } = *config;
-        // 1 is all of them: the conversion saturates.
+        // The conversion saturates, so 1.0 becomes `u64::MAX`.
         let bodies = (log_bodies * u64::MAX as f64) as u64;
         let logs = Self { access, bodies, next: AtomicU64::new(random()) };
         (access || bodies > 0).then(|| Box::new(logs))
@@ -71,20 +71,20 @@ impl Logs {
         if self.bodies == 0 || !tracing::enabled!(target: BODIES, Level::DEBUG) {
             return false;
         }
-        // Weyl's sequence: every stretch of it is spread evenly.
+        // A Weyl sequence spreads the samples evenly.
         let number = self.next.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::Relaxed);
         self.bodies == u64::MAX || number < self.bodies
     }
 }
 
-/// A request that has come.
+/// State of a request from its arrival to its response.
 pub(crate) struct Arrival {
     start: Option<Instant>,
     pub(crate) current: Current,
     pub(crate) notes: Option<Box<Notes>>,
 }
 
-/// What is known of a request beside what most have.
+/// State needed only with trusted proxies or logging.
 #[derive(Default)]
 pub(crate) struct Notes {
     origin: Option<Origin>,
@@ -92,7 +92,7 @@ pub(crate) struct Notes {
     bodies: Option<Arc<Redactor>>,
 }
 
-/// What is watched of a response.
+/// Counts and copies a response body for the logs.
 pub(crate) struct Watch {
     record: Option<Record>,
     tee: Option<Tee>,
@@ -125,12 +125,12 @@ impl Front {
         }
     }
 
-    /// Nobody looks at the headers of a request, so that an id needn't be there.
+    /// Stops adding ids to request headers, for servers in which no code reads them.
     pub(crate) fn keep_ids_from_requests(&mut self) {
         self.shows_ids = false;
     }
 
-    /// A request has come over a connection with `peer`.
+    /// Starts tracking a request from `peer`.
     pub(crate) fn arrive<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Arrival {
         let current = self.current(request.headers_mut());
         let mut arrival = Arrival { start: None, current, notes: None };
@@ -222,10 +222,10 @@ impl Front {
         );
     }
 
-    /// What is known of a request with these headers wherever its handler runs.
+    /// Reads the id, trace and deadline from the headers.
     fn current(&self, headers: &mut HeaderMap) -> Current {
         let Some(ids) = &self.ids else { return Current::NOTHING };
-        // To look through them is cheaper than to look up three.
+        // One scan is cheaper than three lookups.
         let (mut has_id, mut has_trace, mut has_timeout) = (false, false, false);
         for name in headers.keys() {
             has_id |= *name == ID_NAME;
@@ -248,7 +248,7 @@ impl Front {
         self.metrics.as_ref().map(|metrics| metrics.connection())
     }
 
-    /// A request that has come has the head of its answer.
+    /// Records the metrics of a request once its response head is ready.
     pub(crate) fn observe(
         &self,
         arrival: &Arrival,
@@ -261,7 +261,7 @@ impl Front {
         }
     }
 
-    /// The time that the route of a request has by its annotation; the path is without the root.
+    /// Returns the `timeout` annotation of the matching route. `path` excludes the root path.
     pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
         if self.timeouts.is_empty() {
             return None;
@@ -269,14 +269,13 @@ impl Front {
         *self.timeouts.get((self.route)(method, path)?)?
     }
 
-    /// The route that a request takes; the path is without the root.
+    /// Returns the matching route. `path` excludes the root path.
     #[cfg(feature = "otel")]
     pub(crate) fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
         self.routes[..self.services].get((self.route)(method, path)?).copied()
     }
 
-    /// The index of a request's route among those of the services and the management; the one
-    /// after the last when there is no route.
+    /// Returns the index of the matching route in `routes`, or its length if none matches.
     fn index(&self, method: &Method, path: &str) -> usize {
         let inner = |path: &str| {
             if Manage::owns(path) {
@@ -295,26 +294,25 @@ impl Front {
 }
 
 impl Arrival {
-    /// The address of the client, or of the last proxy that is known, when it isn't that of the
-    /// connection.
+    /// Returns the client address derived from forwarding headers, if there were any.
     #[inline]
     pub(crate) fn peer(&self) -> Option<SocketAddr> {
         self.notes.as_ref()?.origin.as_ref().map(|origin| origin.peer)
     }
 
-    /// The address by which it is decided what a request may see.
+    /// Returns the address to use for access control, if the request was forwarded.
     pub(crate) fn address(&self) -> Option<IpAddr> {
         self.notes.as_ref()?.origin.as_ref().map(Origin::address)
     }
 
-    /// What copies the request's body for the log.
+    /// Returns a tee for the request body, if it is sampled.
     #[inline]
     pub(crate) fn tee(&self, headers: &HeaderMap) -> Option<Tee> {
         let redact = self.notes.as_ref()?.bodies.clone()?;
         Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redact))
     }
 
-    /// What is to be watched of the response; its body is none if the request was for its head.
+    /// Returns the observer of the response body, if the request is logged.
     pub(crate) fn watch(
         &mut self,
         status: StatusCode,
@@ -335,7 +333,7 @@ impl Arrival {
 }
 
 impl Watch {
-    /// Bytes of the response were given to the connection.
+    /// Records bytes passed to the connection.
     pub(crate) fn pass(&mut self, bytes: &bytes::Bytes) {
         if let Some(record) = &mut self.record {
             record.bytes += bytes.len() as u64;
@@ -345,7 +343,7 @@ impl Watch {
         }
     }
 
-    /// All of the response was given to the connection.
+    /// Records that the response is complete.
     pub(crate) fn end(&mut self) {
         if let Some(record) = &mut self.record {
             record.is_whole = true;

@@ -1,4 +1,4 @@
-//! Counts and times requests, and tells what the process is and uses, for Prometheus.
+//! Prometheus metrics for requests, connections and the process.
 
 mod process;
 mod shared;
@@ -17,25 +17,24 @@ pub(crate) use shared::shared;
 
 use crate::{Config, Description, Route, manage};
 
-/// The labels of requests that no route takes: one series, however many paths are tried.
+/// Labels of unmatched requests. They share one series to bound the cardinality.
 const UNMATCHED: [&str; 2] = ["unmatched", "any"];
 
 /// The metrics of a server, in a registry of their own.
 ///
-/// The series of every route are found once, so that a request costs an index and no hash.
+/// Each route's series are resolved once, so recording a request needs no hashing.
 pub(crate) struct Metrics {
     registry: Registry,
-    /// One per route, and the last for what no route takes.
+    /// One entry per route, plus a last one for unmatched requests.
     routes: Box<[(IntCounter, Histogram)]>,
     by_status: IntCounterVec,
-    /// From 100 to 999. A status has no series before its first response.
+    /// Counters for the statuses 100 to 999, created on first use.
     statuses: Box<[OnceLock<IntCounter>]>,
     connections: IntGauge,
 }
 
 impl Metrics {
-    /// Metrics of these services, and of these routes by their full paths. What the labels can be
-    /// is settled here.
+    /// Registers the metrics and creates the series of every route.
     pub(crate) fn new<'a>(
         config: &Config,
         services: &[Description],
@@ -63,7 +62,7 @@ impl Metrics {
             registry.register(Box::new(process))?;
         }
 
-        // The one that panics on bounds that don't rise isn't called.
+        // `with_label_values` would panic on invalid buckets.
         let series = |labels: [&str; 2]| -> prometheus::Result<_> {
             let times = times.get_metric_with_label_values(&labels)?;
             Ok((requests.get_metric_with_label_values(&labels)?, times))
@@ -80,7 +79,7 @@ impl Metrics {
         })
     }
 
-    /// Shows more metrics.
+    /// Registers an additional collector.
     pub(crate) fn show(&self, metrics: impl Collector + 'static) -> prometheus::Result<()> {
         self.registry.register(Box::new(metrics))
     }
@@ -111,7 +110,7 @@ impl Metrics {
     }
 }
 
-/// A connection that is counted.
+/// Counts a connection as open until dropped.
 pub(crate) struct OpenConnection(IntGauge);
 
 impl Drop for OpenConnection {
@@ -120,7 +119,7 @@ impl Drop for OpenConnection {
     }
 }
 
-/// What runs, in the labels of a gauge that is always 1: a series for each service.
+/// Builds the info gauge: one series per service, with the versions as labels.
 fn app_info(services: &[Description]) -> prometheus::Result<IntGaugeVec> {
     let info = Opts::new("go_doudou_app_info", "The service and what it was built with.");
     let labels = ["service", "version", "doudou_version", "rust_version"];
@@ -164,7 +163,7 @@ mod tests {
         let metrics = Metrics::new(&config, &[], [].into_iter()).unwrap();
         metrics.observe(0, StatusCode::OK, Duration::from_secs(1));
         let text = metrics.text().unwrap();
-        // Those of clients are the process's, and another test may have some.
+        // Client metrics are process-wide, so another test may have added some.
         let bounds: Vec<&str> = text
             .lines()
             .filter(|line| line.starts_with("http_response_time_seconds"))

@@ -207,7 +207,7 @@ fn decoded(text: &str) -> String {
     percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
-/// The text of a JSON string, with its quotes; one that isn't whole is taken as it is.
+/// Decodes a quoted JSON string. An incomplete one only loses its quotes.
 fn unescaped(string: &str) -> Cow<'_, str> {
     match serde_json::from_str(string) {
         Ok(text) => Cow::Owned(text),
@@ -215,7 +215,7 @@ fn unescaped(string: &str) -> Cow<'_, str> {
     }
 }
 
-/// Where a string ends that begins at the front.
+/// Returns the length of the JSON string at the start of `text`, or of `text` if it is truncated.
 fn string_end(text: &str) -> usize {
     let mut is_escaped = false;
     for (at, byte) in text.bytes().enumerate().skip(1) {
@@ -229,7 +229,7 @@ fn string_end(text: &str) -> usize {
     text.len()
 }
 
-/// Where a value ends that begins at the front, or the text if that comes first.
+/// Returns the length of the JSON value at the start of `text`, or of `text` if it is truncated.
 fn value_end(text: &str) -> usize {
     let mut depth = 0_usize;
     let mut at = 0;

@@ -1,4 +1,4 @@
-//! The id of a request: the one that came with it, or a new one.
+//! Accepting and generating request ids.
 
 use std::cell::RefCell;
 use std::hash::{BuildHasher, RandomState};
@@ -7,24 +7,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::{BufMut, BytesMut};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
-/// The header that an id travels in.
+/// The request id header.
 pub(crate) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// The longest id that is taken from a client, in bytes.
 const LONGEST: usize = 128;
 
-/// How long an id of ours is: a UUID as text.
+/// Length of a generated id, a UUID in text form.
 const LENGTH: usize = 36;
 
-/// For how many ids memory is allocated at once. All of it lives as long as one of them.
+/// Number of ids per allocation. A block lives as long as any of its ids.
 const AT_ONCE: usize = 32;
 
 /// The bits of a UUID after its variant.
 const BITS: u64 = (1 << 62) - 1;
 
-/// Makes ids that look like a UUID of version 4 (RFC 9562): half of it is the server's own, drawn
-/// at the start, and half a counter whose bits are mixed. No two requests of a server have the
-/// same, and nothing random is drawn for a request. It is no secret: an id can be guessed.
+/// Generates ids in the form of a version 4 UUID (RFC 9562), without a random number per request.
+/// One half is random per server, the other a scrambled counter. Ids are unique within a server but
+/// guessable.
 pub(super) struct RequestIds {
     /// `xxxxxxxx-xxxx-4xxx-`.
     server: [u8; 19],
@@ -42,8 +42,8 @@ impl RequestIds {
         Self { server, next: AtomicU64::new(random()) }
     }
 
-    /// The id that a request brought with it, if it is one header of 1 to 128 visible ASCII
-    /// characters. Others are replaced.
+    /// Returns the client's id if it is a single header of 1 to 128 visible ASCII characters.
+    /// Otherwise replaces it.
     pub(super) fn keep(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
         let mut ids = headers.get_all(X_REQUEST_ID).iter();
         if let (Some(id), None) = (ids.next(), ids.next())
@@ -55,10 +55,10 @@ impl RequestIds {
         self.give(headers)
     }
 
-    /// Gives an id to a request that has none.
+    /// Generates an id and adds it to `headers`.
     pub(super) fn give(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
         let id = self.new_id()?;
-        // As many headers as a map can hold don't get this far.
+        // Fails only if the map is full, which the header limits prevent.
         headers.try_append(X_REQUEST_ID, id.clone()).ok()?;
         Some(id)
     }
@@ -81,7 +81,7 @@ impl RequestIds {
 }
 
 thread_local! {
-    /// The memory that the ids made on a thread take turns in: one allocation for many.
+    /// The block from which this thread's ids are split.
     static MEMORY: RefCell<BytesMut> = RefCell::default();
 }
 
@@ -102,7 +102,7 @@ fn is_sane(id: &HeaderValue) -> bool {
     (1..=LONGEST).contains(&id.len()) && id.iter().all(u8::is_ascii_graphic)
 }
 
-/// Sends every number of 62 bits to another one: odd factors and shifted bits can be undone.
+/// A bijection on 62 bits, which keeps ids unique. A truncated 64-bit hash would not.
 fn mix(number: u64) -> u64 {
     let mut bits = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) & BITS;
     bits ^= bits >> 31;
@@ -110,7 +110,7 @@ fn mix(number: u64) -> u64 {
     bits ^ (bits >> 29)
 }
 
-/// The digits of a number, all eight at once: a nibble to a byte, and each byte to its digit.
+/// Converts a number to eight hexadecimal digits, all in parallel within one `u64`.
 fn hex(number: u32) -> [u8; 8] {
     let mut bytes = u64::from(number);
     bytes = (bytes | (bytes << 16)) & 0x0000_ffff_0000_ffff;
@@ -120,7 +120,7 @@ fn hex(number: u32) -> [u8; 8] {
     (bytes + 0x3030_3030_3030_3030 + letters * u64::from(b'a' - b'0' - 10)).to_be_bytes()
 }
 
-/// A number that differs from one call and one process to the next.
+/// Returns a random number that is not suitable for cryptography.
 pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(())
 }

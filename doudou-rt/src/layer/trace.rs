@@ -1,4 +1,4 @@
-//! Which trace a request belongs to: W3C Trace Context.
+//! W3C Trace Context.
 
 use std::fmt;
 
@@ -6,18 +6,18 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::request_id::random;
 
-/// The name of the header that a trace travels in.
+/// The trace context header.
 pub(crate) const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 pub(crate) const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 
-/// The flags that are passed on: sampled, and that the trace's id is random.
+/// The propagated flags: sampled and random trace id.
 const KNOWN_FLAGS: u8 = 0b11;
 
-/// The most members of a `tracestate`.
+/// Maximum number of members in `tracestate`.
 const MOST_MEMBERS: usize = 32;
 
-/// The place of a request in a trace ([W3C Trace Context](https://www.w3.org/TR/trace-context/)):
-/// what the headers `traceparent` and `tracestate` say.
+/// The [W3C Trace Context](https://www.w3.org/TR/trace-context/) of a request: its `traceparent`
+/// and `tracestate` headers.
 ///
 /// ```
 /// use doudou_rt::TraceContext;
@@ -37,15 +37,14 @@ pub struct TraceContext {
     parent: SpanId,
     flags: u8,
     state: Option<HeaderValue>,
-    /// The parent is a span that is recorded here, so that calls need none of their own.
+    /// Whether the parent span is recorded by this process. Outgoing calls then use it directly.
     #[cfg(feature = "otel")]
     recorded: bool,
 }
 
 impl TraceContext {
-    /// Reads the headers of a request. `None` without a valid `traceparent`: then the request
-    /// belongs to no trace, whatever `tracestate` says. A `tracestate` that isn't valid counts as
-    /// none.
+    /// Parses the headers. Returns `None` without a valid `traceparent`. An invalid `tracestate` is
+    /// ignored.
     pub fn from_headers(headers: &HeaderMap) -> Option<Self> {
         let mut lines = headers.get_all(TRACEPARENT).iter();
         let (line, None) = (lines.next()?, lines.next()) else { return None };
@@ -60,8 +59,7 @@ impl TraceContext {
         })
     }
 
-    /// The place of what is called within a span that is recorded here. `None` for the ids of no
-    /// span.
+    /// Creates the context of a locally recorded span; `None` if an id is zero.
     #[cfg(feature = "otel")]
     pub(super) fn of_a_span(
         trace: [u8; 16],
@@ -80,18 +78,18 @@ impl TraceContext {
         })
     }
 
-    /// The flags that are known here.
+    /// Returns the supported trace flags.
     #[cfg(feature = "otel")]
     pub(super) fn flags(&self) -> u8 {
         self.flags
     }
 
-    /// The trace.
+    /// Returns the trace id.
     pub fn trace_id(&self) -> TraceId {
         self.trace
     }
 
-    /// The span of the caller.
+    /// Returns the id of the caller's span.
     pub fn parent_id(&self) -> SpanId {
         self.parent
     }
@@ -101,20 +99,20 @@ impl TraceContext {
         self.flags & 1 != 0
     }
 
-    /// What tracing systems keep beside, in one line.
+    /// Returns the vendor-specific `tracestate`, joined into one line.
     pub fn state(&self) -> Option<&str> {
         self.state.as_ref()?.to_str().ok()
     }
 
-    /// The place of a call that is part of this one: the same trace, and a span of its own.
+    /// Returns a context with the same trace id and a new span id.
     #[must_use]
     pub fn child(&self) -> Self {
-        // Zero is no id.
+        // Zero is an invalid span id.
         Self { parent: SpanId(random().max(1)), ..self.clone() }
     }
 
-    /// The place of a call that a handler makes: a child, unless it would hang from a span that
-    /// nobody records while there is one that is.
+    /// Returns the context for an outgoing call: the current span if it is recorded here, otherwise
+    /// a new child.
     #[cfg(feature = "client")]
     pub(crate) fn call(&self) -> Self {
         #[cfg(feature = "otel")]
@@ -124,13 +122,13 @@ impl TraceContext {
         self.child()
     }
 
-    /// Whether both are the same place.
+    /// Whether both have the same trace id and span id.
     #[cfg(all(feature = "client", feature = "otel"))]
     pub(crate) fn is_at(&self, other: &Self) -> bool {
         (self.trace, self.parent) == (other.trace, other.parent)
     }
 
-    /// Writes both headers, in place of those that are there.
+    /// Writes `traceparent` and `tracestate`, replacing existing values.
     pub fn write(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::try_from(self.to_string()) {
             headers.insert(TRACEPARENT, value);
@@ -143,7 +141,7 @@ impl TraceContext {
 }
 
 impl fmt::Display for TraceContext {
-    /// As `traceparent` has it, in version 00.
+    /// Formats a version 00 `traceparent` value.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "00-{}-{}-{:02x}", self.trace, self.parent, self.flags)
     }
@@ -154,7 +152,7 @@ impl fmt::Display for TraceContext {
 pub struct TraceId(u128);
 
 impl TraceId {
-    /// The bytes, in the order in which they are shown.
+    /// Returns the big-endian bytes.
     pub fn to_bytes(self) -> [u8; 16] {
         self.0.to_be_bytes()
     }
@@ -171,7 +169,7 @@ impl fmt::Display for TraceId {
 pub struct SpanId(u64);
 
 impl SpanId {
-    /// The bytes, in the order in which they are shown.
+    /// Returns the big-endian bytes.
     pub fn to_bytes(self) -> [u8; 8] {
         self.0.to_be_bytes()
     }
@@ -183,7 +181,7 @@ impl fmt::Display for SpanId {
     }
 }
 
-/// Reads `version-trace-parent-flags`. Later versions may say more after the flags.
+/// Parses `version-trace-parent-flags`. Future versions may append fields.
 fn traceparent(text: &[u8]) -> Option<(TraceId, SpanId, u8)> {
     let (known, rest) = text.split_at_checked(55)?;
     let version = hex(&known[..2])?;
@@ -203,7 +201,7 @@ fn traceparent(text: &[u8]) -> Option<(TraceId, SpanId, u8)> {
     ))
 }
 
-/// Reads digits in lower case, which are all that is allowed.
+/// Parses hexadecimal digits. The specification allows only lower case.
 fn hex(digits: &[u8]) -> Option<u128> {
     digits.iter().try_fold(0, |number, &digit| {
         let value = match digit {
@@ -215,7 +213,7 @@ fn hex(digits: &[u8]) -> Option<u128> {
     })
 }
 
-/// The lines of `tracestate` as one, if they are valid.
+/// Joins the `tracestate` headers; `None` if they are invalid.
 fn tracestate(headers: &HeaderMap) -> Option<HeaderValue> {
     let mut lines = headers.get_all(TRACESTATE).iter();
     let first = lines.next()?;
@@ -247,7 +245,7 @@ fn is_state(text: &str) -> bool {
         })
 }
 
-/// A key is a name, or the name of a tenant at a system.
+/// Whether `key` is a valid `name` or `tenant@system`.
 fn is_key(key: &str) -> bool {
     let is_rest = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '_' | '-' | '*' | '/');
     let is_name = |name: &str, longest: usize, digit_first: bool| {
@@ -297,7 +295,7 @@ mod tests {
             assert_eq!(trace.trace_id().to_bytes()[..2], [0x0a, 0xf7]);
             assert_eq!(trace.parent_id().to_bytes()[..2], [0xb7, 0xad]);
         }
-        // A version to come.
+        // A future version.
         for later in ["", "-", "-what comes later"] {
             let trace = read(&[&format!("cc-{TRACE}-{PARENT}-01{later}")], &[]).unwrap();
             assert_eq!(trace.to_string(), format!("00-{TRACE}-{PARENT}-01"));

@@ -1,10 +1,9 @@
-//! Which form of a page a client asks for.
+//! Content negotiation between HTML and JSON.
 
 use http::HeaderMap;
 use http::header::ACCEPT;
 
-/// Whether JSON is wanted rather than HTML: the header `accept` gives it more weight (RFC 9110,
-/// section 12.5.1). Whoever gives both the same, as a client without the header, gets HTML.
+/// Whether `Accept` ranks JSON above HTML (RFC 9110, section 12.5.1). HTML wins a tie.
 pub(super) fn prefers_json(headers: &HeaderMap) -> bool {
     let values = || headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
     let weight = |kind: &str, subtype: &str| {
@@ -13,7 +12,7 @@ pub(super) fn prefers_json(headers: &HeaderMap) -> bool {
         let ranges = values().flat_map(|value| value.split(',')).filter_map(|range| {
             let mut parts = range.split(';').map(str::trim);
             let name = parts.next()?.to_ascii_lowercase();
-            // The closer a range is, the more its weight counts.
+            // The most specific media range determines the weight.
             let closeness = [&*full, &all, "*/*"].iter().position(|known| *known == name)?;
             let weight = parts.find_map(|part| part.strip_prefix("q=")).map_or(1.0, |weight| {
                 weight.parse().ok().filter(|it| (0.0..=1.0).contains(it)).unwrap_or(0.0)

@@ -1,4 +1,4 @@
-//! Who may see the management pages.
+//! Access control for the management pages.
 
 use std::net::IpAddr;
 
@@ -12,14 +12,14 @@ use subtle::ConstantTimeEq;
 use crate::auth::after_scheme;
 use crate::{Problem, Response};
 
-/// What asks for the password. The realm is one that no service has: a browser answers any
-/// challenge of a realm with the password that it knows for it (RFC 7617, section 2.2).
+/// The Basic challenge. No service uses this realm, because a browser reuses a password for every
+/// challenge of a realm (RFC 7617, section 2.2).
 const CHALLENGE: HeaderValue =
     HeaderValue::from_static("Basic realm=\"doudou management\", charset=\"UTF-8\"");
 
-/// The rule: those who know the user and the password, or, when neither is set, this machine.
+/// The access rule: Basic authentication if a password is set, otherwise local requests only.
 pub(super) enum Access {
-    /// Peers on a loopback address, in their own name.
+    /// Loopback peers that show no sign of a proxy.
     Loopback,
     /// The base64 text that follows `Basic` in the header `Authorization`.
     Basic(String),
@@ -37,7 +37,7 @@ impl Access {
         matches!(self, Self::Loopback)
     }
 
-    /// The answer to those who may not; `None` for those who may.
+    /// Returns the 401 or 403 response, or `None` if access is granted.
     pub(super) fn refuse(&self, head: &Parts, peer: IpAddr) -> Option<Response> {
         match self {
             Self::Loopback => {
@@ -48,7 +48,7 @@ impl Access {
             }
             Self::Basic(expected) => {
                 let header = head.headers.get(AUTHORIZATION);
-                // Still encoded, as the expected ones are.
+                // Both sides are compared in base64.
                 let given = header.and_then(|header| after_scheme(header, "basic"));
                 let given = given.unwrap_or_default();
                 (!equal(given, expected.as_bytes())).then(challenge)
@@ -108,7 +108,7 @@ fn names_this_machine(head: &Parts) -> bool {
 
 /// Whether `host` is an address or a name outside the public DNS. This prevents DNS rebinding.
 fn is_local_host(host: &str) -> bool {
-    // The colons of an address of IPv6 stand in brackets.
+    // An IPv6 address is in brackets, so its colons are not taken for the port's.
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
         _ => host,
@@ -118,7 +118,7 @@ fn is_local_host(host: &str) -> bool {
     bare.parse::<IpAddr>().is_ok() || is_local(&name.to_ascii_lowercase())
 }
 
-/// Whether both are equal, in a time that depends on `given` alone. `expected` isn't empty.
+/// Compares in a time that depends only on the length of `given`. `expected` must not be empty.
 fn equal(given: &[u8], expected: &[u8]) -> bool {
     let same_length = given.len().ct_eq(&expected.len());
     let pairs = given.iter().zip(expected.iter().cycle());

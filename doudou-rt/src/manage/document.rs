@@ -15,22 +15,22 @@ use super::with_type;
 use crate::config::RootPath;
 use crate::{Description, Problem, Response};
 
-/// What is encoded in a path: all but what stands for itself in its canonical form.
+/// All characters except the unreserved ones of RFC 3986.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The document of a service.
 pub(super) struct Document {
-    /// What the page calls it: the name of its service.
+    /// Display name: the name of the service.
     pub(super) name: String,
-    /// Where it is when there are several, relative to the page, encoded and without its ending.
+    /// Encoded relative path without extension, used when there are several documents.
     place: String,
     text: Bytes,
-    /// The text as YAML, made when it is asked for.
+    /// The YAML form, created on first use.
     yaml: OnceLock<Bytes>,
 }
 
 impl Document {
-    /// Where it is in a form, `json` or `yaml`, when there are several; relative to the page.
+    /// Returns the relative path for the format `json` or `yaml`.
     pub(super) fn path(&self, form: &str) -> String {
         format!("{}.{form}", self.place)
     }
@@ -52,7 +52,7 @@ impl Document {
     }
 }
 
-/// The version of a service: that of its document, or nothing.
+/// Returns the version in the service's OpenAPI document, or an empty string.
 pub(crate) fn version(service: &Description) -> Cow<'static, str> {
     #[derive(Deserialize)]
     struct Top<'a> {
@@ -86,10 +86,9 @@ pub(super) fn all(services: &[Description], root: &RootPath) -> Vec<Document> {
     documents
 }
 
-/// The document with the root as its server.
+/// Sets the document's server URL to the root path.
 ///
-/// A document that names other servers than `/`, which is what stands for the one that it came
-/// from, keeps them; so does a text that isn't a document.
+/// A document that lists a server other than `/`, or that cannot be parsed, is returned unchanged.
 fn below(root: &RootPath, text: &'static str) -> Bytes {
     #[derive(Deserialize)]
     struct Top<'a> {
@@ -112,13 +111,13 @@ fn below(root: &RootPath, text: &'static str) -> Bytes {
     let servers = json!([{ "url": root.as_str() }]);
     let Some(old) = old.map(RawValue::get) else {
         let text = text.trim_end();
-        // An object, and not an empty one.
+        // The text is a non-empty object, so a member can be appended.
         let open = text.strip_suffix('}').unwrap_or(text);
         return Bytes::from(format!("{open},\"servers\":{servers}}}"));
     };
     match serde_json::from_str::<Vec<Host>>(old) {
         Ok(hosts) if hosts.iter().all(|host| host.url == "/") => {
-            // It is a part of the text.
+            // `old` borrows from `text`.
             let start = old.as_ptr() as usize - text.as_ptr() as usize;
             let (before, rest) = text.split_at(start);
             Bytes::from(format!("{before}{servers}{}", &rest[old.len()..]))

@@ -16,18 +16,18 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'u
                       img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
 
-/// Before the style of the frame, which corrects some of it.
+/// Loaded before our style sheet, which overrides some of its rules.
 const HEAD: &str = "<link rel=\"stylesheet\" href=\"doc/swagger-ui.css\">\n";
 
 const END: &str = "<script src=\"doc/swagger-ui.js\"></script>\n\
                    <script src=\"doc/start.js\"></script>\n";
 
-/// What the page loads too, to choose among several documents: Swagger UI's bar at the top.
+/// Scripts for several documents, including Swagger UI's document selector.
 const END_OF_SEVERAL: &str = "<script src=\"doc/swagger-ui.js\"></script>\n\
                               <script src=\"doc/swagger-ui-standalone-preset.js\"></script>\n\
                               <script src=\"doc/start.js\"></script>\n";
 
-/// Starts Swagger UI with the options before it.
+/// Starts Swagger UI. [`start`] prepends the options.
 const START: &str = r##"
 const dark = matchMedia("(prefers-color-scheme: dark)");
 const follow = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
@@ -39,8 +39,8 @@ SwaggerUIBundle({
   deepLinking: true,
   validatorUrl: null,
   requestInterceptor: (request) => {
-    // The password of these pages is no business of the service: what a request says about its
-    // caller comes from the dialog "Authorize" alone.
+    // Never send the management password to the service. Credentials come only from the "Authorize"
+    // dialog.
     if (!request.loadSpec) request.credentials = credentials;
     return request;
   },
@@ -52,11 +52,11 @@ SwaggerUIBundle({
 });
 "##;
 
-/// Whether and how operations can be tried out on the page.
+/// Settings of "Try it out".
 pub(super) struct TryOut {
-    /// The services are on the port of the page. A browser lets it talk to no other.
+    /// Whether the services share the page's port. Browsers block requests to other ports.
     enabled: bool,
-    /// Callers are known by cookies, which the browser must then be allowed to send.
+    /// Whether a route authenticates by cookie, so that the browser must send cookies.
     cookies: bool,
 }
 
@@ -93,7 +93,7 @@ pub(super) fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> R
     )
 }
 
-/// Where Swagger UI finds the documents, and how it shows several.
+/// Builds the script that configures and starts Swagger UI.
 fn start(documents: &[Document], try_out: &TryOut) -> String {
     let options = if let [_, _, ..] = documents {
         let urls = documents.iter().map(|it| json!({ "name": it.name, "url": it.path("json") }));
@@ -125,7 +125,7 @@ pub(super) fn asset(name: &str, documents: &[Document], try_out: &TryOut) -> Opt
     })
 }
 
-/// A file that is only there compressed: every browser reads gzip.
+/// Serves an embedded gzip file without negotiation, since every browser accepts gzip.
 fn compressed(content_type: &'static str, bytes: &'static [u8]) -> Response {
     let headers = [
         (CONTENT_TYPE, content_type),

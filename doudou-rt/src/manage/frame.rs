@@ -1,4 +1,4 @@
-//! The frame of every page: the name of the service, the way to the other pages, and the style.
+//! The layout of all pages: service name, navigation and style.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,7 @@ use super::html::Html;
 use super::with_headers;
 use crate::{Description, Response};
 
-/// The pages that the navigation leads to: where they are, relative to each other, and their names.
+/// Relative path and title of each navigation entry.
 const PAGES: [(&str, &str); 5] = [
     ("./", "Overview"),
     ("doc", "Documentation"),
@@ -19,11 +19,11 @@ const PAGES: [(&str, &str); 5] = [
 
 const STYLE: &str = include_str!("style.css");
 
-/// What a page may do: have our style and the icons in it, and nothing else.
+/// Content security policy: only our style sheet and its icons.
 const POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self' data:; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// What all pages of a server have in common.
+/// The layout shared by a server's pages.
 pub(super) struct Frame {
     /// The names of the services.
     name: String,
@@ -48,7 +48,7 @@ impl Frame {
         )
     }
 
-    /// The text of the page at `path`, with more elements for its head and its end.
+    /// Renders the page at `path`, adding `head` to its head and `end` to the end of its body.
     pub(super) fn html(
         &self,
         path: &str,
@@ -91,7 +91,7 @@ fn title(path: &str) -> &'static str {
     PAGES.iter().find(|(place, _)| *place == path).map_or("", |(_, title)| title)
 }
 
-/// The style of all pages. Browsers may keep it: the pages ask for that of their own version.
+/// Serves the style sheet. It is cacheable because its URL includes the version.
 pub(super) fn style() -> Response {
     let headers =
         [(CONTENT_TYPE, "text/css; charset=utf-8"), (CACHE_CONTROL, "private, max-age=3600")];

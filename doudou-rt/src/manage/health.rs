@@ -1,4 +1,4 @@
-//! Whether the server lives, and whether it wants requests.
+//! Readiness state and checks.
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,25 +18,24 @@ use crate::error::Chain;
 use crate::service::BoxFuture;
 use crate::{BoxError, Problem, Response};
 
-/// How long the outcome of the checks holds. Everybody may ask, and asking mustn't be a way to
-/// keep what is checked busy.
+/// Cache time of check results. The endpoint is public and must not be able to overload a database.
 const HOLDS: Duration = Duration::from_secs(1);
 
-// What the server does by itself, whatever its checks say.
+// Lifecycle states, independent of the checks.
 const STARTING: u8 = 0;
 const READY: u8 = 1;
 const STOPPING: u8 = 2;
 
-/// What the server is doing.
+/// The readiness state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It doesn't serve yet.
+    /// Not serving yet.
     Starting,
-    /// It serves.
+    /// Serving, and all checks pass.
     Ready,
-    /// It serves, but a check fails.
+    /// Serving, but a check fails.
     Failing,
-    /// It has had the first signal.
+    /// Shutting down.
     Stopping,
 }
 
@@ -51,8 +50,7 @@ impl State {
     }
 }
 
-/// Whether the server wants requests: from the start of serving to the first signal, while all
-/// checks succeed.
+/// Tracks readiness. A server is ready between startup and shutdown while all checks pass.
 #[derive(Debug)]
 pub(crate) struct Health {
     state: AtomicU8,
@@ -61,7 +59,7 @@ pub(crate) struct Health {
     last: Mutex<Option<Round>>,
 }
 
-/// Something that must be well for the service to be.
+/// A named readiness check.
 pub(crate) struct Check {
     name: String,
     run: Arc<dyn Fn() -> BoxFuture<Result<(), BoxError>> + Send + Sync>,
@@ -88,7 +86,7 @@ impl fmt::Debug for Check {
     }
 }
 
-/// What the server is doing, with the outcomes of its checks if they were asked.
+/// The readiness state, with the results of the checks if they ran.
 pub(super) struct Verdict {
     pub(super) state: State,
     outcomes: Arc<[Outcome]>,
@@ -108,18 +106,18 @@ struct Outcome {
 }
 
 impl Health {
-    /// Health that needs these checks to succeed, each within `limit`.
+    /// Creates the tracker. `limit` is the timeout of each check.
     pub(crate) fn new(checks: Vec<Check>, limit: Duration) -> Self {
         let state = AtomicU8::new(STARTING);
         Self { state, checks, limit, last: Mutex::new(None) }
     }
 
-    /// The server begins to want requests, or wants no more of them.
+    /// Marks the start of serving (`true`) or of shutdown (`false`).
     pub(crate) fn set_ready(&self, ready: bool) {
         self.state.store(if ready { READY } else { STOPPING }, Relaxed);
     }
 
-    /// Whether the server wants requests, and if it may, whether all is well.
+    /// Returns the state, running the checks if the server is serving.
     pub(super) async fn verdict(&self) -> Verdict {
         let state = match self.state.load(Relaxed) {
             STARTING => State::Starting,
@@ -134,8 +132,7 @@ impl Health {
         Verdict { state: if has_failed { State::Failing } else { state }, outcomes }
     }
 
-    /// The answer to a probe. Why a check failed, and how long it took, is for those who may see
-    /// the `details`.
+    /// Answers a readiness probe. Errors and durations are included only with `details`.
     pub(super) async fn response(&self, details: bool) -> Response {
         let Verdict { state, outcomes } = self.verdict().await;
         let pairs = || self.checks.iter().zip(&*outcomes);
@@ -157,7 +154,7 @@ impl Health {
         problem.with("state", state.name()).into_response()
     }
 
-    /// The outcomes, for people; nothing when there are none.
+    /// Renders the results as a table; empty if there are none.
     pub(super) fn html(&self, verdict: &Verdict) -> Html {
         if verdict.outcomes.is_empty() {
             return Html::default();
@@ -175,12 +172,12 @@ impl Health {
         Html::table(["Check", "State", "Took", "Error"], rows)
     }
 
-    /// The outcome of all checks, which is shared by those who ask at about the same time.
+    /// Returns the cached results, or runs the checks if the cache has expired.
     async fn outcomes(&self) -> Arc<[Outcome]> {
         if self.checks.is_empty() {
             return Arc::default();
         }
-        // Whoever comes during a round waits for it here.
+        // Concurrent probes wait here and share one run.
         let mut last = self.last.lock().await;
         if let Some(round) = &*last
             && round.end.elapsed() < HOLDS
@@ -193,8 +190,8 @@ impl Health {
         outcomes
     }
 
-    /// Runs all checks at once. Each is a task: one that panics or hangs does so alone. Dropping the
-    /// future ends them.
+    /// Runs the checks concurrently, each in a task to isolate panics. Dropping the future aborts
+    /// them.
     async fn run(&self) -> Arc<[Outcome]> {
         let start = Instant::now();
         let mut tasks = JoinSet::new();
@@ -241,7 +238,7 @@ impl Health {
     }
 }
 
-/// Runs a check; what is wrong, if anything is.
+/// Runs a check with a timeout, and returns its error text if it fails.
 async fn within(
     limit: Duration,
     run: Arc<dyn Fn() -> BoxFuture<Result<(), BoxError>> + Send + Sync>,

@@ -1,36 +1,36 @@
-//! Pieces of HTML in which nothing from elsewhere is markup.
+//! An HTML builder that escapes all dynamic text.
 
 use std::fmt::{self, Display, Write as _};
 
 use crate::escape::needs_escape;
 
-/// HTML that can be sent as it is. Texts come in escaped, and by no other way.
+/// A safe HTML fragment. Dynamic text can be added only in escaped form.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Html(String);
 
 impl Html {
-    /// HTML that stands in the source.
+    /// Trusted markup from a string literal.
     pub(super) fn fixed(html: &'static str) -> Self {
         Self(html.to_owned())
     }
 
-    /// A text of any kind.
+    /// Escaped text.
     pub(super) fn text(text: impl Display) -> Self {
         Self(Escaped(text).to_string())
     }
 
-    /// A text of the machine's: a name, a path, a value. Nothing for an empty one.
+    /// A `<code>` element, or nothing for an empty text.
     pub(super) fn code(text: impl Display) -> Self {
         let text = Self::text(text);
         if text.0.is_empty() { text } else { Self(format!("<code>{text}</code>")) }
     }
 
-    /// A word that stands out, in a colour that the style sheet has for its class.
+    /// A badge, coloured by its CSS class.
     pub(super) fn badge(class: &'static str, text: impl Display) -> Self {
         Self(format!("<span class=\"badge {class}\">{}</span>", Escaped(text)))
     }
 
-    /// A text of less weight.
+    /// De-emphasized text.
     pub(super) fn faint(text: impl Display) -> Self {
         Self(format!("<span class=\"faint\">{}</span>", Escaped(text)))
     }
@@ -48,12 +48,12 @@ impl Html {
         Self(format!("<h2>{}</h2>\n", Escaped(text)))
     }
 
-    /// A link to a place relative to the page.
+    /// A link to a relative URL.
     pub(super) fn link(target: &str, content: &Self) -> Self {
         Self(format!("<a href=\"{}\">{content}</a>", Escaped(target)))
     }
 
-    /// Pieces with a space between them, where lines may break.
+    /// Joins fragments with spaces.
     pub(super) fn words(pieces: impl IntoIterator<Item = Self>) -> Self {
         let pieces: Vec<String> = pieces.into_iter().map(|piece| piece.0).collect();
         Self(pieces.join(" "))
@@ -72,7 +72,7 @@ impl Html {
         for row in rows {
             html.push_str("<tr>");
             for (column, cell) in columns.iter().zip(row) {
-                // There the style sheet puts the name of the column in front.
+                // On narrow screens, the style sheet shows `data-column` as a label.
                 let _ = write!(html, "<td data-column=\"{}\">{cell}</td>", Escaped(column));
             }
             html.push_str("</tr>\n");
@@ -81,7 +81,7 @@ impl Html {
         Self(html)
     }
 
-    /// Names with what they mean.
+    /// A definition list.
     pub(super) fn facts(facts: impl IntoIterator<Item = (&'static str, Self)>) -> Self {
         let mut html = String::from("<dl class=\"facts\">\n");
         for (name, value) in facts {
@@ -91,7 +91,7 @@ impl Html {
         Self(html)
     }
 
-    /// An element of any kind. The values of its attributes are texts.
+    /// An arbitrary element. Attribute values are escaped.
     pub(super) fn element<const N: usize>(
         tag: &'static str,
         attributes: [(&'static str, &dyn Display); N],
@@ -116,7 +116,7 @@ impl Display for Html {
     }
 }
 
-/// Shows a text so that it means itself, between tags and in quoted attributes.
+/// Escapes text for element content and quoted attributes.
 struct Escaped<T>(T);
 
 impl<T: Display> Display for Escaped<T> {

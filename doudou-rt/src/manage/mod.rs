@@ -43,13 +43,13 @@ use crate::layer::Metrics;
 use crate::registry::Registry;
 use crate::{Body, Config, Description, Problem, Response, Route, config};
 
-/// The paths that belong to the management begin with this.
+/// Prefix of all management paths.
 pub(crate) const PREFIX: &str = "/go-doudou/";
 
-/// The prefix as people type it. It leads to the first page.
+/// The prefix without its slash. It redirects to the overview.
 const BARE_PREFIX: &str = "/go-doudou";
 
-/// The routes of the management. The metrics count what lies below one as that one.
+/// The management routes. Metrics count a sub-path under its parent route.
 const ROUTES: &[Route] = &[
     Route::new("GetOverview", "GET", PREFIX),
     Route::new("GetDoc", "GET", "/go-doudou/doc"),
@@ -61,12 +61,12 @@ const ROUTES: &[Route] = &[
     Route::new("Prometheus", "GET", "/go-doudou/prometheus"),
     Route::new("GetLive", "GET", "/go-doudou/health/live"),
     Route::new("GetReady", "GET", "/go-doudou/health/ready"),
-    // With several documents.
+    // Only served if there are several documents.
     Route::new("GetServiceOpenAPI", "GET", "/go-doudou/openapi/{service}.json"),
     Route::new("GetServiceOpenAPIYaml", "GET", "/go-doudou/openapi/{service}.yaml"),
 ];
 
-/// How many of the routes need several documents.
+/// Number of trailing routes that need several documents.
 const OF_SEVERAL: usize = 2;
 
 /// The routes of the management of these services.
@@ -92,9 +92,9 @@ pub(crate) fn route(routes: &[Route], path: &str) -> Option<usize> {
     routes.iter().position(is_below)
 }
 
-/// Answers what begins with [`PREFIX`]; neither the service nor its layers hear of it.
+/// Serves the paths under [`PREFIX`], bypassing the service and its layers.
 ///
-/// All of it is GET, and nothing that is asked changes anything.
+/// All pages are read-only.
 pub(crate) struct Manage {
     access: Access,
     root: RootPath,
@@ -104,15 +104,14 @@ pub(crate) struct Manage {
     try_out: TryOut,
     settings: Vec<Setting>,
     node: Node,
-    /// That of the node; `None` for one that stands alone.
+    /// The cluster view; `None` in standalone mode.
     cluster: Option<Cluster>,
     metrics: Arc<Metrics>,
     health: Arc<Health>,
 }
 
 impl Manage {
-    /// The management of services that listen on `address`, and of their node's view of its
-    /// cluster if it has one.
+    /// Creates the pages for the services at `address`. `registry` is set in a cluster.
     pub(crate) fn new(
         config: &Config,
         services: &[Description],
@@ -136,27 +135,26 @@ impl Manage {
         }
     }
 
-    /// Whether a path is the management's.
+    /// Whether `path` is a management path.
     pub(crate) fn owns(path: &str) -> bool {
         path.strip_prefix(BARE_PREFIX).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// Whether this machine needs no password.
+    /// Whether no password is set.
     pub(crate) fn is_open(&self) -> bool {
         self.access.is_open()
     }
 
     /// Answers a request from `peer`.
     ///
-    /// Everybody may ask for the health: a probe comes from elsewhere and knows no password. What
-    /// was wrong is told only to those who may see the rest.
+    /// Health endpoints need no password, but show error details only to authorized callers.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
         let (method, path, headers) = (&head.method, head.uri.path(), &head.headers);
         let refusal = self.access.refuse(&head, peer);
         let is_read = matches!(*method, Method::GET | Method::HEAD);
         let mut response = match (path.strip_prefix(PREFIX), refusal) {
-            // A challenge here would be one for all paths beside it: a browser would send the
-            // password to the service too (RFC 7617, section 2.2).
+            // No challenge here: it would cover `/`, and browsers would send the password to the
+            // service too (RFC 7617, section 2.2).
             (None, _) if is_read => to_first_page(),
             (Some("health/live"), _) if is_read => {
                 json_response(&serde_json::json!({ "state": "alive" }))
@@ -208,7 +206,7 @@ impl Manage {
         })
     }
 
-    /// A page that is there as HTML and as JSON: as JSON under a name of its own too.
+    /// Serves a page as HTML or JSON, depending on `Accept` or a `.json` suffix.
     async fn in_two_forms(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
         let name = place.strip_suffix(".json").unwrap_or(place);
         if !matches!(name, "routes" | "config" | "registry") {
@@ -245,7 +243,7 @@ impl Manage {
         self.frame.page(name, &Html::paragraph(&Html::fixed(introduction)), content)
     }
 
-    /// What the documentation and the registry load.
+    /// Serves the resources that the documentation and registry pages load.
     fn part(&self, path: &str, headers: &HeaderMap) -> Option<Response> {
         if let Some(part) = path.strip_prefix("registry/") {
             return self.cluster.as_ref()?.part(part, headers);
@@ -273,12 +271,11 @@ const REGISTRY_SAYS: &str = "This service stands alone (<code>GDD_MODE=mono</cod
                              cluster, and this node is all there is. Also as \
                              <a href=\"registry.json\">JSON</a>.";
 
-/// What an answer may do where it is shown, unless it says so itself: nothing.
+/// The default content security policy, which allows nothing.
 const POLICY: &str = "default-src 'none'; base-uri 'none'; form-action 'none'; \
                       frame-ancestors 'none'";
 
-/// Keeps an answer from being misused: taken for another type, shown in a frame of another page,
-/// read or kept by another page, or stored.
+/// Adds headers against MIME sniffing, framing, cross-origin reads and caching.
 fn protect(headers: &mut HeaderMap) {
     let policy = HeaderName::from_static("cross-origin-resource-policy");
     let opener = HeaderName::from_static("cross-origin-opener-policy");
@@ -290,7 +287,7 @@ fn protect(headers: &mut HeaderMap) {
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
 }
 
-/// Leads to the first page, by a reference that holds below a root too.
+/// Redirects to the overview. The URL is relative, so it works under a root path.
 fn to_first_page() -> Response {
     let mut response = Response::default();
     *response.status_mut() = StatusCode::PERMANENT_REDIRECT;

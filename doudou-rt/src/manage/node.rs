@@ -1,4 +1,4 @@
-//! The registry of a service that stands alone: this node.
+//! Facts about this node, and the registry page in standalone mode.
 
 use std::borrow::Cow;
 use std::net::SocketAddr;
@@ -22,11 +22,11 @@ pub(crate) const DOUDOU: &str = env!("CARGO_PKG_VERSION");
 /// A service of this node.
 struct App {
     name: &'static str,
-    /// That of its OpenAPI document; empty without one.
+    /// Version of the OpenAPI document; empty without one.
     version: Cow<'static, str>,
 }
 
-/// What this node is.
+/// The identity and start time of this node.
 pub(super) struct Node {
     /// `GDD_SERVICE_NAME`, or the names of the services.
     service: String,
@@ -76,7 +76,7 @@ impl Node {
         versions.join(", ")
     }
 
-    /// What the overview says, of the cluster too if there is one.
+    /// Renders the facts of the overview page.
     pub(super) fn facts(&self, state: State, cluster: Option<Html>) -> Html {
         Html::facts([
             ("State", badge(state)),
@@ -90,7 +90,7 @@ impl Node {
         ])
     }
 
-    /// The registry, for people.
+    /// Renders the registry as HTML.
     pub(super) fn html(&self, state: State) -> Html {
         let columns =
             ["Service", "Host", "Base URL", "State", "Up for", "Version", "doudou", "Rust"];
@@ -107,7 +107,7 @@ impl Node {
         Html::table(columns, [row])
     }
 
-    /// The registry, for programs.
+    /// Renders the registry as JSON.
     pub(super) fn json(&self, state: State) -> Value {
         let apps = self.apps.iter().map(|app| json!({ "name": app.name, "version": app.version }));
         json!({

@@ -1,9 +1,9 @@
-//! The first page: what this node is, and where everything is.
+//! The overview page.
 
 use super::document::Document;
 use super::html::Html;
 
-/// The facts about the node, its checks, and where everything is.
+/// Renders the node's facts, its checks and the list of pages.
 pub(super) fn html(
     facts: &Html,
     checks: &Html,

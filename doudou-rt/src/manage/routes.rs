@@ -8,7 +8,7 @@ use crate::{Description, Route, Scheme};
 
 const COLUMNS: [&str; 6] = ["Method", "Path", "Name", "Security", "Roles", "Annotations"];
 
-/// The routes, for people.
+/// Renders the routes as HTML.
 pub(super) fn html(services: &[Description], root: &RootPath) -> Html {
     let mut html = Html::default();
     for service in services {
@@ -52,7 +52,7 @@ fn scheme_name(scheme: Scheme) -> String {
     }
 }
 
-/// The routes, for programs.
+/// Renders the routes as JSON.
 pub(super) fn json(services: &[Description], root: &RootPath) -> Value {
     let scheme = |scheme: &Scheme| match *scheme {
         Scheme::Basic => json!({ "scheme": "basic" }),

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::html::Html;
 use crate::config::{Origin, Setting};
 
-/// The settings, for people.
+/// Renders the settings as HTML.
 pub(super) fn html(settings: &[Setting]) -> Html {
     let columns = ["Variable", "Value", "From", "Default", "Meaning"];
     let rows = settings.iter().map(|setting| {
@@ -25,7 +25,7 @@ pub(super) fn html(settings: &[Setting]) -> Html {
     Html::table(columns, rows)
 }
 
-/// A text in which backquotes stand around code.
+/// Renders a description, turning backquoted parts into `<code>`.
 fn meaning(doc: &str) -> Html {
     let mut html = Html::default();
     for (index, part) in doc.split('`').enumerate() {
@@ -34,7 +34,7 @@ fn meaning(doc: &str) -> Html {
     html
 }
 
-/// The settings, for programs. The value of a secret is null.
+/// Renders the settings as JSON. The value of a secret is null.
 pub(super) fn json(settings: &[Setting]) -> Value {
     let settings = settings.iter().map(|setting| {
         let variable = setting.variable;

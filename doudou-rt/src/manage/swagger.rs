@@ -1,8 +1,7 @@
 //! The files of Swagger UI that the page needs, cut out of its release at compile time.
 //!
-//! The release is a zip archive. Its files are compressed with deflate, as gzip's are, so a
-//! file becomes a gzip member by a change of its frame: nothing is unpacked or packed, and the
-//! rest of the archive doesn't reach the program.
+//! The release is a zip archive. Zip and gzip both use deflate, so an entry becomes a gzip file by
+//! replacing its header and trailer. The rest of the archive is not linked into the program.
 
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED as ZIP;
 
@@ -22,9 +21,9 @@ const GZIP_HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 const GZIP_TRAILER: usize = 8;
 /// The size of a zip entry's head in the central directory, without its name and extras.
 const DIRECTORY_HEAD: usize = 46;
-/// The size of the head that stands before an entry's bytes, without its name and extras.
+/// Size of a local file header, without name and extra field.
 const LOCAL_HEAD: usize = 30;
-/// The size of the record at the end of the archive, which has no comment after it or a short one.
+/// Size of the end-of-central-directory record, without its comment.
 const END_RECORD: usize = 22;
 
 /// A deflated file of the archive.
@@ -80,7 +79,7 @@ impl Entry {
     }
 }
 
-/// Whether `bytes` stand at `at`.
+/// Whether the archive contains `bytes` at offset `at`.
 const fn has(at: usize, bytes: &[u8]) -> bool {
     let mut index = 0;
     while index < bytes.len() {
@@ -92,7 +91,7 @@ const fn has(at: usize, bytes: &[u8]) -> bool {
     true
 }
 
-/// The number of `len` bytes at `at`, the lowest byte first.
+/// Reads a little-endian integer of `len` bytes at offset `at`.
 const fn number(at: usize, len: usize) -> usize {
     let mut number = 0;
     let mut index = len;

@@ -1,9 +1,10 @@
-//! Times as the pages show them.
+//! Formatting of durations and timestamps.
 
 use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// A time in its two largest units. `cluster/live.js` has the same words.
+/// Displays a duration in its two largest units. Must match `cluster/live.js`, so it does not use
+/// humantime.
 pub(super) struct Span(pub(super) Duration);
 
 impl fmt::Display for Span {
@@ -17,7 +18,7 @@ impl fmt::Display for Span {
         ];
         let first = units.iter().position(|(count, _)| *count > 0).unwrap_or(units.len() - 1);
         for (index, (count, unit)) in units.iter().enumerate().skip(first).take(2) {
-            // The first is said in any case.
+            // The first unit is shown even if it is zero.
             if index == first || *count > 0 {
                 let space = if index == first { "" } else { " " };
                 let plural = if *count == 1 { "" } else { "s" };
@@ -31,7 +32,7 @@ impl fmt::Display for Span {
 /// A moment in UTC: `2026-11-29 10:03:12`, and with `#` as `2026-11-29T10:03:12Z`.
 pub(super) struct Utc(pub(super) SystemTime);
 
-/// The last second that is shown, of the year 9999: what others say may lie anywhere.
+/// The last second of the year 9999. Timestamps from other nodes are clamped to it.
 const LAST: u64 = 253_402_300_799;
 
 impl fmt::Display for Utc {
@@ -46,12 +47,12 @@ impl fmt::Display for Utc {
     }
 }
 
-/// The seconds since 1970; none for an earlier time.
+/// Returns the seconds since 1970, or 0 for an earlier time.
 pub(super) fn seconds(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
-/// The milliseconds since 1970; none for an earlier time.
+/// Returns the milliseconds since 1970, or 0 for an earlier time.
 pub(super) fn millis(time: SystemTime) -> u64 {
     let millis = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     u64::try_from(millis).unwrap_or(u64::MAX)

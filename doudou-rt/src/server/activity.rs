@@ -1,8 +1,8 @@
-//! What a connection is doing, and for how long: the facts behind the timeouts.
+//! Per-connection state from which the timeouts are computed.
 //!
-//! A connection only writes down what happens to it, in a few atomics and with a coarse clock
-//! that costs one load. The server looks at all connections once a tick and closes those that
-//! wait for too long. So a request sets no timer and asks the system for no time.
+//! A connection records its events in a few atomics, using a coarse clock that costs one load. Once
+//! per tick, the server closes the connections that have timed out. A request therefore needs no
+//! timer and no system time.
 
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32};
@@ -40,7 +40,7 @@ impl Clock {
         self.tick
     }
 
-    /// Moves the clock to the time of the system.
+    /// Updates the clock from the system time and returns the current tick.
     pub(super) fn advance(&self) -> u32 {
         let ticks = self.start.elapsed().as_nanos() / self.tick.as_nanos();
         // Differences are wrapping, so that only the low bits matter.
@@ -58,7 +58,7 @@ impl Clock {
         if timeout.is_zero() {
             return None;
         }
-        // One more, because what is measured may have begun at the end of its first tick.
+        // Add one tick, because the interval may have started at the end of its first tick.
         let ticks = timeout.as_nanos().div_ceil(self.tick.as_nanos()) + 1;
         Some(u32::try_from(ticks).unwrap_or(u32::MAX))
     }
@@ -83,55 +83,55 @@ impl Limits {
         }
     }
 
-    /// The limits for a server that is full: a connection without a request makes way for others.
+    /// Returns the limits for a full server, which closes idle connections early.
     pub(super) fn crowded(self) -> Self {
-        /// The ticks that are left for the next request.
+        /// Idle timeout in ticks.
         const IDLE: u32 = 2;
         Self { idle: Some(self.idle.map_or(IDLE, |idle| idle.min(IDLE))), ..self }
     }
 }
 
-/// What is to be done with a connection.
+/// The result of checking a connection's timeouts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Nothing.
+    /// Keep the connection open.
     Keep,
-    /// It is idle: it ends unless a request has just come.
+    /// Close the idle connection, unless a request has just arrived.
     Close,
-    /// The client holds it up: it is dropped. The text says why, for the log.
+    /// Abort the connection, and log this reason.
     Drop(&'static str),
 }
 
-/// What a connection waits for while no request is being answered.
+/// The event that a connection without an open request is waiting for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 enum Phase {
-    /// The first byte that it ever gets.
+    /// The first byte.
     New,
     /// The rest of a request's head.
     Head,
     /// The next request.
     Idle,
-    /// The client's side of the end.
+    /// The client's close.
     Closing,
 }
 
-/// What a connection is doing. Shared by its socket, its requests and the server.
+/// The state of a connection, shared by its socket, its requests and the server.
 #[derive(Debug)]
 pub(super) struct Activity {
     clock: Arc<Clock>,
     phase: AtomicU8,
     /// The tick in which the phase began.
     since: AtomicU32,
-    /// The tick in which the client stopped taking bytes, plus one; 0 while it takes them.
+    /// The tick at which writing blocked, plus one; 0 if writing is not blocked.
     blocked: AtomicU32,
-    /// Requests that are being answered.
+    /// Number of open requests.
     in_flight: AtomicU32,
-    /// HTTP/2: bytes that come aren't necessarily the head of a request.
+    /// Set for HTTP/2, where incoming bytes need not belong to a request head.
     multiplexed: AtomicBool,
-    /// HTTP/2: responses of which the client has yet to take what was there.
+    /// Number of HTTP/2 responses that are waiting for flow control.
     offered: AtomicU32,
-    /// The tick in which the client last took anything of those.
+    /// The tick at which a waiting response last made progress.
     taken: AtomicU32,
     /// A request's body was left unread.
     unread: AtomicBool,
@@ -156,21 +156,21 @@ impl Activity {
         }
     }
 
-    /// The connection speaks HTTP/2.
+    /// Marks the connection as HTTP/2.
     pub(super) fn multiplex(&self) {
         self.multiplexed.store(true, Relaxed);
         self.enter(Phase::Idle);
     }
 
-    /// The handshake is over: the first request has its whole time.
+    /// Restarts the read timeout after the TLS handshake.
     #[cfg(feature = "tls")]
     pub(super) fn restart(&self) {
         self.enter(Phase::New);
     }
 
-    /// Bytes came from the client.
+    /// Records that bytes were received.
     pub(super) fn received(&self) {
-        // A connection that is being closed for its idleness is saved by the next request.
+        // A new request cancels the closing of an idle connection.
         if self.phase() != Phase::Head
             && self.in_flight.load(Relaxed) == 0
             && !self.is_multiplexed()
@@ -179,9 +179,9 @@ impl Activity {
         }
     }
 
-    /// The client took bytes.
+    /// Records that `count` bytes were written.
     pub(super) fn sent(&self, count: usize) {
-        /// The answer to a ping of HTTP/2, or to its settings, is shorter: it is no progress.
+        /// Shorter HTTP/2 writes, such as PING and SETTINGS acknowledgements, are not progress.
         const PROGRESS: usize = 64;
         if self.blocked.load(Relaxed) != 0 {
             self.blocked.store(0, Relaxed);
@@ -195,49 +195,48 @@ impl Activity {
         }
     }
 
-    /// The client takes no bytes now.
+    /// Records that writing would block.
     pub(super) fn stuck(&self) {
         if self.blocked.load(Relaxed) == 0 {
             self.blocked.store(self.clock.now().wrapping_add(1).max(1), Relaxed);
         }
     }
 
-    /// A part of a response waits until the client makes room for it. Over HTTP/2 the room is
-    /// that of the stream, whatever else the connection carries.
+    /// Records that a response frame is waiting for its HTTP/2 stream window.
     pub(super) fn offer(&self) {
         self.taken.store(self.clock.now(), Relaxed);
         self.offered.fetch_add(1, Relaxed);
     }
 
-    /// The client has made room, or the response was given up.
+    /// Records that a waiting frame was sent or dropped.
     pub(super) fn take(&self) {
         self.taken.store(self.clock.now(), Relaxed);
         self.offered.fetch_sub(1, Relaxed);
     }
 
-    /// The last byte was sent; the client's close is awaited.
+    /// Records that the last byte was sent.
     pub(super) fn closing(&self) {
         self.enter(Phase::Closing);
     }
 
-    /// A request's head is complete.
+    /// Records the start of a request, once its head is complete.
     pub(super) fn begin(&self) {
         self.in_flight.fetch_add(1, Relaxed);
         self.phase.store(Phase::Idle as u8, Relaxed);
     }
 
-    /// A request's response is complete, or given up.
+    /// Records that a response was completed or dropped.
     pub(super) fn end(&self) {
         self.since.store(self.clock.now(), Relaxed);
         self.in_flight.fetch_sub(1, Release);
     }
 
-    /// A request's body was dropped before its end.
+    /// Records that a request body was dropped before its end.
     pub(super) fn leave_unread(&self) {
         self.unread.store(true, Relaxed);
     }
 
-    /// Whether the client may still be sending what nobody will read.
+    /// Whether the client may still be sending data that the server will not read.
     pub(super) fn has_unread(&self) -> bool {
         self.unread.load(Relaxed) && !self.multiplexed.load(Relaxed)
     }
@@ -246,17 +245,17 @@ impl Activity {
         self.multiplexed.load(Relaxed)
     }
 
-    /// Whether a part of a request's head has come, and the rest hasn't.
+    /// Whether a request head is partly received.
     pub(super) fn is_within_head(&self) -> bool {
         self.phase() == Phase::Head && self.in_flight.load(Relaxed) == 0
     }
 
-    /// Names the task that [`request_close`](Self::request_close) wakes.
+    /// Registers the waker for [`request_close`](Self::request_close).
     pub(super) fn watch(&self, waker: Waker) {
         *self.waker() = Some(waker);
     }
 
-    /// Asks the connection's task to end the connection as soon as it owes no answer.
+    /// Asks the connection to close once its open requests are answered.
     pub(super) fn request_close(&self) {
         self.close_requested.store(true, Relaxed);
         if let Some(waker) = &*self.waker() {
@@ -268,7 +267,7 @@ impl Activity {
         self.close_requested.load(Relaxed)
     }
 
-    /// What is to be done at the tick `now`.
+    /// Checks the timeouts at tick `now`.
     pub(super) fn verdict(&self, limits: &Limits, now: u32) -> Verdict {
         let passed = |since: u32, limit: Option<u32>| {
             limit.is_some_and(|limit| now.wrapping_sub(since) >= limit)
@@ -405,7 +404,7 @@ mod tests {
         activity.multiplex();
         activity.begin();
         activity.begin();
-        // A response that waits for the service isn't the client's fault.
+        // Waiting for the service does not count against the client.
         assert_eq!(at(50), Verdict::Keep);
         activity.offer();
         activity.offer();
@@ -414,7 +413,7 @@ mod tests {
         assert_eq!(at(54), Verdict::Keep);
         activity.sent(17);
         assert!(matches!(at(55), Verdict::Drop(_)));
-        // A large part that leaves slowly is no fault either.
+        // A large frame that is sent slowly still makes progress.
         activity.sent(1_000);
         assert_eq!(at(57), Verdict::Keep);
         assert!(matches!(at(58), Verdict::Drop(_)));

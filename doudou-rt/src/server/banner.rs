@@ -1,11 +1,11 @@
-//! What a start shows: a banner and the table of routes.
+//! The startup banner and the route table.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
-/// The banner: the text in letters three lines high, drawn with half blocks.
+/// Renders `text` three lines high with half-block characters.
 ///
-/// Characters without a drawing are left out.
+/// Characters without a glyph are skipped.
 pub(super) fn banner(text: &str, colour: bool) -> String {
     let glyphs: Vec<&Glyph> = text.to_lowercase().chars().filter_map(glyph).collect();
     let mut lines = String::new();

@@ -23,20 +23,20 @@ use crate::layer::Tee;
 /// after it was first waited for.
 pub struct Incoming {
     source: Source,
-    /// How many bytes may still come.
+    /// Bytes left before the limit.
     remaining: u64,
-    /// Set while the body has to be waited for: a body that came with its head needs no timer.
+    /// Created on the first wait, so a body that arrives with its head needs no timer.
     deadline: Option<Pin<Box<Sleep>>>,
-    /// The end was reached, or won't be.
+    /// Whether the body has ended or failed.
     ended: bool,
     connection: Arc<Connection>,
     extra: Option<Box<Extra>>,
 }
 
-/// Where the bytes come from.
+/// The source of the bytes.
 enum Source {
     Wire(hyper::body::Incoming),
-    /// What a layer makes of another `Incoming`, up to a number of bytes.
+    /// Another `Incoming` transformed by a layer, limited to `limit` bytes.
     #[cfg_attr(not(feature = "compression"), expect(dead_code, reason = "no other layer does"))]
     Layer {
         body: Pin<Box<dyn Body<Data = Bytes, Error = BoxError> + Send + Sync>>,
@@ -44,9 +44,9 @@ enum Source {
     },
 }
 
-/// What only some requests have.
+/// Rarely used state, boxed to keep the body small.
 struct Extra {
-    /// The client, told by a proxy.
+    /// The client address reported by a trusted proxy.
     client: Option<SocketAddr>,
     tee: Option<Tee>,
 }
@@ -65,8 +65,7 @@ impl Incoming {
         Self { source, remaining, deadline: None, ended: false, connection, extra }
     }
 
-    /// What a layer makes of this body: another one of at most so many bytes, for what is behind
-    /// the layer.
+    /// Wraps this body with `remake` and limits the result to `limit` bytes.
     #[cfg(feature = "compression")]
     pub(crate) fn remade<B>(self, limit: u64, remake: impl FnOnce(Self) -> B) -> Self
     where
@@ -78,31 +77,31 @@ impl Incoming {
         Self { source, remaining: limit, deadline: None, ended: false, connection, extra }
     }
 
-    /// The address that the request came from: of the client, or of the nearest proxy that isn't
-    /// one of `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy didn't tell it.
+    /// Returns the address of the client, or of the nearest proxy that is not in
+    /// `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy did not report it.
     pub fn peer(&self) -> SocketAddr {
         let told = self.extra.as_ref().and_then(|extra| extra.client);
         told.unwrap_or(self.connection.peer)
     }
 
-    /// The time that the route of a request has by its annotation.
+    /// Returns the `timeout` annotation of the matching route.
     pub(crate) fn timeout(&self, method: &http::Method, path: &str) -> Option<Duration> {
         self.connection.shared.front.timeout(method, path)
     }
 
-    /// The route that a request takes.
+    /// Returns the matching route.
     #[cfg(feature = "otel")]
     pub(crate) fn route(&self, method: &http::Method, path: &str) -> Option<&'static crate::Route> {
         self.connection.shared.front.route(method, path)
     }
 
-    /// What is before the paths of all routes.
+    /// Returns the server's path prefix.
     #[cfg(feature = "otel")]
     pub(crate) fn root(&self) -> &crate::config::RootPath {
         &self.connection.shared.config.route_root_path
     }
 
-    /// The scheme that the server speaks.
+    /// Returns `http` or `https`.
     #[cfg(feature = "otel")]
     pub(crate) fn scheme(&self) -> &'static str {
         self.connection.shared.scheme()
@@ -118,7 +117,7 @@ impl Incoming {
 
     fn poll_deadline(&mut self, context: &mut Context<'_>) -> Poll<BodyError> {
         let timeout = self.connection.shared.config.read_timeout;
-        // What a layer makes waits for the wire, which has its own.
+        // The wrapped body enforces the timeout itself.
         if timeout.is_zero() || matches!(self.source, Source::Layer { .. }) {
             return Poll::Pending;
         }
@@ -201,8 +200,8 @@ impl Body for Incoming {
         self.source.is_end_stream()
     }
 
-    /// The size that the client announced. One that is over the limit isn't passed on, so that
-    /// nobody reserves memory for it.
+    /// Returns the announced size. A size above the limit is withheld, so that no reader reserves
+    /// memory for it.
     fn size_hint(&self) -> SizeHint {
         let hint = self.source.size_hint();
         if hint.lower() > self.remaining { SizeHint::new() } else { hint }

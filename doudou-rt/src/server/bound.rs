@@ -1,4 +1,4 @@
-//! A server that listens: the start, the stop, and what lies between.
+//! A bound server: startup, serving and graceful shutdown.
 
 use std::fmt;
 use std::future::pending;
@@ -28,14 +28,13 @@ use crate::config::{self, Mode};
 use crate::layer::{Front, Metrics};
 use crate::manage::{self, Health, Manage};
 
-/// How long the threads of a server may take to notice that it is cut off; one of which a handler
-/// has a hold takes longer.
+/// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
 const CUT_PATIENCE: Duration = Duration::from_secs(1);
 
-/// What is run at the end of a server.
+/// A shutdown hook.
 pub(super) type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A server that listens; [`serve`](Self::serve) makes it answer.
+/// A server whose sockets are bound. [`serve`](Self::serve) starts answering requests.
 pub struct Bound<S> {
     life: Life,
     listeners: Listeners,
@@ -43,14 +42,14 @@ pub struct Bound<S> {
     service: S,
     services: Services,
     shared: Arc<Shared>,
-    /// The management, when it has a port of its own.
+    /// Listener and state of the separate management port, if any.
     manage: Option<(TcpListener, Arc<Shared>)>,
     hooks: Vec<Hook>,
     cluster: Option<Cluster>,
 }
 
 impl<S> Bound<S> {
-    /// Listens, or takes over the sockets of the service and of the management.
+    /// Binds the service and management ports, unless `sockets` provides them.
     pub(super) async fn new(
         service: S,
         services: Services,
@@ -63,7 +62,7 @@ impl<S> Bound<S> {
         let timeouts = services.timeouts()?;
         let Options { life, defaults, layered, hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
-        // Before anything is listened on.
+        // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
         let Doors { service: listeners, address, manage: manage_listener } =
             listen::open(&config, per_core, sockets).await?;
@@ -105,7 +104,7 @@ impl<S> Bound<S> {
         let style = Style { cancel_on_disconnect, per_core, only_manage: false };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {
-                // Operators get in when the service is full.
+                // The management port stays reachable when the service is at its limit.
                 let config = Config { max_connections: 0, ..config.clone() };
                 let style = Style { only_manage: true, ..Style::default() };
                 let (health, tls) = (health.clone(), tls.clone());
@@ -120,12 +119,12 @@ impl<S> Bound<S> {
         Ok(Self { life, listeners, address, service, services, shared, manage, hooks, cluster })
     }
 
-    /// The server from outside: its addresses, how far it is, and how it is stopped.
+    /// Returns a handle to observe and stop the server.
     pub fn handle(&self) -> Handle {
         self.life.0.clone()
     }
 
-    /// The address that is listened on, with the port that was taken.
+    /// Returns the listening address, with the actual port.
     pub fn local_addr(&self) -> SocketAddr {
         self.address
     }
@@ -193,18 +192,17 @@ impl<S> Bound<S> {
 }
 
 impl<S: Stack> Bound<S> {
-    /// Serves until `shutdown` is ready or [`Handle::shutdown`] is called, and stops as
-    /// [`Server`](super::Server#the-end) says.
+    /// Serves until `shutdown` completes or [`Handle::shutdown`] is called, then [shuts down
+    /// gracefully](super::Server#shutdown).
     ///
     /// # Errors
     ///
-    /// The server couldn't start its threads or register its listener, or it ended before all
-    /// was answered and closed: after the grace time, or because it was told to end at once.
+    /// Fails if a thread or listener cannot be started, if the grace timeout expires, if a shutdown
+    /// hook fails, or if the shutdown is forced.
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future closes the listener and all connections, as soon as what is running on
-    /// them waits for something.
+    /// Dropping the future closes the listener, and each connection at its next await point.
     pub async fn serve(self, shutdown: impl Future<Output = ()>) -> Result<(), ServeError> {
         let Self { life, listeners, service, shared, manage, hooks, cluster, .. } = self;
         let handle = life.0.clone();
@@ -212,8 +210,8 @@ impl<S: Stack> Bound<S> {
         let work = async {
             match listeners {
                 Listeners::One(listener) => {
-                    // As a task of its own it accepts on the threads that serve, and a new
-                    // connection wakes nothing else.
+                    // A spawned task accepts on a worker thread, so a new connection wakes no other
+                    // thread.
                     let (ticks, shared) = (Ticks::start(&shared.config)?, shared.clone());
                     let work = worker::serve(listener, service, shared, ticks, handle.stage());
                     let mut tasks = JoinSet::new();
@@ -264,10 +262,10 @@ async fn serve_and_stop(
     }
 
     shared.health.set_ready(false);
-    // From now on clients are sent elsewhere one by one, each with its answer.
+    // From now on, each HTTP/1 response closes its connection.
     shared.draining.store(true, Ordering::Relaxed);
     handle.enter(Stage::Leaving);
-    // The service manager is told of it by the same task, also when nothing is left to wait for.
+    // The systemd notification runs in this task, and must see this stage.
     yield_now().await;
     tokio::select! {
         biased;
@@ -284,7 +282,7 @@ async fn serve_and_stop(
             handle.enter(Stage::Cutting);
             match timeout(CUT_PATIENCE, work).await {
                 Ok(cut) => cut.map_err(ServeError::Listener)?,
-                // A handler that never waits has a hold of its thread.
+                // A handler is blocking its thread.
                 Err(_) => 1,
             }
         }
@@ -301,8 +299,7 @@ async fn serve_and_stop(
     Ok(())
 }
 
-/// Runs hooks one after the other within the time that `rest` gives. A hook that is late for it
-/// is polled once.
+/// Runs the hooks in order. `rest` returns the remaining time; after that, each is polled once.
 async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeError> {
     let mut end = Ok(());
     for mut hook in hooks {
@@ -323,13 +320,13 @@ async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeE
 
 /// Serves the management on its own port, as long as it is polled.
 ///
-/// The service is never called; a stack of its own would compile all of HTTP once more.
+/// `service` is never called. A separate service type would compile hyper a second time.
 async fn serve_management<S: Stack>(
     manage: Option<(TcpListener, Arc<Shared>)>,
     service: S,
 ) -> io::Error {
     let Some((listener, shared)) = manage else { return pending().await };
-    // The management doesn't stop before the service has.
+    // The management port stays open until the service has stopped.
     let (_serving, stage) = watch::channel(Stage::Serving);
     let work = async {
         let ticks = Ticks::start(&shared.config)?;

@@ -1,4 +1,4 @@
-//! The node that a server is in its cluster.
+//! The server's cluster node.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,26 +16,25 @@ use crate::registry::{
 };
 use crate::{Config, Description};
 
-/// What a program says of its node.
+/// Node metadata set by the program.
 #[derive(Default)]
 pub(super) struct Introduction {
-    /// What the node learns is told to it.
+    /// Receives the node's view of the cluster.
     pub(super) registry: Option<Registry>,
-    /// As JSON.
+    /// Application data, as JSON.
     pub(super) data: Option<serde_json::Result<String>>,
     pub(super) build_user: String,
     pub(super) build_time: String,
 }
 
-/// A node that listens, and joins when the server serves.
+/// A node whose sockets are bound. It joins when the server starts serving.
 pub(super) struct Cluster {
     node: Node,
     registry: Registry,
 }
 
 impl Cluster {
-    /// Listens for other nodes, if the settings ask for it, with what this one will say of the
-    /// services that listen on `address`.
+    /// Binds the gossip sockets and prepares the node's record; `None` in standalone mode.
     pub(super) async fn bind(
         config: &Config,
         services: &[Description],
@@ -66,8 +65,8 @@ impl Cluster {
         }
     }
 
-    /// Fails until another node has been joined, for as long as the settings say. A node that
-    /// knows of no others is ready at once.
+    /// Returns a readiness check that fails until another node is joined or `wait` has passed. A
+    /// node without seeds needs none.
     pub(super) fn check(&self, wait: Duration) -> Option<Check> {
         if wait.is_zero() || !self.node.has_seeds() {
             return None;
@@ -76,7 +75,7 @@ impl Cluster {
         let has_joined = Arc::new(AtomicBool::new(false));
         let check = move || {
             let others = registry.members().active().count().saturating_sub(1);
-            // Once is enough: a service that has lost all others still serves.
+            // Stay ready after the first join, even if all other nodes are lost.
             let is_well = has_joined.load(Relaxed) || others > 0 || Instant::now() >= until;
             has_joined.store(is_well, Relaxed);
             async move { if is_well { Ok(()) } else { Err("no node has been joined yet") } }
@@ -84,24 +83,23 @@ impl Cluster {
         Some(Check::new("cluster".to_owned(), check))
     }
 
-    /// What it learns is told to it.
+    /// Returns the node's view of the cluster.
     pub(super) fn registry(&self) -> Registry {
         self.registry.clone()
     }
 
-    /// What the node counts, and what it knows.
+    /// Returns the collector of the cluster metrics.
     pub(super) fn metrics(&self) -> Result<ClusterMetrics, ServeError> {
         Ok(self.node.metrics(self.registry.0.clone())?)
     }
 
-    /// Joins.
+    /// Starts the node and joins the cluster.
     pub(super) fn start(self) -> Membership {
         Membership::start(self.node, self.registry)
     }
 }
 
-/// Lets everybody look for others to ask, while the server still answers: for `delay`, and at
-/// least as long as the other nodes need to be told. Then the node leaves.
+/// Announces draining, waits for the longer of `delay` and the drain time, then leaves the cluster.
 pub(super) async fn leave(membership: Option<Membership>, delay: Duration) {
     let drain = match &membership {
         Some(membership) => membership.drain().await,

@@ -1,4 +1,4 @@
-//! One connection: hyper around the service, and what every request meets on its way.
+//! Serves one connection with hyper, and dispatches its requests.
 
 use std::convert::Infallible;
 use std::future::poll_fn;
@@ -37,10 +37,10 @@ use crate::layer::{Current, Front, ID_NAME, Watch, X_REQUEST_ID};
 use crate::manage::{Health, Manage};
 use crate::{BoxError, Config, Peer, Problem};
 
-/// How long to wait for the rest of a preface of HTTP/2 of which only a byte or two have come.
+/// Polling interval while the HTTP/2 preface is incomplete.
 const SPLIT_PREFACE_PAUSE: Duration = Duration::from_millis(10);
 
-/// What all connections of a server have in common.
+/// State shared by all connections of a server.
 pub(super) struct Shared {
     pub(super) config: Config,
     http1: http1::Builder,
@@ -48,22 +48,22 @@ pub(super) struct Shared {
     pub(super) front: Front,
     pub(super) manage: Option<Manage>,
     pub(super) health: Arc<Health>,
-    /// Requests say where they came from.
+    /// Whether requests get the [`Peer`] extension.
     peer: bool,
-    /// There is nothing but the management.
+    /// Whether this port serves only the management pages.
     only_manage: bool,
-    /// The server is stopping: every answer over HTTP/1 closes its connection.
+    /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(super) draining: AtomicBool,
     pub(super) gate: Gate,
     pub(super) tls: Option<Arc<Tls>>,
 }
 
-/// How connections are driven.
+/// Options for the connections of one port.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Style {
     pub(super) cancel_on_disconnect: bool,
     pub(super) per_core: bool,
-    /// There is nothing but the management.
+    /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
 }
 
@@ -83,15 +83,15 @@ impl Shared {
         Self { config, http1, http2, front, manage, health, peer, only_manage, draining, gate, tls }
     }
 
-    /// How addresses of the server begin.
+    /// Returns `http` or `https`.
     pub(super) fn scheme(&self) -> &'static str {
         if self.tls.is_some() { "https" } else { "http" }
     }
 }
 
-/// How both versions of HTTP are spoken.
+/// Configures hyper for HTTP/1 and HTTP/2.
 fn protocols(config: &Config, style: Style) -> (http1::Builder, http2::Builder<TokioExecutor>) {
-    /// What hyper's buffer of a connection of HTTP/1 may grow to by itself.
+    /// hyper's default maximum buffer size for HTTP/1, in bytes.
     const BUFFER: usize = 8192 + 4096 * 100;
     let header_limit = usize::try_from(config.header_limit).unwrap_or(usize::MAX);
     let mut http1 = http1::Builder::new();
@@ -104,19 +104,18 @@ fn protocols(config: &Config, style: Style) -> (http1::Builder, http2::Builder<T
         http1.max_buf_size(header_limit);
     }
     if style.per_core {
-        // An answer is copied into one buffer: some hundred instructions less for a small one, but
-        // a quarter more time for one of 400 KiB, and the buffer stays as large. hyper's
-        // `pipeline_flush` would keep an answer back when a part of the next request is there.
+        // Copying a response into one buffer is cheaper for small ones. Large ones get slower, and
+        // the buffer does not shrink. `pipeline_flush` is not used because it delays a response
+        // while the next request is incomplete.
         http1.writev(false);
     }
     let mut http2 = http2::Builder::new(TokioExecutor::new());
-    // Streams are limited to 200 at a time and 20 that were reset before they were looked at, by
-    // hyper and h2.
+    // hyper and h2 allow 200 concurrent streams, and 20 that are reset before being accepted.
     http2.max_header_list_size(u32::try_from(config.header_limit).unwrap_or(u32::MAX));
     (http1, http2)
 }
 
-/// A connection.
+/// State shared by a connection's socket and requests.
 pub(super) struct Connection {
     pub(super) shared: Arc<Shared>,
     pub(super) peer: SocketAddr,
@@ -130,7 +129,7 @@ impl Connection {
     }
 }
 
-/// Serves a connection until its end, when its place becomes free.
+/// Serves a connection until it closes, then releases its permit.
 pub(super) async fn serve<S: Stack>(
     stream: TcpStream,
     connection: Arc<Connection>,
@@ -145,7 +144,7 @@ pub(super) async fn serve<S: Stack>(
         let socket = Socket::new(stream, connection.clone());
         return speak(socket, version, &connection, service).await;
     };
-    // Boxed, so that connections without TLS have no room for it.
+    // Boxed to keep the task of a plain connection small.
     let work = async {
         match tls.handshake(Socket::new(stream, connection.clone()), activity).await {
             Ok(Some((stream, version))) => speak(stream, version, &connection, service).await,
@@ -156,7 +155,7 @@ pub(super) async fn serve<S: Stack>(
     Box::pin(work).await;
 }
 
-/// Speaks HTTP until the end of a connection.
+/// Runs the HTTP protocol until the connection closes.
 async fn speak<S: Stack>(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     version: Version,
@@ -173,7 +172,7 @@ async fn speak<S: Stack>(
     };
     let end = if version == Version::HTTP_2 {
         activity.multiplex();
-        // It is much larger than one of HTTP/1, whose task would have to have room for it.
+        // Boxed to keep the task of an HTTP/1 connection small.
         let mut http = Box::pin(shared.http2.serve_connection(socket, service));
         drive(http.as_mut(), activity).await
     } else {
@@ -184,10 +183,9 @@ async fn speak<S: Stack>(
     }
 }
 
-/// Finds out which version the client speaks by its first bytes, and leaves them where they are.
-/// `None` when the connection ends before.
+/// Detects the HTTP version by peeking at the first bytes; `None` if the connection closes first.
 async fn version(stream: &TcpStream, activity: &Activity) -> Option<Version> {
-    /// How the preface of HTTP/2 begins; no method of HTTP/1 does.
+    /// Start of the HTTP/2 preface.
     const PREFACE: &[u8] = b"PRI";
     let mut bytes = [0; PREFACE.len()];
     loop {
@@ -206,7 +204,7 @@ async fn version(stream: &TcpStream, activity: &Activity) -> Option<Version> {
     }
 }
 
-/// Runs a connection to its end, which comes early when that is asked for.
+/// Polls a connection to completion, and shuts it down gracefully on request.
 async fn drive<C>(mut http: Pin<&mut C>, activity: &Activity) -> C::Output
 where
     C: GracefulConnection,
@@ -214,7 +212,7 @@ where
     let mut closing = false;
     poll_fn(|context| {
         let poll = http.as_mut().poll(context);
-        // Only after this poll, which may have found a request.
+        // Checked after polling, because the poll may have read a new request.
         if poll.is_pending()
             && activity.is_close_requested()
             && !closing
@@ -229,11 +227,9 @@ where
     .await
 }
 
-/// Answers a request. Whatever goes wrong is an answer too.
+/// Handles a request. Errors and panics become responses.
 ///
-/// A request, its response and the future between them are large, and every move copies them: the
-/// request goes to the service in one step, the future is made where it stays, and the response
-/// is put where it is sent from.
+/// Requests, responses and the service's future are large, so this function avoids moving them.
 #[allow(clippy::manual_async_fn)] // An `async fn` would store its arguments twice.
 fn answer<S: Stack>(
     mut service: S,
@@ -255,7 +251,7 @@ fn answer<S: Stack>(
             connection.activity.leave_unread();
             outcome = Outcome::Failed(problem.into());
         } else if !root.is_empty() && !connection.entrance.enter(root, request.uri_mut()) {
-            // Nothing is outside of the root.
+            // Paths outside the prefix get the default outcome, a 404.
         } else if let Some(manage) = &shared.manage
             && Manage::owns(request.uri().path())
         {
@@ -272,7 +268,7 @@ fn answer<S: Stack>(
             if shared.peer {
                 request.extensions_mut().insert(Peer(client.unwrap_or(connection.peer)));
             }
-            // Until the service takes it.
+            // Held until the service is ready.
             let mut request = Some(request);
             let mut work = pin!(None);
             let mut advance = |context: &mut Context<'_>| {
@@ -334,7 +330,7 @@ fn answer<S: Stack>(
         if let Some(id) = &arrival.current.id
             && !headers.keys().any(|name| *name == ID_NAME)
         {
-            // As many headers as a map can hold aren't sent anyway.
+            // Fails only if the header map is full.
             let _ = headers.try_append(X_REQUEST_ID, id.clone());
         }
         response.body_mut().request = Some((arrival.current, method, path));
@@ -342,16 +338,16 @@ fn answer<S: Stack>(
     }
 }
 
-/// Whether a response of this status has no body, whatever its service made.
+/// Whether the status forbids a response body.
 fn is_bodiless(status: StatusCode) -> bool {
     matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
 }
 
-/// What a request is answered with.
+/// The result of dispatching a request.
 enum Outcome<B> {
     /// The response of the service within its layers.
     Service(Response<B>),
-    /// The response of the management.
+    /// A management response.
     Ours(Response<crate::Body>),
     Failed(Rejection),
 }
@@ -365,10 +361,10 @@ impl Path {
     }
 }
 
-/// A request that is being answered, from the end of its head to the end of its response.
+/// Counts a request as open, from the end of its head to the end of its response.
 struct InFlight {
     connection: Arc<Connection>,
-    /// A part of its response waits for the client.
+    /// Whether a response frame is waiting for the client.
     offers: bool,
 }
 
@@ -378,7 +374,8 @@ impl InFlight {
         Self { connection, offers: false }
     }
 
-    /// Whether something waits for the client now. Over HTTP/1 the socket tells.
+    /// Records whether a frame is waiting for HTTP/2 flow control. For HTTP/1 the socket tracks
+    /// this.
     fn offer(&mut self, offers: bool) {
         let activity = &self.connection.activity;
         if offers != self.offers && activity.is_multiplexed() {
@@ -440,7 +437,7 @@ where
                 if let Some(bytes) = frame.data_ref() {
                     watch.pass(bytes);
                 }
-                // Then nobody asks for more.
+                // hyper does not poll a body again after its last frame.
                 if body.is_end_stream() {
                     watch.end();
                 }
@@ -464,7 +461,7 @@ where
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        // A part waits for the client until the next one is asked for.
+        // A frame counts as waiting until hyper polls for the next one.
         self.as_mut().project().in_flight.offer(false);
         let frame = catch_panic_now(|| {
             if self.watch.is_some() {

@@ -14,20 +14,19 @@ use super::panic::catch_panic_now;
 use super::ticks::Ticks;
 use super::{Stack, worker};
 
-/// How many cores there are to use.
+/// Returns the number of usable cores, or 1 if it is unknown.
 pub(super) fn count() -> usize {
-    // Where the system doesn't say, one always works.
     thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-/// Threads that serve. Each gives the number of connections that it cut off at the end.
+/// The worker threads. Each reports how many connections it aborted at shutdown.
 pub(super) struct Workers {
     running: usize,
     ends: UnboundedReceiver<io::Result<usize>>,
 }
 
 impl Workers {
-    /// Starts a thread for each listener. They serve as far as `handle`'s server is.
+    /// Starts one thread per listener. The threads follow the stage of `handle`.
     pub(super) fn start<S: Stack>(
         listeners: Vec<TcpListener>,
         service: &S,
@@ -43,7 +42,7 @@ impl Workers {
             let work = move || {
                 let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
                 let end = runtime.block_on(worker::serve(listener, service, shared, ticks, stage));
-                // What a handler has left to the threads for blocking work isn't waited for.
+                // Do not wait for `spawn_blocking` tasks.
                 runtime.shutdown_background();
                 end
             };
@@ -51,7 +50,7 @@ impl Workers {
                 let end = catch_panic_now(work).unwrap_or_else(|panic| {
                     Err(io::Error::other(format!("a thread panicked: {}", panic.message())))
                 });
-                // Nobody listens any more when the server was dropped.
+                // The receiver is gone if the server was dropped.
                 let _ = done.send(end);
             };
             thread::Builder::new().name(format!("doudou-core-{number}")).spawn(thread)?;

@@ -1,4 +1,4 @@
-//! The way of a request below the root path.
+//! Removes the root path from request URIs.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -8,18 +8,16 @@ use http::uri::PathAndQuery;
 
 use crate::config::RootPath;
 
-/// Takes the root off the paths of a connection's requests, so that nothing behind it knows of
-/// the root.
+/// Removes the root path, so that layers and services see paths as `svc.rs` declares them.
 ///
-/// A [`Uri`] can't be cut, only made anew. The new paths of one connection share their memory:
-/// once a request is done, the next one takes its place.
+/// A [`Uri`] cannot be sliced. The requests of a connection reuse one buffer for the new path.
 #[derive(Default)]
 pub(super) struct Entrance {
     memory: Mutex<BytesMut>,
 }
 
 impl Entrance {
-    /// Makes the path relative to the root. Whether the path was below it; if not, it stays.
+    /// Strips the root from `uri`. Returns false and changes nothing if the path is outside it.
     pub(super) fn enter(&self, root: &RootPath, uri: &mut Uri) -> bool {
         let Some(path) = root.strip(uri.path()) else { return false };
         let query = uri.query();
@@ -33,7 +31,7 @@ impl Entrance {
             }
             memory.split().freeze()
         };
-        // A part of a path and a query is a path and a query.
+        // Cannot fail: the parts come from a valid URI.
         let Ok(path) = PathAndQuery::from_maybe_shared(path) else { return false };
         let mut parts = std::mem::take(uri).into_parts();
         parts.path_and_query = Some(path);
@@ -76,7 +74,7 @@ mod tests {
         };
         let first = enter("/api/users/1234?page=1");
         let place = first.path().as_ptr();
-        // Its memory isn't taken from a request that is being answered.
+        // The buffer of an open request is not reused.
         let second = enter("/api/users/5678");
         assert_eq!(first, "/users/1234?page=1");
         assert_eq!(second, "/users/5678");

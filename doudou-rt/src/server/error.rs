@@ -1,4 +1,4 @@
-//! Why a server couldn't serve, or couldn't end well.
+//! Startup and shutdown errors.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -8,40 +8,39 @@ use crate::Route;
 use crate::config::{ConfigError, looks_like_a_key};
 use crate::registry::JoinError;
 
-/// Why a server couldn't start, or didn't end as it should.
+/// A failed start or an incomplete shutdown.
 ///
-/// `Debug` shows what `Display` shows, with the causes, so that a `main` that returns it ends
-/// with a line that people can read and with the exit code 1.
+/// `Debug` prints the message with its causes, so returning this error from `main` gives a readable
+/// line and exit code 1.
 #[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError {
     /// The settings are wrong.
     #[error("the configuration is wrong")]
     Config(#[from] ConfigError),
-    /// The server can't be a node of a cluster, as the settings ask for it.
+    /// The cluster node could not be started.
     #[error("GDD_MODE is `micro`, but the server can't be a node of a cluster")]
     Cluster(#[from] JoinError),
-    /// Services that are served together have routes that only one of them can answer; all of
-    /// those.
+    /// Routes are shadowed by a service that comes earlier in the tuple.
     #[error("{}", Conflict::list(.0))]
     Conflicts(Vec<Conflict>),
-    /// The annotation `timeout` of a route isn't a time.
+    /// A route's `timeout` annotation is not a valid duration.
     #[error("{0}")]
     Timeout(WrongAnnotation),
-    /// The address can't be listened on.
+    /// The address could not be bound.
     #[error("couldn't listen on {address}; set GDD_HOST and {variable} to an address that is free")]
     Bind {
         /// The host and the port.
         address: String,
         /// The variable that sets the port.
         variable: &'static str,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// TLS can't be spoken as the settings ask for it.
+    /// TLS could not be set up.
     #[error("TLS can't be spoken")]
     Tls(#[from] TlsError),
-    /// A socket that the service manager handed over can't be listened on.
+    /// A socket passed by systemd is not a TCP listener.
     #[error("LISTEN_FDS hands over something else than TCP sockets")]
     Inherited(#[source] io::Error),
     /// A listener, or a thread that was to serve it, failed.
@@ -52,26 +51,25 @@ pub enum ServeError {
     LogFile {
         /// The file.
         file: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The signals that stop the server can't be listened to.
+    /// The signal handlers could not be installed.
     #[error("couldn't listen to the signals that stop the server")]
     Signal(#[source] io::Error),
     /// The metrics can't be set up.
     #[error("couldn't set up the metrics")]
     Metrics(#[from] prometheus::Error),
-    /// The grace time was over before all was answered.
+    /// `GDD_GRACE_TIMEOUT` expired while requests were still open.
     #[error(
         "the grace time was over before all was answered; connections that were cut off: \
          {connections}"
     )]
     CutOff {
-        /// The connections that were cut off.
+        /// Number of aborted connections.
         connections: usize,
     },
-    /// What [`on_shutdown`](super::Server::on_shutdown) was given panicked, or wasn't done within
-    /// the grace time.
+    /// An [`on_shutdown`](super::Server::on_shutdown) hook panicked or timed out.
     #[error("what was to be done at the end wasn't done")]
     NotClosed,
     /// A second signal, or [`Handle::shutdown_now`](super::Handle::shutdown_now).
@@ -99,11 +97,11 @@ impl fmt::Debug for ServeError {
     }
 }
 
-/// Why TLS can't be spoken.
+/// An error in the TLS settings or files.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TlsError {
-    /// The program can't speak TLS.
+    /// The feature `tls` is not enabled.
     #[error(
         "GDD_TLS_CERT and GDD_TLS_KEY are set, but this program was built without TLS; turn on the \
          feature `tls` of doudou-rt"
@@ -114,7 +112,7 @@ pub enum TlsError {
     Incomplete {
         /// The variable that is set.
         set: &'static str,
-        /// The variable that isn't.
+        /// The variable that is missing.
         missing: &'static str,
     },
     /// A file can't be read.
@@ -124,17 +122,17 @@ pub enum TlsError {
         variable: &'static str,
         /// The file.
         file: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A file doesn't hold what it should.
+    /// A file has invalid content.
     #[error("{} of {variable} {problem}", file.display())]
     Malformed {
         /// The variable that names the file.
         variable: &'static str,
         /// The file.
         file: PathBuf,
-        /// What is wrong, as the rest of a sentence about the file.
+        /// The problem, worded to follow the file name.
         problem: String,
     },
     /// The key belongs to another certificate.
@@ -158,7 +156,7 @@ pub enum TlsError {
 }
 
 impl TlsError {
-    /// Whether the settings ask for TLS.
+    /// Validates the two file names and returns whether TLS is configured.
     pub(super) fn check_both(cert: &Path, key: &Path) -> Result<bool, Self> {
         let (cert_name, key_name) = ("GDD_TLS_CERT", "GDD_TLS_KEY");
         for (variable, file) in [(cert_name, cert), (key_name, key)] {
@@ -175,7 +173,7 @@ impl TlsError {
     }
 }
 
-/// A route whose annotation `timeout` isn't one.
+/// A route with an invalid `timeout` annotation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WrongAnnotation {
@@ -196,7 +194,7 @@ impl fmt::Display for WrongAnnotation {
     }
 }
 
-/// A route that no request reaches, because a service that comes before takes them all.
+/// A route that is unreachable because an earlier service matches all its requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Conflict {

@@ -1,4 +1,4 @@
-//! Requests of HTTP/1.1 that others may read as something else (RFC 9112).
+//! Rejects HTTP/1.1 requests that a proxy could interpret differently (RFC 9112).
 
 use http::header::{HOST, HeaderName, TRANSFER_ENCODING};
 use http::{Request, Version};
@@ -6,21 +6,19 @@ use http_body::Body;
 
 use crate::Problem;
 
-/// In one place, to compare others with.
+/// A static, so that comparisons need no temporary.
 static HOST_NAME: HeaderName = HOST;
 
-/// Why a request mustn't be answered by a service, and must be the last of its connection.
+/// Returns the error response for an ambiguous request. The connection must then be closed.
 ///
-/// hyper refuses what has no clear end. It lets pass a body in another coding beneath the chunks,
-/// which nobody would decode: 501 (section 6.1). And it leaves hosts to others: without one, or
-/// with two, a proxy may have meant another service (section 3.2).
+/// hyper rejects ambiguous lengths. This adds 501 for transfer codings other than `chunked`
+/// (section 6.1), and 400 for a missing or repeated `Host` (section 3.2).
 pub(super) fn refusal<B: Body>(request: &Request<B>) -> Option<Problem> {
     if request.version() != Version::HTTP_11 {
         return None;
     }
     let headers = request.headers();
-    // With as many values as names none has two, and to look through the names is cheaper than to
-    // look one up.
+    // If no header is repeated, scanning the names is cheaper than a lookup.
     let has_host = if headers.len() == headers.keys_len() {
         headers.keys().any(|name| *name == HOST_NAME)
     } else {

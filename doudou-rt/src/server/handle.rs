@@ -1,4 +1,4 @@
-//! A server as seen from outside: where it listens, how far it is, and how it is stopped.
+//! Observing and stopping a server.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -9,24 +9,24 @@ use tokio::sync::watch;
 use super::TlsError;
 use super::tls::Tls;
 
-/// How far a server is.
+/// The lifecycle stage of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
-    /// It doesn't serve yet.
+    /// Not serving yet.
     Starting,
-    /// It accepts and answers.
+    /// Accepting connections and answering requests.
     Serving,
-    /// It still accepts and answers, but says that it isn't ready any more.
+    /// Still serving, but failing readiness.
     Leaving,
-    /// It answers what it has been asked.
+    /// No longer accepting; finishing the open requests.
     Draining,
-    /// What still runs is cut off.
+    /// Aborting the remaining connections.
     Cutting,
-    /// Nothing is left.
+    /// Stopped or dropped.
     Ended,
 }
 
-/// What has been asked of a server.
+/// The requested state of a server. It only ever increases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Order {
     Serve,
@@ -34,7 +34,7 @@ pub(super) enum Order {
     StopAtOnce,
 }
 
-/// A server from outside; clones are the same server.
+/// A handle to observe and stop a server. Clones refer to the same server.
 ///
 /// ```
 /// # use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service, http};
@@ -68,7 +68,7 @@ struct State {
 }
 
 impl Handle {
-    /// The address that is listened on, with the port that was taken; `None` before
+    /// Returns the listening address with the actual port; `None` before
     /// [`bind`](super::Server::bind).
     pub fn local_addr(&self) -> Option<SocketAddr> {
         self.0.addresses.get().map(|(address, _)| *address)
@@ -79,13 +79,12 @@ impl Handle {
         self.0.addresses.get()?.1
     }
 
-    /// Whether the server serves and hasn't been told to stop.
+    /// Whether the server is serving and its shutdown has not begun.
     pub fn is_ready(&self) -> bool {
         *self.0.stage.borrow() == Stage::Serving
     }
 
-    /// Waits until the server serves; `false` when it was told to stop before that, or was
-    /// dropped.
+    /// Waits until the server is serving. Returns `false` if it was stopped or dropped first.
     ///
     /// # Cancel safety
     ///
@@ -95,21 +94,21 @@ impl Handle {
         self.is_ready()
     }
 
-    /// Begins the stop, as SIGTERM does: the server isn't ready any more, accepts for
-    /// `GDD_SHUTDOWN_DELAY`, and answers what it has been asked within `GDD_GRACE_TIMEOUT`. A
-    /// server that doesn't serve yet stops as soon as it does.
+    /// Starts a graceful shutdown, like SIGTERM. The server fails readiness, accepts connections
+    /// for `GDD_SHUTDOWN_DELAY`, and finishes open requests within `GDD_GRACE_TIMEOUT`. A server
+    /// that is not serving yet stops as soon as it starts.
     pub fn shutdown(&self) {
         self.raise(Order::Stop);
     }
 
-    /// Ends the server at once, as a second signal does: connections are cut, and what
-    /// [`on_shutdown`](super::Server::on_shutdown) was given isn't run.
+    /// Stops the server immediately, like a second signal. Connections are aborted and
+    /// [`on_shutdown`](super::Server::on_shutdown) hooks are skipped.
     pub fn shutdown_now(&self) {
         self.raise(Order::StopAtOnce);
     }
 
-    /// Waits until the server was told to stop, or was dropped: from then on it isn't ready, but
-    /// goes on for `GDD_SHUTDOWN_DELAY`.
+    /// Waits until the shutdown begins or the server is dropped. Requests are still served for
+    /// `GDD_SHUTDOWN_DELAY`.
     ///
     /// # Cancel safety
     ///
@@ -128,18 +127,18 @@ impl Handle {
         self.reached(Stage::Ended).await;
     }
 
-    /// Reads `GDD_TLS_CERT` and `GDD_TLS_KEY` again, as SIGHUP does, for the connections to come.
-    /// Without TLS, and before [`bind`](super::Server::bind), nothing happens.
+    /// Reloads `GDD_TLS_CERT` and `GDD_TLS_KEY` for new connections, like SIGHUP. Does nothing
+    /// without TLS or before [`bind`](super::Server::bind).
     ///
     /// # Errors
     ///
-    /// What is wrong with the files. What was read before stays.
+    /// Fails if the files are unreadable or invalid. The previous certificate then stays in use.
     pub fn reload_tls(&self) -> Result<(), TlsError> {
         self.0.tls.get().map_or(Ok(()), |tls| tls.reload())
     }
 
     pub(super) fn set_tls(&self, tls: Arc<Tls>) {
-        // It is set once, as the addresses are.
+        // Cannot fail: a server is bound only once.
         let _ = self.0.tls.set(tls);
     }
 
@@ -160,7 +159,7 @@ impl Handle {
     }
 
     pub(super) fn set_addresses(&self, service: SocketAddr, manage: Option<SocketAddr>) {
-        // They are set once: a server is bound once.
+        // Cannot fail: a server is bound only once.
         let _ = self.0.addresses.set((service, manage));
     }
 
@@ -169,14 +168,14 @@ impl Handle {
     }
 
     pub(super) async fn ordered(&self, order: Order) {
-        // The sender is in `self`.
+        // Cannot fail: `self` holds the sender.
         let _ = self.0.order.subscribe().wait_for(|current| *current >= order).await;
     }
 }
 
-/// Waits until a server is as far as `stage`.
+/// Waits until the server reaches `stage` or a later one.
 pub(super) async fn reached(current: &mut watch::Receiver<Stage>, stage: Stage) {
-    // A server that is gone has ended.
+    // A dropped server counts as ended.
     let _ = current.wait_for(|current| *current >= stage).await;
 }
 
@@ -189,7 +188,7 @@ impl fmt::Debug for Handle {
     }
 }
 
-/// The life of a server: whoever waits for its end learns of it, however it comes.
+/// Sets [`Stage::Ended`] on drop, so that no waiter hangs.
 pub(super) struct Life(pub(super) Handle);
 
 impl Life {

@@ -1,4 +1,4 @@
-//! A service as the innermost of the tower services that a server is made of.
+//! Adapts a [`Service`] to tower.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -11,8 +11,7 @@ use pin_project_lite::pin_project;
 use super::Incoming;
 use crate::{Body, BoxError, RequestBody, Response, Service};
 
-/// What a server serves: the service within its layers. Every tower service of HTTP requests
-/// that can be cloned is one.
+/// A service wrapped in its layers. Implemented for every cloneable tower HTTP service.
 pub trait Stack:
     tower_service::Service<
         Request<Incoming>,
@@ -42,8 +41,7 @@ where
     type Body = B;
 }
 
-/// A service as the innermost tower service, whatever body the layers make of a request's. Its
-/// future keeps its own type: nothing is boxed.
+/// The innermost tower service. It accepts any request body and does not box its future.
 #[derive(Clone)]
 struct Handler<F>(F);
 
@@ -67,7 +65,7 @@ where
 }
 
 pin_project! {
-    /// An answer that can't fail.
+    /// Wraps a response future's output in `Ok`.
     struct Answer<A> {
         #[pin]
         future: A,

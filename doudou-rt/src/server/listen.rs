@@ -11,7 +11,7 @@ use super::{ServeError, cores};
 use crate::Config;
 use crate::config::unless_secret;
 
-/// How long accepting rests after an error of the system, such as too many open files.
+/// Pause after an accept error such as "too many open files".
 const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
 
 /// Splits the argument of `Server::listen` into host and port.
@@ -27,7 +27,7 @@ pub(super) fn split_address(address: &str) -> Result<(String, u16), ServeError> 
     Err(ServeError::Listen { address: unless_secret(address).to_owned(), source })
 }
 
-/// Listens on a host and a port. `variable` sets the port, for the error.
+/// Binds `host` and `port`. An error names `variable` as the setting for the port.
 async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdListener, ServeError> {
     let listener = if host.is_empty() {
         // On most systems this takes IPv4 as well.
@@ -47,15 +47,14 @@ async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdList
     })
 }
 
-/// A listener for each of `count` runtimes, so that the system spreads the connections.
+/// Creates `count` listeners with `SO_REUSEPORT`, among which the kernel distributes connections.
 ///
-/// The address is that of `first`, which was listened on alone: a port that another program has
-/// is refused, which `SO_REUSEPORT` would share.
+/// `first` was bound without that option, which proves that no other program uses the port.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     use tokio::net::TcpSocket;
 
-    /// The connections that may wait for one runtime; what tokio asks for too.
+    /// Backlog of each listener.
     const BACKLOG: u32 = 1024;
     let address = first.local_addr()?;
     drop(first);
@@ -69,8 +68,7 @@ fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     (0..count).map(|_| listener()).collect()
 }
 
-/// The same listener for each of `count` runtimes, which race for its connections: this system
-/// doesn't spread them over several.
+/// Shares one listener, because `SO_REUSEPORT` does not distribute connections on this system.
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
 fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     share(first, count)
@@ -88,26 +86,26 @@ fn share(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
 pub(super) struct Doors {
     pub(super) service: Listeners,
     pub(super) address: SocketAddr,
-    /// The port of the management, when it has one of its own.
+    /// The separate management port, if any.
     pub(super) manage: Option<StdListener>,
 }
 
-/// Where the connections of the service come from.
+/// The listeners of the service port.
 pub(super) enum Listeners {
-    /// One listener, for the runtime that serves.
+    /// One listener on the caller's runtime.
     One(StdListener),
-    /// One for each runtime of its own.
+    /// One listener per core.
     PerCore(Vec<StdListener>),
 }
 
-/// Listens as the settings say, or takes over the sockets of the service and the management.
+/// Binds the service and management ports, except those for which a socket is passed.
 pub(super) async fn open(
     config: &Config,
     per_core: bool,
     [service, manage]: [Option<StdListener>; 2],
 ) -> Result<Doors, ServeError> {
     let Config { host, port, .. } = config;
-    // An address of the service manager's can't be listened on once more.
+    // systemd keeps its socket open, so the address cannot be bound again.
     let several = if service.is_some() { share } else { spread };
     let first = match service {
         Some(socket) => socket,
@@ -151,14 +149,13 @@ fn is_of_one_connection(error: &io::Error) -> bool {
     matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset)
 }
 
-/// Accepts what the system has connected already, as long as there is a place for it, and stops
-/// listening.
+/// Accepts the connections in the backlog, up to the connection limit, and closes the listener.
 pub(super) fn accept_backlog(
     listener: TcpListener,
     has_place: impl Fn() -> bool,
     mut open: impl FnMut(TcpStream, SocketAddr),
 ) {
-    // The system is asked directly: tokio may not have heard of the last connections yet.
+    // Bypass tokio, which may not have seen the latest readiness event.
     let Ok(listener) = listener.into_std() else { return };
     while has_place() {
         match listener.accept() {

@@ -1,4 +1,4 @@
-//! Where log lines go.
+//! The default `tracing` subscriber.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal};
@@ -30,7 +30,7 @@ pub(super) fn init(config: &Config) -> Result<(), ServeError> {
         Ok(directives) if !directives.is_empty() => EnvFilter::new(directives),
         _ => {
             let filter = EnvFilter::default().add_directive(config.log_level.into());
-            // A level that is more severe already stays.
+            // Never make the cluster's log more verbose than the rest.
             if config.mem_log_disable && config.log_level > Level::WARN {
                 let quiet = "doudou_rt::registry=warn".parse::<Directive>().ok();
                 quiet.into_iter().fold(filter, EnvFilter::add_directive)
@@ -60,7 +60,7 @@ pub(super) fn init(config: &Config) -> Result<(), ServeError> {
     Ok(())
 }
 
-/// Opens the log file to append to it, in a folder that is made if it isn't there.
+/// Opens the log file for appending, and creates its directory if needed.
 fn open(folder: &Path) -> Result<File, ServeError> {
     let file = folder.join(FILE);
     let open = || {

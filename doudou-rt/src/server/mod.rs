@@ -1,4 +1,4 @@
-//! The server: connections, their limits, the start and the end.
+//! The HTTP server: connections, limits, startup and shutdown.
 
 mod activity;
 mod banner;
@@ -66,67 +66,64 @@ use crate::{BoxError, Config, Service, config};
 /// }
 /// ```
 ///
-/// Several services share a server as a tuple: `Server::new((users, posts))`. They are asked in
-/// this order. A service that leaves nothing of a route to a later one is refused at the start.
+/// Pass a tuple to serve several services: `Server::new((users, posts))`. Routes are matched in
+/// that order. The start fails if one service shadows a route of a later one.
 ///
 /// Without [`config`](Self::config) the settings come from [`Config::from_env`].
 ///
 /// # Slow and broken clients
 ///
-/// The head of a request must be complete `GDD_READ_TIMEOUT` after its first byte, or after the
-/// connection was made; its body `GDD_READ_TIMEOUT` after the service began to wait for it (408
-/// if not). A client that takes nothing of its response for `GDD_WRITE_TIMEOUT` is dropped. A
-/// connection that asks for nothing is closed after `GDD_IDLE_TIMEOUT`. These take effect up to
-/// a quarter of the shortest of them late, and at most about two seconds.
+/// A request head must be complete within `GDD_READ_TIMEOUT` of its first byte, or of the connect.
+/// The body has the same time from when the service first waits for it, or the response is 408. A
+/// client that reads nothing for `GDD_WRITE_TIMEOUT` is disconnected. An idle connection is closed
+/// after `GDD_IDLE_TIMEOUT`. Timeouts are checked once per tick (a quarter of the shortest timeout,
+/// at most one second), so they can fire up to two ticks late.
 ///
-/// Over HTTP/2, where a connection carries many requests, a connection without one is idle
-/// whatever else is sent on it, pings too; it is told to go away before it is closed. There
-/// `GDD_WRITE_TIMEOUT` is the time in which a client must make room for a part of any of the
-/// responses that wait for it.
+/// An HTTP/2 connection without requests is idle even if it sends pings; it gets a GOAWAY before it
+/// is closed. Over HTTP/2, at least one waiting response must make progress within
+/// `GDD_WRITE_TIMEOUT`.
 ///
 /// # Limits
 ///
-/// A head that is larger than `GDD_HEADER_LIMIT`, or that has more than 100 headers over HTTP/1,
-/// is answered with 431, a path longer than 64 KiB with 414, and a body larger than
-/// `GDD_BODY_LIMIT` with 413. Over HTTP/2 a connection may have 200 requests at a time. One that
-/// resets more than 20 of them before they are looked at, or makes the server reset 1,024, is
-/// closed (CVE-2023-44487, CVE-2025-8671).
+/// A head above `GDD_HEADER_LIMIT`, or with more than 100 headers over HTTP/1, gets 431. A path
+/// above 64 KiB gets 414, and a body above `GDD_BODY_LIMIT` gets 413. An HTTP/2 connection may have
+/// 200 concurrent requests. It is closed if the client resets more than 20 pending streams or
+/// causes 1,024 resets by the server (CVE-2023-44487, CVE-2025-8671).
 ///
-/// With `GDD_MAX_CONNECTIONS` more connections wait in the system's backlog. While the server is
-/// full, a connection that has no request for two ticks (of a quarter of the shortest timeout,
-/// at most a second) makes way. The port of the management has no such limit.
+/// Connections beyond `GDD_MAX_CONNECTIONS` wait in the backlog. While the server is full, it
+/// closes connections that have been idle for two ticks. A separate management port is not limited.
 ///
-/// A client that leaves doesn't cancel its request: what the service has begun, it ends. (Over
-/// HTTP/2 a stream that the client resets is cancelled.) Watching for clients that leave would
-/// cost an 8 KiB buffer and a read for every request;
-/// [`cancel_on_disconnect`](Self::cancel_on_disconnect) does it.
+/// Over HTTP/1, a handler runs to completion even if its client disconnects; see
+/// [`cancel_on_disconnect`](Self::cancel_on_disconnect). An HTTP/2 stream reset cancels the
+/// handler.
 ///
-/// A panic in the service or in a layer is logged and answered with 500; the connection lives.
+/// A panic in the service or in a layer is logged and answered with 500, and the connection stays
+/// open. A panic in a response body is logged and aborts the response.
 ///
 /// # TLS
 ///
-/// With the feature `tls`, and `GDD_TLS_CERT` and `GDD_TLS_KEY`, the server speaks TLS 1.2 and 1.3
-/// on all its ports, by rustls with ring. Clients choose HTTP/2 or HTTP/1.1 by ALPN. A handshake
-/// may take `GDD_READ_TIMEOUT`. At SIGHUP [`run`](Self::run) reads both files again; when they
-/// can't be used, that is logged and the old ones stay.
+/// With the feature `tls`, `GDD_TLS_CERT` and `GDD_TLS_KEY`, all ports use TLS 1.2 or 1.3 (rustls
+/// with ring). ALPN selects HTTP/2 or HTTP/1.1. A handshake may take `GDD_READ_TIMEOUT`. On SIGHUP,
+/// [`run`](Self::run) reloads both files; if they are invalid, it logs the error and keeps the old
+/// certificate.
 ///
 /// # The cluster
 ///
-/// With `GDD_MODE=micro` the server is a node of a cluster, which it joins when it begins to serve.
-/// The other nodes know what it serves and where, and a
-/// [`Registry`] tells what it knows of them. Whatever happens in
-/// the cluster, the services go on.
+/// With `GDD_MODE=micro` the server joins a cluster when it starts serving, and advertises its
+/// services and address. A [`Registry`] lists the other nodes. Cluster failures never stop the
+/// services.
 ///
-/// # The end
+/// # Shutdown
 ///
-/// After SIGINT or SIGTERM the server isn't ready any more, which `/go-doudou/health/ready` shows,
-/// and goes on for `GDD_SHUTDOWN_DELAY`, so that load balancers notice. From the signal on, answers
-/// over HTTP/1 close their connections. In a cluster the other nodes are told at once, the server
-/// goes on for at least `GDD_MEM_DRAIN`, and then it leaves, within a second. After that it takes in what already waits to connect
-/// and stops listening. What has been asked is answered. A connection without a request gets half
-/// a second for one that may be on its way. When all is answered, what [`on_shutdown`](Self::on_shutdown) was given runs.
-/// From the end of listening on, all of it has `GDD_GRACE_TIMEOUT`; a second signal ends it at
-/// once.
+/// After SIGINT or SIGTERM, `/go-doudou/health/ready` fails and each HTTP/1 response closes its
+/// connection. The server keeps accepting for `GDD_SHUTDOWN_DELAY`, so that load balancers can
+/// react. A cluster node announces that it is draining, serves for at least `GDD_MEM_DRAIN`, and
+/// then leaves within a second.
+///
+/// The server then accepts its backlog, stops listening and finishes the open requests. Idle
+/// connections get half a second to send one more request. Finally the
+/// [`on_shutdown`](Self::on_shutdown) hooks run. These steps share `GDD_GRACE_TIMEOUT`. A second
+/// signal stops the server immediately.
 pub struct Server<S> {
     service: S,
     services: Services,
@@ -134,11 +131,11 @@ pub struct Server<S> {
     options: Options,
 }
 
-/// What a program decides about its server, rather than the environment.
+/// Options set through the builder methods.
 struct Options {
     life: Life,
     defaults: Defaults,
-    /// There are layers.
+    /// Whether any layer was added.
     layered: bool,
     hooks: Vec<Hook>,
     checks: Vec<Check>,
@@ -166,7 +163,7 @@ impl Options {
 }
 
 impl Server<()> {
-    /// A server for `service`, or for a tuple of several, without layers.
+    /// Creates a server without layers for a service or a tuple of services.
     pub fn new<T: Service>(
         service: T,
     ) -> Server<
@@ -203,17 +200,15 @@ impl<S> Server<S> {
         Server { service: layer.layer(service), services, config, options }
     }
 
-    /// Chooses what the server does with every request in front of all layers. Everything is
-    /// done unless it is switched off here.
+    /// Selects the built-in steps that run before all layers. By default all are enabled.
     #[must_use]
     pub fn defaults(mut self, defaults: Defaults) -> Self {
         self.options.defaults = defaults;
         self
     }
 
-    /// Does nothing in front of the layers but what protects the process: limits, timeouts, and
-    /// the answer to a panic. The same as [`defaults`](Self::defaults) with
-    /// [`Defaults::NOTHING`].
+    /// Disables the built-in steps, except limits, timeouts and panic handling. Equivalent to
+    /// [`defaults`](Self::defaults) with [`Defaults::NOTHING`].
     #[must_use]
     pub fn bare(self) -> Self {
         self.defaults(Defaults::NOTHING)
@@ -239,12 +234,11 @@ impl<S> Server<S> {
         self
     }
 
-    /// Runs a future at the end, when all requests have been answered: to close a pool, say.
+    /// Adds a hook that runs at shutdown after the last response, for example to close a pool.
     ///
-    /// Those of several calls run one after the other, in the order of the calls. They have what
-    /// is left of `GDD_GRACE_TIMEOUT`; one that is late for it is polled once. A panic in one is
-    /// logged, and the others run. With [`Handle::shutdown_now`] and after a second signal none
-    /// runs.
+    /// Hooks run in the order they were added, within the rest of `GDD_GRACE_TIMEOUT`. After that
+    /// time, each remaining hook is polled once. A panic is logged and does not stop the other
+    /// hooks. [`Handle::shutdown_now`] and a second signal skip all hooks.
     ///
     /// ```no_run
     /// # use doudou_rt::{Body, Description, Response, ServeError, Server, Service, http};
@@ -266,33 +260,28 @@ impl<S> Server<S> {
         self
     }
 
-    /// Whether a client that leaves cancels its request over HTTP/1: the handler's future is
-    /// dropped where it waits. Default: false, handlers run to their end. Over HTTP/2 a stream
-    /// that the client resets is cancelled in either case.
+    /// Sets whether an HTTP/1 disconnect drops the handler's future. Default: false. An HTTP/2
+    /// stream reset always does.
     ///
-    /// It costs an 8 KiB buffer and a system call for every request that isn't answered at once,
-    /// to notice the client that leaves. One that closes only its sending side, having asked
-    /// what it wanted to, counts as one that leaves.
+    /// Detecting a disconnect costs an 8 KiB buffer and a system call for each request that is not
+    /// answered immediately. A client that half-closes after its request counts as disconnected.
     #[must_use]
     pub fn cancel_on_disconnect(mut self, cancel: bool) -> Self {
         self.options.cancel_on_disconnect = cancel;
         self
     }
 
-    /// Serves on a runtime of its own for each core, each with one thread, its own listener and
-    /// its own connections, among which the system spreads the clients (`SO_REUSEPORT`; on other
-    /// systems than Linux the runtimes share a listener).
+    /// Runs one single-threaded runtime per core. On Linux each has its own listener
+    /// (`SO_REUSEPORT`); elsewhere they share one.
     ///
-    /// A request then never moves between threads, and waking a task takes no lock. The price: a
-    /// handler that computes, or blocks, holds up all connections of its core, since no other
-    /// thread takes them over; and what a handler gives to `tokio::spawn` stays on its core and
-    /// ends with the server. Answers are copied into one buffer, which suits small ones. Measure
-    /// before you choose it.
+    /// Requests then never move between threads, and waking a task takes no lock. However, a
+    /// handler that computes or blocks delays all connections of its core. Spawned tasks stay on
+    /// their core and end with the server. Responses are copied into one buffer, which suits small
+    /// ones. Measure before choosing this mode.
     ///
-    /// The start, the stop and all limits are the same; `GDD_MAX_CONNECTIONS` counts those of all
-    /// cores, and may be exceeded by one for each core but the first. What
-    /// [`on_shutdown`](Self::on_shutdown) was given, and the management on its own port, run
-    /// where [`run`](Self::run) does.
+    /// Startup, shutdown and limits are unchanged. `GDD_MAX_CONNECTIONS` applies to all cores
+    /// together, and may be exceeded by one per additional core. [`on_shutdown`](Self::on_shutdown)
+    /// hooks and a separate management port use the runtime that calls [`run`](Self::run).
     #[cfg(unix)]
     #[must_use]
     pub fn per_core(mut self) -> Self {
@@ -300,27 +289,25 @@ impl<S> Server<S> {
         self
     }
 
-    /// Tells `registry` what the server's node learns of its cluster (`GDD_MODE=micro`), so that
-    /// clients can be made of it before. With `GDD_MODE=mono` it knows this node alone.
+    /// Publishes the node's view of the cluster to `registry`, so that clients can be created
+    /// before the server starts. With `GDD_MODE=mono` the registry contains only this node.
     #[must_use]
     pub fn registry(mut self, registry: Registry) -> Self {
         self.options.introduction.registry = Some(registry);
         self
     }
 
-    /// What the server's node says of itself to the cluster besides, as JSON: other nodes find it
-    /// in [`Record::data`](crate::registry::Record::data).
+    /// Advertises application data as JSON. Other nodes read it from
+    /// [`Record::data`](crate::registry::Record::data).
     ///
-    /// What can't be JSON, or is too large for the 64 KiB of a record, fails the start in a
-    /// cluster.
+    /// In a cluster, the start fails if the data cannot be serialized or the record exceeds 64 KiB.
     #[must_use]
     pub fn data(mut self, data: &impl Serialize) -> Self {
         self.options.introduction.data = Some(serde_json::to_string(data));
         self
     }
 
-    /// Who built the program, and when, as the other nodes of the cluster are shown it. A build
-    /// script knows:
+    /// Advertises the build user and time to the cluster. A build script can provide them:
     ///
     /// ```no_run
     /// # use doudou_rt::{Server, Service};
@@ -337,14 +324,13 @@ impl<S> Server<S> {
         self
     }
 
-    /// The server from outside: its address once it is bound, how far it is, and how it is
-    /// stopped.
+    /// Returns a handle to observe and stop the server.
     pub fn handle(&self) -> Handle {
         self.options.life.0.clone()
     }
 
-    /// Lets `/go-doudou/health/ready` answer 503 while `check` fails: a database that must be there,
-    /// a queue that must have been filled. The checks of a server run at once.
+    /// Adds a readiness check. `/go-doudou/health/ready` answers 503 while any check fails. All
+    /// checks run concurrently.
     ///
     /// ```no_run
     /// # use doudou_rt::{Server, Service};
@@ -354,18 +340,16 @@ impl<S> Server<S> {
     /// # }
     /// ```
     ///
-    /// A check that takes longer than `GDD_READY_TIMEOUT` or panics has failed. Everybody may ask
-    /// for the health, without a password, as probes do: so an outcome holds for a second, and
-    /// whoever asks meanwhile is told the same. The text of an error is shown only to those who may
-    /// see the other pages of `/go-doudou/`; the log has it whenever a check begins to fail.
+    /// A check also fails if it panics or exceeds `GDD_READY_TIMEOUT`. The endpoint needs no
+    /// password, so results are cached for one second. Only callers with access to the other
+    /// management pages see the error text. It is logged when a check starts failing.
     ///
-    /// Nothing is checked while the server stops: it isn't ready then. Without `GDD_MANAGE_ENABLE`
-    /// nobody can ask.
+    /// Checks do not run during shutdown, when readiness always fails, or without
+    /// `GDD_MANAGE_ENABLE`.
     ///
     /// # Cancel safety
     ///
-    /// The future of a check is dropped when its time is over, or when the request that asked for
-    /// it is cancelled.
+    /// A check's future is dropped on timeout, or when the probing request is cancelled.
     #[must_use]
     pub fn ready_check<F, R, E>(mut self, name: impl Into<String>, check: F) -> Self
     where
@@ -386,31 +370,29 @@ impl<S> Server<S> {
 }
 
 impl<S: Stack> Server<S> {
-    /// Serves until SIGINT or SIGTERM, and then until all is answered: what a `main` awaits.
+    /// Serves until SIGINT or SIGTERM, then shuts down gracefully. Call this from `main`.
     ///
-    /// Sets up logging to the standard output, and to `app.log` in `GDD_LOG_PATH`, unless the
-    /// program has done so; shows the banner and the routes, and logs where it listens.
+    /// Sets up logging to standard output and `GDD_LOG_PATH`, unless the program has installed a
+    /// subscriber. Adds a panic hook that logs panics; an existing hook still runs. Prints the
+    /// banner and the routes, and logs the address.
     ///
-    /// Under systemd it reports its start, its stop and its status (`NOTIFY_SOCKET`), and serves
-    /// the socket that it is handed over (`LISTEN_FDS`), instead of listening on `GDD_HOST` and
-    /// `GDD_PORT`; a second socket is that of `GDD_MANAGE_PORT`.
+    /// Under systemd, reports readiness and shutdown (`NOTIFY_SOCKET`). A passed socket
+    /// (`LISTEN_FDS`) replaces `GDD_HOST` and `GDD_PORT`; a second one replaces `GDD_MANAGE_PORT`.
     ///
     /// # Exit codes
     ///
-    /// A `main` that returns the result ends with 0 after a stop in which all that had been asked
-    /// was answered and everything was closed. It ends with 1, and a line on the standard error
-    /// output, when the server couldn't start, when the grace time was over before the end, and
-    /// when a second signal ended it at once.
+    /// A `main` that returns the result exits with 0 after a complete shutdown. It prints one line
+    /// to standard error and exits with 1 after a failed start, an expired grace timeout or a
+    /// second signal.
     ///
     /// # Errors
     ///
-    /// Wrong settings, services that hide each other's routes, an address that can't be listened
-    /// on, or a log file that can't be opened. After the start only an end that wasn't complete.
+    /// The start fails on invalid settings, shadowed routes, an unavailable address or an
+    /// unwritable log file. Later, only an incomplete shutdown is an error.
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future closes the listener and all connections, as soon as what is running on
-    /// them waits for something.
+    /// Dropping the future closes the listener, and each connection at its next await point.
     pub async fn run(mut self) -> Result<(), ServeError> {
         let start = Instant::now();
         let unknown = if self.config.is_none() { config::unknown_variables() } else { Vec::new() };
@@ -435,7 +417,7 @@ impl<S: Stack> Server<S> {
             handle.shutdown_now();
             pending().await
         };
-        // Only the last one ends. The others see each stage of the server before it goes on.
+        // Only the last branch completes. `biased` lets the others observe every stage.
         tokio::select! {
             biased;
             never = report(&handle) => never,
@@ -445,13 +427,12 @@ impl<S: Stack> Server<S> {
         }
     }
 
-    /// Listens, without serving yet: for tests and for programs that serve among other things.
-    /// Nothing of the process is touched: not its signals, its logging, or its service manager.
+    /// Binds the sockets without serving yet, for tests and embedding. Unlike [`run`](Self::run),
+    /// it does not touch signals, logging, the panic hook or systemd.
     ///
     /// # Errors
     ///
-    /// Wrong settings, services that hide each other's routes, or an address that can't be
-    /// listened on.
+    /// Fails on invalid settings, shadowed routes or an unavailable address.
     pub async fn bind(mut self) -> Result<Bound<S>, ServeError> {
         let config = self.take_config()?;
         self.bind_to(config, [None, None]).await

@@ -1,4 +1,4 @@
-//! TLS in a program that was built without it: settings that ask for it are refused.
+//! Stand-in for builds without the feature `tls`. It rejects TLS settings.
 
 use std::io;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use super::error::TlsError;
 use super::socket::Socket;
 use crate::Config;
 
-/// What no connection is encrypted with.
+/// An uninhabited type with the interface of the real `Tls`.
 pub(super) enum Tls {}
 
 impl Tls {

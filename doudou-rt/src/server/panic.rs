@@ -1,4 +1,4 @@
-//! A panic in a handler ends its request, not the connection or the process.
+//! Catching and logging panics.
 
 use std::any::Any;
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -46,7 +46,7 @@ pub(super) fn install_hook() {
     });
 }
 
-/// Runs a future whose panic is a value.
+/// Runs a future and returns its panic as an error.
 pub(super) async fn catch_panic<F: Future + ?Sized>(
     mut future: Pin<&mut F>,
 ) -> Result<F::Output, Panic> {
@@ -57,17 +57,16 @@ pub(super) async fn catch_panic<F: Future + ?Sized>(
     .await
 }
 
-/// Runs a function whose panic is a value.
+/// Runs a function and returns its panic as an error.
 pub(super) fn catch_panic_now<T>(function: impl FnOnce() -> T) -> Result<T, Panic> {
     let outer = CATCHING.replace(true);
-    // After a panic nothing of it is used again, and what it shared with others is guarded by
-    // their locks' poison.
+    // The state that panicked is never used again, and lock poisoning guards shared state.
     let result = catch_unwind(AssertUnwindSafe(function)).map_err(Panic);
     CATCHING.set(outer);
     result
 }
 
-/// What a panic was thrown with.
+/// A panic payload.
 pub(super) struct Panic(pub(super) Box<dyn Any + Send>);
 
 impl Panic {

@@ -1,4 +1,4 @@
-//! What a server serves: one service or several, and how they get along.
+//! The services of a server and the checks of their routes.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -9,10 +9,10 @@ use super::{Conflict, ServeError, WrongAnnotation};
 use crate::config::{RootPath, duration};
 use crate::{Description, Route, Service};
 
-/// A way from a request's method and path to the index of its route.
+/// Maps a method and a path to a route index.
 pub(super) type FindRoute = fn(&Method, &str) -> Option<usize>;
 
-/// The services of a server, in the order in which they are asked.
+/// The services of a server, in matching order.
 pub(super) struct Services {
     pub(super) descriptions: Vec<Description>,
     pub(super) route: FindRoute,
@@ -28,8 +28,7 @@ impl Services {
         self.descriptions.iter().flat_map(|description| description.routes)
     }
 
-    /// The times that annotations `timeout` give to routes; none when there is no such
-    /// annotation.
+    /// Returns each route's `timeout` annotation; empty if no route has one.
     pub(super) fn timeouts(&self) -> Result<Box<[Option<Duration>]>, ServeError> {
         let timeout = |route: &'static Route| {
             let Some(value) = route.annotation("timeout") else { return Ok(None) };
@@ -48,13 +47,13 @@ impl Services {
         names.join(", ")
     }
 
-    /// Whether a method of any service asks who calls.
+    /// Whether any method needs the peer address.
     pub(super) fn ask_for_peer(&self) -> bool {
         self.descriptions.iter().any(|description| description.peer)
     }
 
-    /// The names, methods and full paths of the routes. Of several services the names have
-    /// their service's in front.
+    /// Returns the name, method and full path of each route. With several services, names are
+    /// qualified.
     pub(super) fn rows(&self, root: &RootPath) -> Vec<[Cow<'static, str>; 3]> {
         let several = self.descriptions.len() > 1;
         let mut rows = Vec::new();
@@ -70,8 +69,7 @@ impl Services {
         rows
     }
 
-    /// Refuses services of which one hides a route of another: a route must be found by its own
-    /// path.
+    /// Fails if a service shadows a route of a later one.
     pub(super) fn check(&self) -> Result<(), ServeError> {
         let routes: Vec<(usize, &Description, &Route)> = (0..)
             .zip(&self.descriptions)

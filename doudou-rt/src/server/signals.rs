@@ -1,4 +1,4 @@
-//! The signals that stop a server, and the one that makes it read its certificate again.
+//! Signals for shutdown and certificate reload.
 
 use std::future::pending;
 use std::io;
@@ -36,8 +36,7 @@ impl Signals {
     }
 }
 
-/// SIGHUP, from the moment of [`install`](Self::install), for a server that speaks TLS. Another
-/// ends by it, as programs do.
+/// Handles SIGHUP if TLS is on. Otherwise the signal keeps its default action and ends the process.
 #[cfg(unix)]
 pub(super) struct Hangups(Option<(Signal, Arc<Tls>)>);
 
@@ -47,7 +46,7 @@ impl Hangups {
         tls.map(|tls| Ok((signal(SignalKind::hangup())?, tls))).transpose().map(Self)
     }
 
-    /// Reads the certificate again at every signal. Never ends.
+    /// Reloads the certificate on every signal. Never returns.
     pub(super) async fn follow<T>(self) -> T {
         if let Some((mut signal, tls)) = self.0 {
             while signal.recv().await.is_some() {
@@ -64,7 +63,7 @@ impl Hangups {
     }
 }
 
-/// What other systems send at a change of a certificate: nothing.
+/// Stand-in for systems without SIGHUP.
 #[cfg(not(unix))]
 pub(super) struct Hangups;
 

@@ -1,4 +1,4 @@
-//! The socket of a connection, which writes down what the client does.
+//! A socket that tracks activity for the timeouts.
 
 use std::io::{self, IoSlice};
 use std::mem::MaybeUninit;
@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 
 use super::connection::Connection;
 
-/// A TCP stream that tells the [`Connection`]'s activity what passes.
+/// A TCP stream that reports reads and writes to its [`Connection`].
 pub(super) struct Socket {
     stream: TcpStream,
     connection: Arc<Connection>,
@@ -32,7 +32,7 @@ impl Socket {
         written
     }
 
-    /// Reads and throws away what the client still sends.
+    /// Discards input until the client closes.
     fn poll_discard(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let mut bytes = [MaybeUninit::uninit(); 4096];
         loop {
@@ -87,14 +87,14 @@ impl AsyncWrite for Socket {
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
-    /// Ends the sending side. When a request's body was left unread, goes on to read it until
-    /// the client closes: closing before that would make the system send a reset, and the client
-    /// might lose the response that says why (413, say). The server bounds the wait.
+    /// Shuts down the write side. If input was left unread, drains it until the client closes or
+    /// the linger time ends. Closing earlier would send a reset, and the client could lose the
+    /// error response.
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.shut {
             ready!(Pin::new(&mut self.stream).poll_shutdown(context))?;
             self.shut = true;
-            // A head that was refused before its end goes on, like a body that nobody reads.
+            // The rest of a rejected head must be drained too.
             if self.connection.activity.is_within_head() {
                 self.connection.activity.leave_unread();
             }

@@ -1,4 +1,4 @@
-//! The service manager: what it is told, and the sockets that it hands over.
+//! systemd notifications and socket activation.
 //!
 //! See `sd_notify(3)` and `sd_listen_fds(3)` of systemd. Without its variables nothing happens.
 
@@ -11,7 +11,7 @@ use sd_notify::NotifyState;
 use super::ServeError;
 use super::handle::{Handle, Stage};
 
-/// Tells the manager how far the server is. Never ends.
+/// Notifies systemd of readiness and shutdown. Never returns.
 pub(super) async fn report(handle: &Handle) -> Result<(), ServeError> {
     handle.reached(Stage::Serving).await;
     if handle.is_ready() {
@@ -29,10 +29,10 @@ fn tell(news: &[NotifyState<'_>]) {
     }
 }
 
-/// Takes the sockets that the manager listens on for this process: that of the service, and a
-/// second one, of the management. The first server of a process gets them.
+/// Takes the service and management sockets passed by systemd. Only the first server of a process
+/// gets them.
 pub(super) fn sockets() -> Result<[Option<TcpListener>; 2], ServeError> {
-    /// Taking them changes the environment.
+    /// Serializes access, because `ListenFd` modifies the environment.
     static TAKING: Mutex<()> = Mutex::new(());
     let _taking = TAKING.lock().unwrap_or_else(PoisonError::into_inner);
     let mut given = ListenFd::from_env();

@@ -1,4 +1,4 @@
-//! When the servers look after their connections.
+//! The ticks at which timeouts are checked.
 
 use std::sync::Arc;
 use std::{io, thread};
@@ -11,14 +11,14 @@ use crate::Config;
 
 /// Regular ticks, from a thread that only sleeps.
 ///
-/// With a timer a runtime reads the clock, and the system sets a timer of its own, each time that
-/// nothing is left to do: more than once for a request, where a tick comes a few times a second.
-/// The thread ends, within a tick, when nobody waits for it any more.
+/// A tokio timer would make the runtime read the clock and arm a system timer each time it parks,
+/// which is more than once per request. The thread exits within a tick after the last clone is
+/// dropped.
 #[derive(Clone)]
 pub(super) struct Ticks(Arc<Notify>);
 
 impl Ticks {
-    /// The ticks of the clock that these settings ask for.
+    /// Starts the thread, with the interval that the configured timeouts need.
     pub(super) fn start(config: &Config) -> io::Result<Self> {
         let tick = Clock::new(config).tick();
         let ticks = Arc::new(Notify::new());
@@ -35,7 +35,7 @@ impl Ticks {
         Ok(Self(ticks))
     }
 
-    /// The next tick from now on, whether it is polled before or not.
+    /// Returns a future for the next tick. It is registered even before it is polled.
     pub(super) fn next(&self) -> Notified<'_> {
         self.0.notified()
     }

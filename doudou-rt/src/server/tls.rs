@@ -1,4 +1,4 @@
-//! TLS: the certificate and its key, read at the start and again when told so, and the handshake.
+//! TLS: loading and reloading the certificate, and the handshake.
 
 use std::fs;
 use std::future::poll_fn;
@@ -24,7 +24,7 @@ use crate::Config;
 const CERT: &str = "GDD_TLS_CERT";
 const KEY: &str = "GDD_TLS_KEY";
 
-/// What connections are encrypted with.
+/// The reloadable TLS configuration.
 pub(super) struct Tls {
     cert: PathBuf,
     key: PathBuf,
@@ -32,7 +32,7 @@ pub(super) struct Tls {
 }
 
 impl Tls {
-    /// Reads the files of the settings; `None` when there are none.
+    /// Loads the certificate and key; `None` if TLS is not configured.
     pub(super) fn new(config: &Config) -> Result<Option<Arc<Self>>, TlsError> {
         let Config { tls_cert: cert, tls_key: key, .. } = config;
         if !TlsError::check_both(cert, key)? {
@@ -43,16 +43,15 @@ impl Tls {
         Ok(Some(Arc::new(Self { cert, key, config })))
     }
 
-    /// Reads the files again, for the connections to come. When they can't be used, what was read
-    /// before stays.
+    /// Reloads the files for new connections. On error, the previous certificate stays in use.
     pub(super) fn reload(&self) -> Result<(), TlsError> {
         let config = Arc::new(load(&self.cert, &self.key)?);
         *self.config.write().unwrap_or_else(PoisonError::into_inner) = config;
         Ok(())
     }
 
-    /// Shakes hands, and finds out which version the client chose. `None` when the server stops
-    /// meanwhile.
+    /// Performs the handshake and returns the negotiated HTTP version; `None` if the server stops
+    /// first.
     pub(super) async fn handshake(
         &self,
         socket: Socket,
@@ -114,7 +113,7 @@ fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
     Ok(config)
 }
 
-/// Reads the items of a file.
+/// Reads the PEM sections of a file.
 fn read<T>(
     variable: &'static str,
     file: &PathBuf,

@@ -1,4 +1,4 @@
-//! What serves: accepts connections on one runtime, looks after them, and ends them.
+//! The accept loop of one runtime, with timeouts and draining.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
@@ -20,16 +20,13 @@ use super::listen::{accept, accept_backlog};
 use super::panic::Panic;
 use super::ticks::Ticks;
 
-/// How long a stopping server leaves connections open that have no request, for one that may be
-/// on its way.
+/// Time for which a draining server keeps idle connections open, in case a request is in transit.
 const LAST_CALL: Duration = Duration::from_millis(500);
 
-/// So many connections may have ended before what is left of them is freed, besides twice those
-/// that are open.
+/// Finished connections are freed when the list exceeds twice the open ones plus this number.
 const CROWD: usize = 64;
 
-/// Serves the connections of a listener until the server is to stop, and then until all is
-/// answered or is to be cut off. Gives the number of connections that were cut off.
+/// Accepts connections until shutdown, then drains them. Returns the number that were aborted.
 ///
 /// # Cancel safety
 ///
@@ -43,7 +40,7 @@ pub(super) async fn serve<S: Stack>(
 ) -> io::Result<usize> {
     let listener = TcpListener::from_std(listener)?;
     let mut connections = Connections::new(service, shared.clone());
-    // Made once, neither needs to be registered anew for every connection.
+    // Both futures live outside the loop to avoid registering them for every connection.
     let mut tick = pin!(ticks.next());
     {
         let mut draining = pin!(reached(&mut stage, Stage::Draining));
@@ -52,7 +49,7 @@ pub(super) async fn serve<S: Stack>(
                 shared.gate.wait().await;
                 accept(&listener).await
             };
-            // In any order: were the clients always first, they could keep the rest off for good.
+            // Not `biased`: a flood of connections must not starve the other branches.
             tokio::select! {
                 (stream, peer) = next => connections.open(stream, peer),
                 () = &mut tick => {
@@ -95,7 +92,7 @@ pub(super) async fn serve<S: Stack>(
     }
 }
 
-/// Counts the connections of a server, of all its runtimes, against `GDD_MAX_CONNECTIONS`.
+/// Enforces `GDD_MAX_CONNECTIONS` across all runtimes.
 pub(super) struct Gate(Option<Arc<Semaphore>>);
 
 impl Gate {
@@ -104,17 +101,16 @@ impl Gate {
         Self((limit > 0).then(|| Arc::new(Semaphore::new(limit.min(Semaphore::MAX_PERMITS)))))
     }
 
-    /// Waits until there is a place. It isn't taken yet, so that runtimes that wait for a client
-    /// take none from the others.
+    /// Waits until a permit is available, without keeping it. An idle runtime must not hold
+    /// permits.
     async fn wait(&self) {
         if let Some(places) = &self.0 {
-            // A semaphore is never closed here.
+            // Cannot fail: the semaphore is never closed.
             let _ = places.acquire().await;
         }
     }
 
-    /// Takes a place, if there is a limit. None may be left when another runtime was faster: this
-    /// connection is one over the limit.
+    /// Takes a permit. If another runtime took the last one, this connection exceeds the limit.
     fn enter(&self) -> Option<OwnedSemaphorePermit> {
         self.0.as_ref().and_then(|places| places.clone().try_acquire_owned().ok())
     }
@@ -130,12 +126,12 @@ struct Connections<S> {
     shared: Arc<Shared>,
     clock: Arc<Clock>,
     limits: Limits,
-    /// The limits while more connections wait than may be open.
+    /// The limits while the server is full.
     crowded: Limits,
-    /// Those that are open, and some that have ended since the last look.
+    /// Open connections, and finished ones that are not yet freed.
     open: Vec<(Arc<Connection>, JoinHandle<()>)>,
-    /// The number of them at which to look again: between two sweeps many short connections may
-    /// come and go.
+    /// List length that triggers the next cleanup. Many short connections can fit between two
+    /// ticks.
     crowd: usize,
 }
 
@@ -148,13 +144,13 @@ impl<S: Stack> Connections<S> {
     }
 
     fn open(&mut self, stream: TcpStream, peer: SocketAddr) {
-        // Only an optimisation: an answer is written at once, there is nothing to wait for.
+        // Only an optimization, so a failure is ignored.
         let _ = stream.set_nodelay(true);
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
         let (service, place) = (self.service.clone(), self.shared.gate.enter());
         let work = connection::serve(stream, connection.clone(), service, place);
-        // Boxed, it is copied once and not with every step on its way into a task and out of it.
+        // Boxing avoids repeated copies of the large future during the spawn.
         self.open.push((connection, tokio::spawn(Box::pin(work))));
         if self.open.len() > self.crowd {
             self.reap();
@@ -166,7 +162,7 @@ impl<S: Stack> Connections<S> {
         self.open.len()
     }
 
-    /// Looks for connections that have waited for too long.
+    /// Closes the connections that have timed out.
     fn sweep(&mut self) {
         self.reap();
         let now = self.clock.advance();
@@ -181,7 +177,7 @@ impl<S: Stack> Connections<S> {
                 }
                 Verdict::Drop(reason) => {
                     tracing::debug!(%peer, "a connection is dropped: {reason}");
-                    // It is open until its task has been dropped.
+                    // Keep the entry until the task has actually ended.
                     task.abort();
                     true
                 }
@@ -189,14 +185,14 @@ impl<S: Stack> Connections<S> {
         });
     }
 
-    /// Asks connections to end as soon as they owe no answer.
+    /// Asks the selected connections to close after their open requests.
     fn close(&self, which: impl Fn(&Activity) -> bool) {
         for (connection, _) in self.open.iter().filter(|(open, _)| which(&open.activity)) {
             connection.activity.request_close();
         }
     }
 
-    /// Frees what is left of connections that have ended.
+    /// Frees finished connections.
     fn reap(&mut self) {
         self.open.retain_mut(|(_, task)| {
             let end = if task.is_finished() { task.now_or_never() } else { None };

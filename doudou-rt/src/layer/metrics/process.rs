@@ -1,6 +1,6 @@
-//! What the process uses, as Linux tells it under `/proc`. Elsewhere there are no such metrics.
+//! The standard Prometheus process metrics, read from `/proc` on Linux.
 //!
-//! The names are those of every client library of Prometheus.
+//! The `prometheus` crate's own collector is not used: it truncates CPU time to whole seconds.
 
 use std::fs;
 
@@ -8,18 +8,17 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Counter, Gauge};
 
-/// How many parts of a second the kernel counts in: the same on every architecture that Rust's
-/// standard library has Linux for (`USER_HZ`, proc(5)).
+/// Clock ticks per second (`USER_HZ`, proc(5)), the same on all Linux targets of Rust.
 const TICKS: f64 = 100.0;
 
-/// Reads the process's own files whenever it is asked.
+/// A collector that reads `/proc/self` on every scrape.
 pub(super) struct Process {
     start: Gauge,
     descriptions: Vec<Desc>,
 }
 
 impl Process {
-    /// `None` where the system doesn't tell.
+    /// Returns `None` if `/proc` is unavailable.
     pub(super) fn new() -> prometheus::Result<Option<Self>> {
         let Some(usage) = Usage::read() else { return Ok(None) };
         let start = Gauge::new(
@@ -68,11 +67,11 @@ impl Collector for Process {
     }
 }
 
-/// What the process uses.
+/// Resource usage of the process.
 #[derive(Debug, PartialEq)]
 struct Usage {
     cpu: f64,
-    /// When the process was started, in seconds after the start of the machine.
+    /// Start of the process, in seconds after boot.
     start: f64,
     threads: f64,
     resident: f64,
@@ -86,13 +85,13 @@ impl Usage {
         let text = |name: &str| fs::read_to_string(format!("/proc/{name}")).ok();
         let (stat, status, limits) =
             (text("self/stat")?, text("self/status")?, text("self/limits")?);
-        // The directory is open too while it is read.
+        // Do not count the descriptor of the listing itself.
         let open_files = fs::read_dir("/proc/self/fd").ok()?.count().saturating_sub(1);
         Self::parse(&stat, &status, &limits, open_files as f64)
     }
 
     fn parse(stat: &str, status: &str, limits: &str, open_files: f64) -> Option<Self> {
-        // The second field is the name of the program in parentheses, which may hold any others.
+        // The second field is the program name in parentheses, and may contain parentheses itself.
         let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
         let ticks = |number: usize| fields.get(number - 3)?.parse::<f64>().ok();
         let (user, system, start) = (ticks(14)?, ticks(15)?, ticks(22)?);
@@ -118,7 +117,7 @@ impl Usage {
     }
 }
 
-/// When the machine was started, in seconds since the epoch.
+/// Returns the boot time, in seconds since the epoch.
 fn boot_time() -> Option<f64> {
     let stat = fs::read_to_string("/proc/stat").ok()?;
     stat.lines().find_map(|line| line.strip_prefix("btime "))?.trim().parse().ok()

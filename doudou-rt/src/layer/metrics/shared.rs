@@ -1,4 +1,4 @@
-//! What is counted for the whole process, and shown by each of its servers.
+//! Process-wide metrics, which every server exposes.
 
 use std::sync::LazyLock;
 
@@ -13,7 +13,7 @@ static SHARED: LazyLock<Registry> = LazyLock::new(|| {
     registry
 });
 
-/// The metrics of what belongs to no server or is there before it, such as clients.
+/// Returns the registry for metrics that belong to no server, such as those of clients.
 pub(crate) fn shared() -> &'static Registry {
     &SHARED
 }

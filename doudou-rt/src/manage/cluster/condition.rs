@@ -1,14 +1,14 @@
-//! How a member is, and the sign for it.
+//! The displayed state of a member, and its icon.
 
 use super::super::html::Html;
 use crate::registry::{Member, MemberState};
 
-/// How a member is. Every one has a form of its own in `marks.svg`, so that nobody needs colours to
-/// tell them apart.
+/// The displayed state of a member. Each has a distinct shape in `marks.svg`, so colour is not
+/// needed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Condition {
     Alive,
-    /// Alive, but about to end.
+    /// Alive, but shutting down.
     Draining,
     Suspect,
     Left,
@@ -39,7 +39,7 @@ impl Condition {
         }
     }
 
-    /// The sign alone: a word stands beside it.
+    /// The inline icon, shown next to a label.
     pub(super) fn mark(self) -> Html {
         Html::element(
             "svg",
@@ -48,7 +48,7 @@ impl Condition {
         )
     }
 
-    /// The sign within a picture, around its origin.
+    /// The icon for the diagram, centred on the origin.
     pub(super) fn sign(self) -> Html {
         let place = format_args!("#mark-{}", self.name());
         Html::element("use", [("href", &place)], &Html::default())

@@ -1,4 +1,4 @@
-//! What happened in the cluster, the newest first.
+//! The list of cluster events, newest first.
 
 use std::fmt::Display;
 
@@ -7,7 +7,7 @@ use super::super::times::{Utc, millis};
 use super::View;
 use crate::registry::EventKind;
 
-/// How many are shown.
+/// Maximum number of events shown.
 const SHOWN: usize = 100;
 
 pub(super) fn html(view: &View) -> Html {
@@ -27,7 +27,7 @@ pub(super) fn html(view: &View) -> Html {
     html.push(&if view.events.is_empty() {
         Html::paragraph(&Html::fixed("Nothing has happened yet."))
     } else {
-        // To be scrolled by keys too.
+        // `tabindex` allows scrolling by keyboard.
         let attributes: [(_, &dyn Display); 2] =
             [("tabindex", &"0"), ("aria-label", &"The newest first")];
         Html::element("ol", attributes, &items)
@@ -35,7 +35,7 @@ pub(super) fn html(view: &View) -> Html {
     Html::element("section", [("class", &"events")], &html)
 }
 
-/// The class of what a member is since the event.
+/// Returns the CSS class of the member's state after the event.
 fn class(kind: EventKind) -> &'static str {
     match kind {
         EventKind::Joined | EventKind::Restored => "alive",

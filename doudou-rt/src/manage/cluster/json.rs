@@ -1,4 +1,4 @@
-//! The registry of a node in a cluster, for programs: that of a node alone, and more.
+//! The cluster registry as JSON, a superset of the standalone format.
 
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -12,7 +12,7 @@ use crate::registry::{Member, Record, ServedService};
 struct Document<'a> {
     mode: &'static str,
     cluster: &'a str,
-    /// The name of the node that was asked.
+    /// Name of the responding node.
     this: Option<&'a str>,
     nodes: Vec<Node<'a>>,
     /// The newest first.
@@ -24,7 +24,7 @@ struct Document<'a> {
 struct Node<'a> {
     name: &'a str,
     state: &'static str,
-    /// In seconds since 1970, as all moments.
+    /// Seconds since 1970, like all timestamps here.
     since: u64,
     generation: u64,
     address: String,
@@ -32,7 +32,7 @@ struct Node<'a> {
     said: Option<Said<'a>>,
 }
 
-/// What the node says about itself; not there until it did.
+/// The node's record; absent until it has been received.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Said<'a> {
@@ -50,7 +50,7 @@ struct Said<'a> {
     rust_version: &'a str,
     build_user: &'a str,
     build_time: &'a str,
-    /// As it was said: numbers and the order of keys too.
+    /// Passed through verbatim, preserving numbers and key order.
     data: Option<&'a RawValue>,
 }
 

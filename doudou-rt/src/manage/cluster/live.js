@@ -1,17 +1,17 @@
-// Keeps the page as the node sees its cluster, without loading it anew: the server draws, and what
-// it has drawn becomes part of the page where it differs. What is unfolded, chosen or scrolled stays.
+// Polls the server-rendered fragment and merges its changes into the page. Expanded elements, the
+// selection and the scroll position are preserved.
 "use strict";
 
 const root = document.getElementById("registry");
 const note = document.getElementById("live");
 
-// In milliseconds. A page takes no more than a fifth of a slow node's time.
+// In milliseconds. Polling uses at most a fifth of a slow node's time.
 const PERIOD = 1000, SLOWEST = 5000, PATIENCE = 5000, SHARE = 5;
 
-// How far the node's clock is ahead of ours.
+// Offset of the node's clock from the browser's.
 let ahead = Number(root.dataset.now) - Date.now();
 
-// A time in its two largest units, in the words of the server.
+// Formats a duration in its two largest units, like `Span` in times.rs.
 function span(milliseconds) {
   const seconds = Math.max(0, Math.floor(milliseconds / 1000));
   const units = [
@@ -28,7 +28,7 @@ function span(milliseconds) {
     .join(" ");
 }
 
-// Ages go on without the node.
+// Ages are updated locally between polls.
 function tick(within) {
   const now = Date.now() + ahead;
   for (const time of within.querySelectorAll("time[data-age]")) {
@@ -37,11 +37,10 @@ function tick(within) {
   }
 }
 
-// What a reader has changed.
+// Attributes that the user controls.
 const READERS = ["open", "hidden"];
 
-// Makes an element what a fresh one is. Children with keys are the same wherever they stand, others
-// where they stand.
+// Updates an element to match a fresh one. Children are matched by key, or else by position.
 function become(old, fresh) {
   if (old.isEqualNode(fresh)) return;
   for (const { name } of [...old.attributes]) {
@@ -84,7 +83,7 @@ function key(node) {
 function take(text) {
   const fresh = new DOMParser().parseFromString(text, "text/html").getElementById("registry");
   if (!fresh) throw new Error("there is no registry");
-  // The node runs another version, whose page and script belong together.
+  // The node now runs another version, which needs its own script.
   if (fresh.dataset.doudou !== root.dataset.doudou) location.reload();
   ahead = Number(fresh.dataset.now) - Date.now();
   tick(fresh);
@@ -92,7 +91,7 @@ function take(text) {
   sift();
 }
 
-// Shows the rows that have all words of the filter. It is there when there are many nodes.
+// Shows the rows that contain all words of the filter. Only large clusters have one.
 function sift() {
   const filter = document.getElementById("filter");
   if (filter) filter.hidden = false;
@@ -103,7 +102,7 @@ function sift() {
   }
 }
 
-// Asks for what is new, and says whether asking once more makes sense.
+// Polls once, and returns whether polling should continue.
 async function ask() {
   const answer = await fetch("registry/fragment", {
     headers: { "if-none-match": `"${root.dataset.version}"` },
@@ -112,7 +111,7 @@ async function ask() {
     signal: AbortSignal.timeout(PATIENCE),
   });
   if (answer.status === 304) return true;
-  // The browser has asked for a password, and would do so every second.
+  // Stop, or the browser would prompt for the password every second.
   if (answer.status === 401 || answer.status === 403) return false;
   if (!answer.ok) throw new Error(`status ${answer.status}`);
   take(await answer.text());

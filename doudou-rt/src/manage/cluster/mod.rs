@@ -1,5 +1,4 @@
-//! The registry of a node in a cluster: its members, drawn and listed, and what happened. The page
-//! follows them while it is open: `live.js` fetches what is shown once more whenever it has changed.
+//! The cluster registry page: diagram, member table and events. `live.js` polls for updates.
 
 mod condition;
 mod events;
@@ -24,7 +23,7 @@ use super::{with_headers, with_type};
 use crate::registry::{Event, Member, Members, Registry};
 use crate::{Problem, Response};
 
-/// What the page may do: have our style and the script that keeps it up to date.
+/// Content security policy: only our style sheet and the update script.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
                       img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
@@ -40,8 +39,7 @@ const HEAD: &str = concat!(
 const SAYS: &str = "The nodes of the cluster, as this one knows them. Also as \
                     <a href=\"registry.json\">JSON</a>.";
 
-/// What stands around that which changes: the marks of the states, whether the page follows the
-/// cluster, and a way to find a node among many.
+/// Static parts of the page: state icons, connection status and node filter.
 const AROUND: &str = concat!(
     include_str!("marks.svg"),
     "<noscript><p class=\"lead\">Without JavaScript this page shows the moment at which it was \
@@ -52,26 +50,26 @@ const AROUND: &str = concat!(
 const SCRIPT: &str = include_str!("live.js");
 const STYLE: &str = include_str!("style.css");
 
-/// What the pages say of the cluster of this node.
+/// Renders the pages about this node's cluster.
 pub(super) struct Cluster {
     registry: Registry,
     /// `GDD_MEM_CLUSTER`.
     label: String,
-    /// Tells what this run shows from what an earlier one did.
+    /// Distinguishes this process's versions from those of an earlier run.
     run: u64,
     seen: Mutex<Seen>,
 }
 
-/// What was shown last.
+/// The most recently rendered state.
 #[derive(Default)]
 struct Seen {
     members: Arc<Members>,
     last: Option<Event>,
-    /// Rises whenever something else is shown.
+    /// Incremented whenever the content changes.
     version: u64,
 }
 
-/// What is shown at a moment.
+/// A snapshot of the members and events.
 struct View {
     members: Arc<Members>,
     /// The oldest first.
@@ -99,7 +97,7 @@ impl Cluster {
         View { members, events, now: SystemTime::now(), version }
     }
 
-    /// How many members there are, for the overview.
+    /// Renders the member counts for the overview.
     pub(super) fn summary(&self) -> Html {
         let view = self.view();
         let content = match view.this() {
@@ -113,7 +111,7 @@ impl Cluster {
         html
     }
 
-    /// The registry, for people.
+    /// Renders the registry as HTML.
     pub(super) fn page(&self, frame: &Frame) -> Response {
         let mut content = Html::title("Registry");
         content.push(&Html::paragraph(&Html::fixed(SAYS)));
@@ -125,7 +123,7 @@ impl Cluster {
         )
     }
 
-    /// The registry, for programs.
+    /// Renders the registry as JSON.
     pub(super) fn json(&self) -> Response {
         match json::text(&self.view(), &self.label) {
             Ok(text) => with_type("application/json", text),
@@ -133,7 +131,7 @@ impl Cluster {
         }
     }
 
-    /// What the page loads.
+    /// Serves a resource that the page loads.
     pub(super) fn part(&self, name: &str, headers: &HeaderMap) -> Option<Response> {
         let file = |content_type, text| {
             let headers = [(CONTENT_TYPE, content_type), (CACHE_CONTROL, "private, max-age=3600")];
@@ -147,7 +145,7 @@ impl Cluster {
         })
     }
 
-    /// What changes on the page; nothing if the client has it as it is.
+    /// Serves the dynamic fragment, or 304 if the client's copy is current.
     fn fragment(&self, headers: &HeaderMap) -> Response {
         let view = self.view();
         let tag = format!("\"{}\"", view.version);
@@ -166,7 +164,7 @@ impl Cluster {
         response
     }
 
-    /// What changes on the page.
+    /// Renders the dynamic fragment.
     fn html(&self, view: &View) -> Html {
         let mut content = Html::default();
         match view.this() {
@@ -197,7 +195,7 @@ impl Cluster {
         )
     }
 
-    /// How many nodes are how, with the marks that stand for it, and whose view it is.
+    /// Renders the member count per state, with icons, and the name of the observing node.
     fn head(&self, view: &View, this: &Member) -> Html {
         let mut items = Html::default();
         for (condition, count) in view.count() {
@@ -219,10 +217,10 @@ impl Cluster {
     }
 }
 
-/// How many nodes are found without a filter.
+/// Largest number of nodes shown without a filter field.
 const FEW: usize = 20;
 
-/// The script shows it: without one it does nothing.
+/// The filter field. It needs JavaScript, so it is hidden until the script runs.
 const FILTER: &str = "<input id=\"filter\" type=\"search\" placeholder=\"Filter: words of a row\" \
                       aria-label=\"Filter the nodes by words of their rows\" hidden>";
 
@@ -238,7 +236,7 @@ impl View {
         member.name == self.members.this
     }
 
-    /// How many members are how; those that nobody is are left out, but for alive.
+    /// Counts members per state. Empty states are omitted, except `alive`.
     fn count(&self) -> impl Iterator<Item = (Condition, usize)> {
         Condition::ALL.into_iter().filter_map(|condition| {
             let all = self.members.all.iter();
@@ -256,10 +254,10 @@ impl View {
         counts.join(", ")
     }
 
-    /// Where a member's documentation is; `None` if it has none, or isn't there.
+    /// Returns the URL of a member's documentation; `None` if it has none or is inactive.
     fn documentation(&self, member: &Member) -> Option<String> {
         if self.is_this(member) {
-            // Reached as this page is, whatever is in between.
+            // A relative link also works through a proxy.
             return Some("doc".to_owned());
         }
         let record = member.record.as_ref().filter(|_| member.state.is_active())?;
@@ -270,7 +268,7 @@ impl View {
         is_sound.then_some(url)
     }
 
-    /// How long something lasts since a moment; the page counts on.
+    /// Renders the time since an instant, which the script keeps updating.
     fn age(&self, since: SystemTime) -> Html {
         let age = self.now.duration_since(since).unwrap_or_default();
         Html::element(
@@ -281,7 +279,7 @@ impl View {
     }
 }
 
-/// When a member started, by its own clock.
+/// Converts a member's start time, measured by its own clock.
 fn started(registered_at: u64) -> SystemTime {
     UNIX_EPOCH.checked_add(Duration::from_millis(registered_at)).unwrap_or(UNIX_EPOCH)
 }

@@ -1,4 +1,4 @@
-//! The members in a circle, group by group. Many stand in several rings.
+//! The cluster diagram: members by group, on one or more rings.
 
 use std::collections::BTreeMap;
 use std::f64::consts::{FRAC_PI_2, TAU};
@@ -9,22 +9,22 @@ use super::View;
 use super::condition::Condition;
 use crate::registry::Member;
 
-/// From one member to the next, in units of which a sign measures ten.
+/// Distance between members. An icon is ten units wide.
 const STEP: f64 = 15.0;
 
 /// The radius of the smallest of several rings.
 const INNERMOST: f64 = 60.0;
 
-/// The radius of one ring that has room to spare.
+/// Minimum radius of a single ring.
 const ROOMY: f64 = 78.0;
 
-/// How many members stand in one ring.
+/// Maximum number of members on a single ring.
 const ONE_RING: usize = 60;
 
-/// How many members have their names beside them, and are joined by lines.
+/// Maximum number of members that get labels and connecting lines.
 const NAMED: usize = 16;
 
-/// How many groups have their names beside them when their members don't.
+/// Maximum number of groups that get labels when members have none.
 const NAMED_GROUPS: usize = 12;
 
 /// How many characters of a name are shown.
@@ -49,11 +49,11 @@ impl Place {
 pub(super) fn html(view: &View) -> Html {
     let groups = groups(&view.members.all);
     let count = view.members.all.len();
-    // A free place for each ring between one group and the next.
+    // Leave one empty position per ring between groups.
     let between = if groups.len() > 1 { rings(count) } else { 0 };
     let (places, radius) = places(count + groups.len() * between);
     let is_named = count <= NAMED;
-    // One alone isn't drawn larger, and letters are as high whatever the picture measures.
+    // Do not enlarge a single node, and keep the apparent font size constant.
     let half = radius.max(ROOMY);
     let letter = 8.0 * (half + 30.0) / (ROOMY + 30.0);
     let mut places = places.into_iter();
@@ -116,7 +116,7 @@ pub(super) fn html(view: &View) -> Html {
     Html::element("section", [("class", &"picture")], &picture)
 }
 
-/// The members by their zones, or by their services when they tell of less than two zones.
+/// Groups the members by zone, or by service if there are fewer than two zones.
 fn groups(members: &[Member]) -> BTreeMap<&str, Vec<&Member>> {
     let by = |of: fn(&Member) -> Option<&str>| {
         let mut groups = BTreeMap::<&str, Vec<&Member>>::new();
@@ -132,7 +132,7 @@ fn groups(members: &[Member]) -> BTreeMap<&str, Vec<&Member>> {
     by(|member| Some(&*member.record.as_ref()?.service))
 }
 
-/// How many rings so many members stand in.
+/// Returns the number of rings needed for `count` members.
 fn rings(count: usize) -> usize {
     if count <= ONE_RING {
         return 1;
@@ -151,8 +151,7 @@ fn ring(index: usize) -> f64 {
     INNERMOST + index as f64 * STEP
 }
 
-/// So many places in the order of their angles, from the top clockwise, and the radius of the
-/// whole.
+/// Returns `count` positions, clockwise from the top, and the outer radius.
 fn places(count: usize) -> (Vec<Place>, f64) {
     let radii: Vec<f64> = match rings(count) {
         1 if count <= 1 => vec![0.0],
@@ -163,7 +162,7 @@ fn places(count: usize) -> (Vec<Place>, f64) {
     let mut left_radii: f64 = radii.iter().sum();
     let mut places = Vec::with_capacity(count);
     for radius in &radii {
-        // Each ring has its share of those that are left, the last one all.
+        // Each ring takes a share proportional to its radius; the last takes the rest.
         let share = if left_radii > *radius { radius / left_radii } else { 1.0 };
         let here = (left as f64 * share).round() as usize;
         places.extend((0..here).map(|index| Place {
@@ -177,7 +176,7 @@ fn places(count: usize) -> (Vec<Place>, f64) {
     (places, radii.last().copied().unwrap_or_default())
 }
 
-/// A member: its sign, which leads to its documentation and says all when it is pointed at.
+/// Renders a member's icon, with a tooltip and a link to its documentation.
 fn sign(view: &View, member: &Member, group: &str, place: Place) -> Html {
     let condition = Condition::of(member);
     let this = if view.is_this(member) { ", this node" } else { "" };
@@ -190,7 +189,7 @@ fn sign(view: &View, member: &Member, group: &str, place: Place) -> Html {
     }
     content.push(&condition.sign());
     if let Some(url) = view.documentation(member) {
-        // The keyboard has the links of the table.
+        // Keyboard users have the same links in the table.
         let attributes: [(_, &dyn Display); 3] =
             [("href", &url), ("rel", &"noreferrer"), ("tabindex", &"-1")];
         content = Html::element("a", attributes, &content);
@@ -206,7 +205,7 @@ fn sign(view: &View, member: &Member, group: &str, place: Place) -> Html {
     )
 }
 
-/// A name outside of the circle, and another one below it, in letters of this height.
+/// Renders a label of one or two lines outside the ring, in font size `letter`.
 fn label(name: &str, below: &str, place: Place, radius: f64, letter: f64) -> Html {
     let at = Place { radius, ..place };
     let anchor = match at.angle.cos() {
@@ -215,7 +214,7 @@ fn label(name: &str, below: &str, place: Place, radius: f64, letter: f64) -> Htm
         _ => "middle",
     };
     let outward = at.angle.sin();
-    // Letters stand above their line, and a second line is to grow outward too.
+    // Adjust for the baseline, and let a second line extend outward.
     let lift = if below.is_empty() { 0.0 } else { 0.55 - 0.55 * outward };
     let (x, y) = (at.x(), at.y() + letter * (0.35 + 0.35 * outward - lift));
     let mut content = Html::text(shortened(name));
@@ -238,7 +237,7 @@ fn shortened(name: &str) -> String {
     }
 }
 
-/// Who is there talks to everybody who is: a line for each two, dashed to suspects.
+/// Draws a line between each pair of active members, dashed if one is suspect.
 fn lines(joined: &[(Place, Condition)]) -> Html {
     let (mut solid, mut dashed) = (String::new(), String::new());
     for (index, (from, condition)) in joined.iter().enumerate() {
@@ -270,7 +269,7 @@ mod tests {
                 assert!(place.radius <= radius, "{count}");
                 for other in &places[..index] {
                     let distance = (place.x() - other.x()).hypot(place.y() - other.y());
-                    // A sign measures ten.
+                    // An icon is ten units wide.
                     assert!(distance > 11.0, "{count}: {distance}");
                 }
             }

@@ -1,4 +1,4 @@
-//! The members, one a row, in the order of their names.
+//! The member table, sorted by name.
 
 use super::super::html::Html;
 use super::super::times::Span;
@@ -6,11 +6,11 @@ use super::condition::{Condition, is_draining};
 use super::{View, started};
 use crate::registry::{Member, Record, ServedService};
 
-/// A column. Its cells are made of what a member says about itself, and are empty until it did.
+/// A column filled from each member's record. A cell is empty until the record arrives.
 struct Column {
     name: &'static str,
     cell: fn(&View, &Member, &Record) -> Html,
-    /// Whether there is something to be shown; a column without is left out.
+    /// Whether a record has a value for this column. Columns without any value are omitted.
     is_said: fn(&Record) -> bool,
 }
 
@@ -99,7 +99,7 @@ fn state(view: &View, member: &Member) -> Html {
     let text = Html::words([condition.mark(), Html::text(condition.name())]);
     let mut html =
         Html::element("span", [("class", &format_args!("state {}", condition.name()))], &text);
-    // One that ends may be silent already.
+    // A draining member can also be suspect.
     if condition == Condition::Suspect && is_draining(member) {
         html = Html::words([html, Html::badge("", "draining")]);
     }
@@ -109,7 +109,7 @@ fn state(view: &View, member: &Member) -> Html {
     html
 }
 
-/// The service and its version. Several are named with theirs.
+/// Renders the service name with the version of each served trait.
 fn service(record: &Record) -> Html {
     let mut html = Html::text(&record.service);
     let several = |service: &ServedService| match &*service.version {
@@ -130,7 +130,7 @@ fn runtime(record: &Record) -> Html {
     html
 }
 
-/// How long the member has been there; of one that is no longer, how long it was.
+/// Renders the uptime. For an inactive member, it ends when the member left or died.
 fn up_for(view: &View, member: &Member, record: &Record) -> Html {
     let start = started(record.registered_at);
     if member.state.is_active() {
@@ -148,12 +148,11 @@ fn built(record: &Record) -> Html {
     html
 }
 
-/// How many characters of the data are always to be seen, and how many at most. A node may send
-/// 64 KiB, and there may be a thousand of them.
+/// Number of data characters shown collapsed and expanded. Each node may send up to 64 KiB.
 const SHORT: usize = 32;
 const LONG: usize = 2_000;
 
-/// The data, on one line if it fits, otherwise to be unfolded.
+/// Renders the data inline if it is short, otherwise as an expandable block.
 fn data(json: &str) -> Html {
     let short = beginning(json, SHORT);
     if short == json {
@@ -172,18 +171,18 @@ fn data(json: &str) -> Html {
     Html::element("details", [], &folded)
 }
 
-/// As much of a text as has at most so many characters.
+/// Truncates `text` to at most `characters` characters.
 fn beginning(text: &str, characters: usize) -> &str {
     text.char_indices().nth(characters).map_or(text, |(end, _)| &text[..end])
 }
 
-/// JSON with a line for every value. What isn't JSON stays legible.
+/// Pretty-prints JSON, tolerating truncated or invalid input.
 fn indented(json: &str) -> String {
     let mut text = String::with_capacity(json.len() * 2);
     let (mut depth, mut is_string, mut is_escaped) = (0_usize, false, false);
     let line = |text: &mut String, depth: usize| {
         text.push('\n');
-        // The depth is others' choice.
+        // Cap the indentation, since remote nodes control the depth.
         text.extend(std::iter::repeat_n("  ", depth.min(8)));
     };
     let mut characters = json.chars().peekable();
@@ -225,7 +224,7 @@ fn indented(json: &str) -> String {
     text
 }
 
-/// A second line of less weight.
+/// Renders a de-emphasized second line.
 fn below(content: &Html) -> Html {
     Html::element("div", [("class", &"faint")], content)
 }

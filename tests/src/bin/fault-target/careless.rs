@@ -30,7 +30,8 @@ impl Service for Careless {
 
     async fn call(self, request: Request<Body>) -> Response {
         let (head, mut body) = request.into_parts();
-        let bytes = codec::read(BodyKind::BYTES, &head.headers, &mut body).await.unwrap_or_default();
+        let bytes =
+            codec::read(BodyKind::BYTES, &head.headers, &mut body).await.unwrap_or_default();
         // Without this punctuation, a secret can be recognized only by its value.
         let text = format!("{} {} {:?}", String::from_utf8_lossy(&bytes), head.uri, head.headers)
             .replace(['=', '"'], " ");

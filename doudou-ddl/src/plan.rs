@@ -1,12 +1,12 @@
-//! What is to be done, in order, with its risks: plain data, made by [`diff`](crate::diff()).
+//! Migration plans: ordered statements and their risks, produced by [`diff`](crate::diff()).
 
-/// The way from a database to what the structs declare.
+/// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Plan {
-    /// What to run, in order.
+    /// The statements, in execution order.
     pub statements: Vec<Statement>,
-    /// What differs and is left alone all the same.
+    /// Differences that the plan leaves unchanged.
     pub kept: Vec<Kept>,
 }
 
@@ -27,33 +27,33 @@ impl Plan {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Statement {
-    /// The table that it changes, by the name that it has when the statement runs.
+    /// The table's name at the time the statement runs.
     pub table: String,
-    /// Its text, without a semicolon.
+    /// The SQL, without a trailing semicolon.
     pub sql: String,
-    /// What it changes, each with its risk; never empty.
+    /// The changes that the statement makes. Never empty.
     pub changes: Vec<Change>,
     /// Whether it is an `ALTER TABLE` to which `, ALGORITHM=…` and `, LOCK=…` can be added.
     pub alter: bool,
-    /// Whether no row need be touched, so that `ALGORITHM=INSTANT` is worth a try.
+    /// Whether the change may be metadata-only, so that `ALGORITHM=INSTANT` is tried first.
     pub instant: bool,
-    /// The table's size before, as the server guesses it.
+    /// The server's estimate of the table's current size.
     pub estimate: Option<Estimate>,
 }
 
 impl Statement {
-    /// The gravest risk of its changes.
+    /// Returns the highest risk among the changes.
     #[must_use]
     pub fn risk(&self) -> Risk {
         self.changes.iter().map(|change| change.risk).max().unwrap_or(Risk::Safe)
     }
 }
 
-/// How large a table is, as the server guesses.
+/// The server's estimate of a table's size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Estimate {
-    /// Rows.
+    /// Number of rows.
     pub rows: u64,
     /// Bytes of rows and indexes.
     pub bytes: u64,
@@ -63,24 +63,25 @@ pub struct Estimate {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Change {
-    /// What becomes of the object.
+    /// Whether the object is added, changed or removed.
     pub sign: Sign,
     /// The object: ``column `name` ``.
     pub object: String,
-    /// What changes about it, from what to what: `varchar(80) → varchar(40)`.
+    /// A description of the change: `varchar(80) → varchar(40)`.
     pub reason: String,
-    /// What may come of it.
+    /// The worst possible consequence.
     pub risk: Risk,
-    /// What lets it through when it would be refused. `None`: nothing does, the rows must be
-    /// mended first.
+    /// The permission that overrides a refusal. `None` if the rows must be fixed first.
     pub allow: Option<Allow>,
-    /// The rows that stand against it.
+    /// The rows that block the change or lose data through it.
     pub at_stake: Option<AtStake>,
 }
 
 impl Change {
-    /// Whether it may not run, given what was allowed. A loss needs its permission always, what
-    /// may fail only once rows are known to stand against it.
+    /// Whether the change is refused under the given permissions.
+    ///
+    /// A lossy change always needs its permission. A change that may fail is refused if rows block
+    /// it, or if those rows have not been counted.
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
@@ -93,60 +94,60 @@ impl Change {
     }
 }
 
-/// What becomes of an object.
+/// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum Sign {
-    /// It comes.
+    /// The object is added.
     Add,
-    /// It changes.
+    /// The object is modified.
     Change,
-    /// It goes.
+    /// The object is dropped.
     Remove,
 }
 
-/// What may come of a change, from harmless to grave.
+/// The worst possible consequence of a change, in ascending order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
 pub enum Risk {
-    /// Nothing.
+    /// No effect on existing rows.
     Safe,
     /// The table may be locked or rebuilt.
     Rebuild,
-    /// The rows may not allow it.
+    /// Existing rows may make the statement fail.
     MayFail,
     /// Values are lost.
     LosesData,
 }
 
-/// What a person has to say yes to.
+/// A permission for destructive changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
 pub enum Allow {
-    /// `--allow-drop`: tables and columns go.
+    /// `--allow-drop`: tables and columns may be dropped.
     Drop,
-    /// `--allow-data-loss`: values are cut, rounded or replaced.
+    /// `--allow-data-loss`: values may be truncated, rounded or replaced.
     DataLoss,
 }
 
-/// The rows that stand against a change.
+/// The rows that block a change or lose data through it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct AtStake {
-    /// A query whose only value is their number. It runs before any statement of the plan does.
+    /// A query that counts the rows. It runs before the first statement of the plan.
     pub query: String,
-    /// What they are: `rows longer than 40 characters`.
+    /// A description of the rows: `rows longer than 40 characters`.
     pub what: String,
-    /// Their number, once counted.
+    /// The number of rows. `None` if the query has not run or has failed.
     pub rows: Option<u64>,
 }
 
-/// Something that differs, and is left alone.
+/// A difference that is reported but left unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Kept {
     /// The table.
     pub table: String,
-    /// What of it is left alone, and why.
+    /// The part that is left unchanged, and the reason.
     pub reason: String,
 }

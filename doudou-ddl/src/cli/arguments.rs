@@ -1,4 +1,4 @@
-//! The words of the command line.
+//! Command-line arguments and help texts.
 #![allow(clippy::doc_markdown, reason = "what is said here is shown on terminals")]
 
 use std::ffi::OsString;
@@ -38,7 +38,7 @@ Environment variables; DATABASE_URL and DB_… are also read from `.env`, unless
     };
 }
 
-macro_rules! lesson {
+macro_rules! long_help {
     ($examples:literal) => {
         concat!("Examples:\n", $examples, "\n\n", exit_codes!(), "\n\n", environment!())
     };
@@ -49,12 +49,11 @@ pub(super) const EXIT_CODES: &str = exit_codes!();
 #[cfg(test)]
 pub(super) const ENVIRONMENT: &str = environment!();
 
-/// Keeps MySQL and MariaDB tables and Rust structs equal, in both directions.
+/// Syncs MySQL and MariaDB tables with Rust structs, in both directions.
 ///
-/// Every struct under `src/domain` that derives `Table` is a table. `sync` changes the database
-/// until it is what the structs declare; `sync --reverse` changes the structs until they are what
-/// the database holds. A second run finds nothing to do. Nothing that loses a value runs unless
-/// a flag allows it.
+/// Every struct under `src/domain` that derives `Table` is a table. `sync` changes the database to
+/// match the structs; `sync --reverse` changes the structs to match the database. Changes that lose
+/// data run only if a flag allows them.
 #[derive(Debug, Parser)]
 #[command(
     name = "doudou-ddl",
@@ -62,7 +61,7 @@ pub(super) const ENVIRONMENT: &str = environment!();
     subcommand_precedence_over_arg = true,
     max_term_width = 100,
     after_help = "`--help` shows more: examples, exit codes and environment variables.",
-    after_long_help = lesson!("  doudou-ddl --pre biz_ plan             what would change
+    after_long_help = long_help!("  doudou-ddl --pre biz_ plan             what would change
   doudou-ddl --pre biz_ sync             structs → tables
   doudou-ddl --pre sync                  the same, the prefix from DB_PREFIX
   doudou-ddl --pre biz_ sync --reverse   tables → structs
@@ -78,29 +77,29 @@ pub(crate) struct Arguments {
     pub(crate) command: Option<Command>,
 }
 
-/// What goes with every command.
+/// Options shared by all commands.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of every command")]
 pub(crate) struct Common {
-    /// Work on tables whose names begin so; without a value: on those of DB_PREFIX.
+    /// Table name prefix; without a value, DB_PREFIX is used.
     ///
-    /// The prefix is put before the name of every struct's table. Tables without it are never
-    /// touched. A prefix that is the name of a command is written `--pre=sync`.
+    /// The prefix is prepended to every struct's table name. Tables without it are never changed.
+    /// Write `--pre=sync` for a prefix that is also a command name.
     #[arg(long, global = true, value_name = "PREFIX", num_args = 0..=1)]
     pub(crate) pre: Option<Option<String>>,
-    /// The folder of the structs; `src/domain` or `domain` unless said.
+    /// Directory of the structs (default: `src/domain` or `domain`).
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) domain: Option<PathBuf>,
-    /// Read variables from this file; `.env` in the current directory unless said.
+    /// Read variables from this file (default: `.env`).
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) env: Option<PathBuf>,
     /// The database: mysql://user:password@host:port/database.
     ///
-    /// It goes before DATABASE_URL, and that before DB_HOST and its like. Other users of the
-    /// machine see the arguments of a program: keep passwords in the environment or in `.env`.
+    /// Takes precedence over DATABASE_URL and the DB_* variables. Other users of the machine can
+    /// see command-line arguments, so keep passwords in the environment or in `.env`.
     #[arg(long, global = true)]
     pub(crate) url: Option<String>,
-    /// Whether the connection is encrypted; `preferred` unless said.
+    /// TLS mode (default: `preferred`).
     #[arg(
         long,
         global = true,
@@ -108,7 +107,7 @@ pub(crate) struct Common {
         value_parser = words::<Tls>(&["disabled", "preferred", "required", "verify_ca", "verify_identity"]),
     )]
     pub(crate) tls: Option<Tls>,
-    /// Certificates, beside the system's, that vouch for the server (PEM).
+    /// Require TLS and verify the server with these CAs or the system's (PEM).
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) tls_ca: Option<PathBuf>,
     /// The client's certificate (PEM).
@@ -120,10 +119,10 @@ pub(crate) struct Common {
     /// When to use colours.
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
     pub(crate) color: Color,
-    /// Say what is asked for and what went wrong, nothing else.
+    /// Print only requested output, warnings and errors.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Say more: where settings come from, who the server is.
+    /// Also print the source of the settings and the server version.
     #[arg(short, long, global = true)]
     pub(crate) verbose: bool,
     /// Write the DAO.
@@ -136,19 +135,20 @@ pub(crate) struct Common {
 pub(crate) enum Color {
     /// On a terminal.
     Auto,
-    /// Everywhere.
+    /// Also in pipes and files.
     Always,
-    /// Nowhere.
+    /// No colours.
     Never,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Change the database until it is what the structs declare.
+    /// Change the database to match the structs.
     ///
-    /// Prints the plan, asks on a terminal, and runs it under a lock that two runs can't hold at
-    /// once. When a statement fails, the run stops there; the next one goes on from what it finds.
-    #[command(after_long_help = lesson!("  doudou-ddl --pre biz_ sync --dry-run           what would happen
+    /// Prints the plan, asks for confirmation on a terminal, and runs the plan under an advisory
+    /// lock. The run stops at the first failing statement; the next run continues from the current
+    /// state.
+    #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ sync --dry-run           what would happen
   doudou-ddl --pre biz_ sync                     ask, then do it; without a terminal nobody is asked
   doudou-ddl --pre biz_ sync --allow-drop        columns that no struct has may go, with their values
   doudou-ddl --pre biz_ sync --allow-drop --prune   tables that no struct declares, too
@@ -157,21 +157,21 @@ pub(crate) enum Command {
   doudou-ddl --pre biz_ sync --reverse           tables → structs"))]
     Sync(Sync),
     /// Show what `sync` would do.
-    #[command(after_long_help = lesson!("  doudou-ddl --pre biz_ plan
+    #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ plan
   doudou-ddl --pre biz_ plan --format sql --out change.sql
   doudou-ddl --pre biz_ plan --format json | jq '.statements[].sql'"))]
     Plan(Plan),
-    /// Exit with 1 when the database isn't what the structs declare.
-    #[command(after_long_help = lesson!("  doudou-ddl --pre biz_ check
+    /// Exit with 1 if the database differs from the structs.
+    #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ check
   doudou-ddl --pre biz_ --quiet check || echo drift"))]
     Check(Compare),
     /// Show the tables of the database.
-    #[command(after_long_help = lesson!("  doudou-ddl --pre biz_ inspect
+    #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ inspect
   doudou-ddl --pre biz_ inspect --format rust    the structs that a first `sync --reverse` writes
   doudou-ddl --pre biz_ inspect --format json"))]
     Inspect(Inspect),
-    /// Show who is changing the database right now.
-    #[command(after_long_help = lesson!("  doudou-ddl lock-status"))]
+    /// Show which session is syncing the database.
+    #[command(after_long_help = long_help!("  doudou-ddl lock-status"))]
     LockStatus,
 }
 
@@ -180,38 +180,39 @@ pub(crate) struct Sync {
     /// Show what would happen, change nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Don't ask.
+    /// Don't ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// Let tables and columns go, with the values in them.
+    /// Allow dropping tables and columns, including their data.
     #[arg(long)]
     pub(crate) allow_drop: bool,
-    /// Let values be cut, rounded or replaced.
+    /// Allow truncating, rounding or replacing values, including NULLs in a column that becomes NOT
+    /// NULL.
     #[arg(long)]
     pub(crate) allow_data_loss: bool,
     #[command(flatten)]
     pub(crate) compare: Compare,
-    /// How every ALTER TABLE is done; unless said, `instant` is tried where it may do.
+    /// ALGORITHM of every ALTER TABLE (default: try `instant`, then let the server choose).
     #[arg(
         long,
         value_name = "WAY",
         value_parser = words::<Algorithm>(&["default", "instant", "nocopy", "inplace", "copy"]),
     )]
     pub(crate) algorithm: Option<Algorithm>,
-    /// What others may do to a table meanwhile; the server's choice unless said.
+    /// LOCK level of every ALTER TABLE (default: the server chooses).
     #[arg(
         long,
         value_name = "STRENGTH",
         value_parser = words::<Lock>(&["default", "none", "shared", "exclusive"]),
     )]
     pub(crate) lock: Option<Lock>,
-    /// How long to wait for another `sync` on this database; 30 unless said.
+    /// Maximum wait for another `sync` on this database (default: 30).
     #[arg(long, value_name = "SECONDS")]
     pub(crate) wait: Option<u32>,
-    /// How long a statement waits for a table that others use; 10 unless said.
+    /// Maximum wait for a table that another session uses (default: 10; at least 1 on MySQL).
     #[arg(long, value_name = "SECONDS")]
     pub(crate) lock_wait_timeout: Option<u32>,
-    /// Tables → structs: change the files until they are what the database holds.
+    /// Change the structs to match the database.
     #[arg(
         short,
         long,
@@ -221,13 +222,13 @@ pub(crate) struct Sync {
         ],
     )]
     pub(crate) reverse: bool,
-    /// With --reverse: write the files of structs anew instead of editing them.
+    /// With --reverse: regenerate the files instead of editing them.
     #[arg(long, requires = "reverse")]
     pub(crate) overwrite: bool,
 }
 
 impl Sync {
-    /// What may be lost.
+    /// Returns the permissions that the flags grant.
     pub(crate) fn allowed(&self) -> Vec<Allow> {
         let drop = self.allow_drop.then_some(Allow::Drop);
         drop.into_iter().chain(self.allow_data_loss.then_some(Allow::DataLoss)).collect()
@@ -236,17 +237,17 @@ impl Sync {
 
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// How to show it.
+    /// Output format.
     #[arg(long, default_value = "text")]
     pub(crate) format: PlanFormat,
-    /// Write it to this file.
+    /// Write the plan to this file.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) compare: Compare,
 }
 
-/// How the two sides are compared.
+/// Options for comparing structs and tables.
 #[derive(Debug, Args)]
 pub(crate) struct Compare {
     /// Drop the tables with the prefix that no struct declares.
@@ -259,17 +260,17 @@ pub(crate) struct Compare {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PlanFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// For the mysql client.
+    /// A script for the mysql client.
     Sql,
-    /// For programs.
+    /// Machine-readable JSON.
     Json,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Inspect {
-    /// How to show them.
+    /// Output format.
     #[arg(long, default_value = "sql")]
     pub(crate) format: SchemaFormat,
 }
@@ -278,13 +279,13 @@ pub(crate) struct Inspect {
 pub(crate) enum SchemaFormat {
     /// CREATE TABLE statements.
     Sql,
-    /// For programs.
+    /// Machine-readable JSON.
     Json,
     /// Structs.
     Rust,
 }
 
-/// One of a few words.
+/// Returns a parser that accepts only the listed words.
 fn words<T>(words: &'static [&'static str]) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err = Error> + Clone + Send + marker::Sync + 'static,
@@ -292,8 +293,7 @@ where
     PossibleValuesParser::new(words).try_map(|word| word.parse())
 }
 
-/// Reads the arguments of a program, its name first. `-r` before a command, or without one, means
-/// what it means behind `sync`.
+/// Parses the arguments, starting with the program name. A top-level `-r` means `sync --reverse`.
 pub(crate) fn parse(
     arguments: impl IntoIterator<Item = OsString>,
 ) -> Result<Arguments, clap::Error> {

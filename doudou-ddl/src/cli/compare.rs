@@ -1,4 +1,4 @@
-//! Structs and database side by side.
+//! Compares structs and database: the `plan` and `check` commands.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,7 +11,7 @@ use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{document, domain, output, script, text};
 
-/// Both sides, and the way from one to the other.
+/// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
 pub(crate) struct Compared {
     pub(crate) declared: Parsed,
@@ -40,12 +40,12 @@ pub(crate) async fn compare(
     Ok(Compared { declared, connection, options, plan })
 }
 
-/// Those of the tables that begin with the prefix.
+/// Keeps the entries whose table name has the prefix.
 pub(crate) fn ours(kept: Vec<Kept>, prefix: &str) -> impl Iterator<Item = Kept> {
     kept.into_iter().filter(move |kept| kept.table.starts_with(prefix))
 }
 
-/// What the database says against the structs, with the places of the structs.
+/// Formats a planning error with the source locations of the structs.
 pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failure {
     let (what, tables): (&str, Vec<(&str, &str)>) = match error {
         Error::Unreadable(kept) => (
@@ -69,7 +69,7 @@ pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failu
     Failure::new(format!("{what}:{}", lines.collect::<String>()))
 }
 
-/// `plan`.
+/// Runs `plan`.
 pub(crate) async fn show(
     session: &Session<'_>,
     arguments: &arguments::Plan,
@@ -99,7 +99,7 @@ pub(crate) async fn show(
     Ok(Outcome::Done)
 }
 
-/// `check`.
+/// Runs `check`.
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
     let Compared { declared, plan, .. } = compare(session, side, None).await?;
     if plan.is_empty() {
@@ -115,7 +115,7 @@ pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outco
     Ok(Outcome::Drift)
 }
 
-/// What to say when both sides are equal.
+/// Returns the message for an empty plan.
 pub(crate) fn nothing_to_do(declared: &Parsed) -> String {
     match declared.schema.tables.len() {
         1 => "nothing to do: the table is as its struct says".to_owned(),

@@ -1,9 +1,9 @@
-//! A plan, or a schema, as JSON for programs.
+//! JSON output of plans and schemas.
 
 use doudou_ddl::{Kept, Plan, Schema, Server};
 use serde::Serialize;
 
-/// The form of the documents. It grows when a reader of the former one would go wrong.
+/// The format version. Incremented on incompatible changes.
 const VERSION: u32 = 1;
 
 #[derive(Serialize)]
@@ -16,12 +16,12 @@ struct Document<'a, T> {
     inexpressible: &'a [Kept],
 }
 
-/// A plan.
+/// Serialises a plan.
 pub(crate) fn plan(plan: &Plan, server: &Server) -> serde_json::Result<String> {
     write(&Document { version: VERSION, server, content: plan, inexpressible: &[] })
 }
 
-/// A schema, and the tables that it can't say everything of.
+/// Serialises a schema and its unsupported tables.
 pub(crate) fn schema(
     schema: &Schema,
     inexpressible: &[Kept],

@@ -1,4 +1,4 @@
-//! The folder of the structs, and what they declare.
+//! Locates and parses the domain directory.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use super::session::Session;
 
 const USUAL: [&str; 2] = ["src/domain", "domain"];
 
-/// What the structs declare. Every finding is shown; an error among them ends the run.
+/// Parses the structs and prints all diagnostics. Fails if any of them is an error.
 pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
     let folder = folder(session.common.domain.as_deref())?;
     let parsed = read(&folder, session)?;
@@ -20,7 +20,7 @@ pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
     Ok(parsed)
 }
 
-/// As [`declared`], from a folder that is known.
+/// Like [`declared`], for a given directory.
 pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failure> {
     let parsed = parse(folder, &session.prefix).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;
@@ -35,7 +35,7 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
     Ok(parsed)
 }
 
-/// The folder that was named, else the usual one that is there.
+/// Returns the given directory, or the first default one that exists.
 fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
     match named {
         Some(named) => Ok(named.to_owned()),
@@ -52,7 +52,7 @@ fn usual() -> Option<PathBuf> {
     USUAL.iter().map(PathBuf::from).find(|folder| folder.is_dir())
 }
 
-/// The folder to write structs into; it needn't be there.
+/// Returns the directory to write structs to. It may not exist yet.
 pub(crate) fn target(named: Option<&Path>) -> PathBuf {
     let fresh = || PathBuf::from(if Path::new("src").is_dir() { "src/domain" } else { "domain" });
     named.map(Path::to_owned).or_else(usual).unwrap_or_else(fresh)

@@ -1,4 +1,4 @@
-//! Edits of files for people.
+//! Formats file edits for the terminal.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use doudou_ddl::emit::FileEdit;
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 
-/// What becomes of each file; with `lines`, which lines of it come and go.
+/// Lists the changes to each file. With `lines`, includes a line diff.
 pub(crate) fn edits(edits: &[FileEdit], lines: bool) -> String {
     let mut text = String::new();
     for edit in edits {
@@ -34,7 +34,7 @@ pub(crate) fn edits(edits: &[FileEdit], lines: bool) -> String {
     text
 }
 
-/// The path as seen from here.
+/// Returns the path relative to the working directory.
 fn short(path: &Path) -> PathBuf {
     let here = std::env::current_dir().unwrap_or_default();
     path.strip_prefix(here).unwrap_or(path).to_owned()
@@ -62,8 +62,8 @@ fn push_lines(text: &mut String, before: &str, after: &str) {
     }
 }
 
-/// The lines of both texts in one list, each with `-`, `+` or a blank: what stands in the longest
-/// sequence of lines that both have stays.
+/// Computes a line diff from the longest common subsequence. Marks each line with `-`, `+` or a
+/// space.
 fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
     let same = |(one, other): &(&&str, &&str)| one == other;
     let head = before.iter().zip(after).take_while(same).count();
@@ -73,7 +73,7 @@ fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
     let (old, end) = old.split_at(old.len() - tail);
     let new = new.get(..new.len() - tail).unwrap_or_default();
 
-    // lengths[i][j]: how long that sequence is for the lines from i and j on.
+    // `lengths[i][j]` is the length of that subsequence for `old[i..]` and `new[j..]`.
     let mut lengths = vec![vec![0_usize; new.len() + 1]; old.len() + 1];
     let length = |lengths: &[Vec<usize>], i: usize, j: usize| {
         lengths.get(i).and_then(|row| row.get(j)).copied().unwrap_or(0)

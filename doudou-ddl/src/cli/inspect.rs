@@ -1,4 +1,4 @@
-//! What a database holds, and who is changing it.
+//! The `inspect` and `lock-status` commands.
 
 use doudou_ddl::database;
 use doudou_ddl::{Schema, emit};
@@ -9,7 +9,7 @@ use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{document, output, script, text};
 
-/// `inspect`.
+/// Runs `inspect`.
 pub(crate) async fn inspect(
     session: &Session<'_>,
     arguments: &Inspect,
@@ -44,7 +44,7 @@ pub(crate) fn with_prefix(mut schema: Schema, prefix: &str) -> Schema {
     schema
 }
 
-/// `lock-status`.
+/// Runs `lock-status`.
 pub(crate) async fn lock_status(session: &Session<'_>) -> Result<Outcome, Failure> {
     let mut connection = session.connect(session.target()?, None).await?;
     let holder = database::lock_status(&mut connection).await;

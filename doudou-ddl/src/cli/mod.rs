@@ -1,4 +1,4 @@
-//! The command line: what it says, does and shows.
+//! The command-line program.
 
 mod arguments;
 mod compare;
@@ -29,7 +29,7 @@ use arguments::{Arguments, Command, Common};
 use outcome::{Failure, Outcome};
 use session::Session;
 
-/// Does what the arguments of the process say.
+/// Parses the process arguments and runs the command.
 pub(crate) fn run() -> ExitCode {
     let Arguments { common, command, .. } = match arguments::parse(std::env::args_os()) {
         Ok(arguments) => arguments,
@@ -43,7 +43,7 @@ pub(crate) fn run() -> ExitCode {
     let Some(command) = command else { return usage(&no_command(&common)) };
     match execute(&command, &common) {
         Ok(outcome) => outcome.into(),
-        // Who read us has seen enough.
+        // The reader closed the pipe, as `head` does.
         Err(Failure::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
             ExitCode::SUCCESS
         }
@@ -62,7 +62,7 @@ fn no_command(common: &Common) -> clap::Error {
     Arguments::command().error(ErrorKind::MissingSubcommand, message)
 }
 
-/// Shows a help text, or what is wrong with the arguments: one of them may be a URL.
+/// Prints help or a usage error. Credentials in quoted URLs are removed.
 fn usage(error: &clap::Error) -> ExitCode {
     let text = error.render().ansi().to_string();
     if !error.use_stderr() {

@@ -1,18 +1,18 @@
-//! How a run ends.
+//! Results of a command and their exit codes.
 
 use std::process::ExitCode;
 use std::{fmt, io};
 
-/// How a run ends that ends well enough.
+/// The result of a command that has already printed its messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
     /// Done, or nothing to do.
     Done,
-    /// Both sides differ.
+    /// The database differs from the structs.
     Drift,
-    /// Nothing was changed, for good reason.
+    /// The plan was refused or declined; nothing was changed.
     Refused,
-    /// A statement failed; it was told.
+    /// A statement failed.
     Failed,
     /// Ctrl-C.
     Interrupted,
@@ -29,18 +29,18 @@ impl From<Outcome> for ExitCode {
     }
 }
 
-/// Why a run ends with code 2.
+/// An error that ends the program with exit code 2.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// What happened, and what to do.
-    Said(String),
-    /// Nobody reads what we print.
+    /// The cause and a suggested fix.
+    Message(String),
+    /// Writing the output failed.
     Output(io::Error),
 }
 
 impl Failure {
     pub(crate) fn new(message: impl Into<String>) -> Self {
-        Self::Said(message.into())
+        Self::Message(message.into())
     }
 }
 
@@ -53,7 +53,7 @@ impl From<io::Error> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Said(message) => f.write_str(message),
+            Self::Message(message) => f.write_str(message),
             Self::Output(error) => write!(f, "can't print: {error}"),
         }
     }

@@ -1,5 +1,4 @@
-//! What is printed, where and in which colours: results on standard output, all else on standard
-//! error.
+//! Terminal output. Results go to stdout, everything else to stderr.
 
 use std::io::{self, Write as _};
 
@@ -11,18 +10,18 @@ const fn colored(color: AnsiColor) -> Style {
     Style::new().fg_color(Some(AnyColor::Ansi(color)))
 }
 
-/// What comes.
+/// Additions.
 pub(crate) const GREEN: Style = colored(AnsiColor::Green);
-/// What changes.
+/// Modifications and warnings.
 pub(crate) const YELLOW: Style = colored(AnsiColor::Yellow);
-/// What goes, and what is refused.
+/// Removals, refusals and errors.
 pub(crate) const RED: Style = colored(AnsiColor::Red);
 /// Names of tables.
 pub(crate) const BOLD: Style = Style::new().bold();
 /// SQL and remarks.
 pub(crate) const DIM: Style = Style::new().dimmed();
 
-/// Settles for this process when to use colours.
+/// Sets the colour mode of the process.
 pub(crate) fn set_color(color: Color) {
     match color {
         Color::Auto => anstream::ColorChoice::Auto,
@@ -39,19 +38,19 @@ pub(crate) fn print(text: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// Prints text to the letter.
+/// Prints text unmodified.
 pub(crate) fn print_raw(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
     out.flush()
 }
 
-/// Tells something beside the result. Nobody may be there to read it.
+/// Prints a line to stderr, ignoring write errors.
 pub(crate) fn tell(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{text}");
 }
 
-/// Asks a person; only a yes is one.
+/// Asks for confirmation. Only `y` and `yes` confirm.
 pub(crate) fn confirm(question: &str) -> io::Result<bool> {
     let mut err = anstream::stderr().lock();
     write!(err, "{question} [y/N] ")?;
@@ -62,12 +61,12 @@ pub(crate) fn confirm(question: &str) -> io::Result<bool> {
     Ok(matches!(&*answer.trim().to_lowercase(), "y" | "yes"))
 }
 
-/// Tells what went wrong.
+/// Prints an error message to stderr.
 pub(crate) fn tell_error(message: &str) {
     tell(&format!("{RED}error{RED:#}: {}", tame(message)));
 }
 
-/// The text without characters that a terminal would obey, line breaks excepted.
+/// Replaces control characters other than newlines, so that the terminal doesn't interpret them.
 pub(crate) fn tame(text: &str) -> String {
     let tame = |c: char| match c {
         '\n' => c,
@@ -79,7 +78,8 @@ pub(crate) fn tame(text: &str) -> String {
     text.chars().map(tame).collect()
 }
 
-/// The text without the account in its URLs: what stands there may be a password.
+/// Removes the credentials from URLs in `text`. A password may contain spaces and `@`, so
+/// everything up to the last `@` of the line is removed.
 pub(crate) fn without_accounts(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for piece in text.split_inclusive(char::is_whitespace) {

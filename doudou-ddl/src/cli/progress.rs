@@ -1,4 +1,4 @@
-//! What is seen while statements run, and how they are stopped.
+//! Progress display and Ctrl-C handling.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use super::output::{DIM, tell};
 use super::text;
 
-/// Ctrl-C, once and twice.
+/// The state of the Ctrl-C handler.
 #[derive(Debug, Default)]
 pub(crate) struct Interrupt {
     asked: AtomicBool,
@@ -19,8 +19,7 @@ pub(crate) struct Interrupt {
 }
 
 impl Interrupt {
-    /// From now on the first Ctrl-C stops before the next statement and the second ends the
-    /// process.
+    /// Installs the handler. The first Ctrl-C stops before the next statement; the second exits.
     pub(crate) fn listen() -> Arc<Self> {
         let interrupt = Arc::new(Self::default());
         let listener = Arc::clone(&interrupt);
@@ -84,7 +83,7 @@ impl Progress for Watch {
         if self.quiet {
             return;
         }
-        // It draws on a terminal alone.
+        // The spinner is hidden unless stderr is a terminal.
         let spinner = ProgressBar::new_spinner();
         if let Ok(style) = ProgressStyle::with_template("{spinner} {msg} {elapsed}") {
             spinner.set_style(style);

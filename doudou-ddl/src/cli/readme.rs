@@ -15,7 +15,7 @@ fn commands() -> String {
     table
 }
 
-/// The lines of a help text that hold a name and what it is.
+/// Converts the name and description lines of a help text to Markdown table rows.
 fn rows(text: &str) -> String {
     let lines = text.lines().skip(1).filter_map(|line| line.trim().split_once("  "));
     lines.map(|(name, what)| format!("| `{name}` | {} |\n", what.trim())).collect()

@@ -1,4 +1,4 @@
-//! A plan, or a schema, as text for the mysql client.
+//! SQL output of plans and schemas.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use doudou_ddl::{Plan, Schema, Server, sql};
 
 use super::text;
 
-/// The statements of a plan, what they do and risk as comments.
+/// Formats a plan as a script, with changes and risks as comments.
 pub(crate) fn plan(plan: &Plan) -> String {
     let mut script =
         format!("-- {}\nSET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n", text::summary(plan));
@@ -28,7 +28,7 @@ pub(crate) fn plan(plan: &Plan) -> String {
 
 /// `CREATE TABLE` for every table.
 pub(crate) fn schema(schema: &Schema, server: &Server) -> String {
-    // Tables may refer to those below them.
+    // A table may reference one that is created later.
     let mut script = "SET NAMES utf8mb4;\nSET foreign_key_checks = 0;\n".to_owned();
     for table in &schema.tables {
         let _ = write!(script, "\n{};\n", sql::create_table(table, true, server));

@@ -1,4 +1,4 @@
-//! What every command works with.
+//! State shared by all commands.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::outcome::Failure;
 use super::output::{DIM, tame, tell};
 use super::settings::{self, Variables};
 
-/// What every command works with.
+/// The global options, table prefix and variables of a run.
 #[derive(Debug)]
 pub(crate) struct Session<'a> {
     pub(crate) common: &'a Common,
@@ -19,7 +19,7 @@ pub(crate) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// Reads `.env` and settles the prefix.
+    /// Reads `.env` and resolves the prefix.
     pub(crate) fn begin(common: &'a Common) -> Result<Self, Failure> {
         let variables = Variables::read(common.env.as_deref())?;
         let (prefix, note) = settings::prefix(common.pre.as_ref(), &variables)?;
@@ -30,14 +30,14 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
-    /// Where the database is. It needn't be there.
+    /// Resolves the connection options without connecting.
     pub(crate) fn target(&self) -> Result<ConnectOptions, Failure> {
         let (options, origin) = settings::connection(self.common, &self.variables)?;
         self.detail(&format!("connecting to {options}, from {origin}"));
         Ok(options)
     }
 
-    /// A connection; its statements wait so many seconds for tables that others use.
+    /// Connects. `lock_wait_timeout`, in seconds, overrides the value in `target`.
     pub(crate) async fn connect(
         &self,
         mut target: ConnectOptions,
@@ -58,14 +58,14 @@ impl<'a> Session<'a> {
         Ok(connection)
     }
 
-    /// Tells a remark, unless quiet.
+    /// Prints a note unless `--quiet` is set.
     pub(crate) fn note(&self, text: &str) {
         if !self.common.quiet {
             tell(&format!("{DIM}note: {}{DIM:#}", tame(text)));
         }
     }
 
-    /// Tells more than most want to know.
+    /// Prints a note if `--verbose` is set.
     pub(crate) fn detail(&self, text: &str) {
         if self.common.verbose {
             self.note(text);

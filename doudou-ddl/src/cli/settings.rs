@@ -1,4 +1,4 @@
-//! What is set: in the arguments, in the environment, in `.env`.
+//! Resolves settings from arguments, the environment and `.env`.
 
 use std::collections::HashMap;
 use std::ffi::OsString;
@@ -10,7 +10,7 @@ use doudou_ddl::database::ConnectOptions;
 use super::arguments::Common;
 use super::outcome::Failure;
 
-/// Variables, and where they come from.
+/// The variables of the process and of the `.env` file.
 #[derive(Debug, Default)]
 pub(crate) struct Variables {
     process: HashMap<OsString, OsString>,
@@ -18,7 +18,7 @@ pub(crate) struct Variables {
     path: PathBuf,
 }
 
-/// A variable that is set to something.
+/// A non-empty variable.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Variable {
     pub(crate) value: String,
@@ -27,8 +27,8 @@ pub(crate) struct Variable {
 }
 
 impl Variables {
-    /// Those of the process, and below them those of a file. No `.env` is fine, but a file that
-    /// was asked for must be there.
+    /// Reads the environment and the file. A missing file is an error only if it was named
+    /// explicitly.
     pub(crate) fn read(file: Option<&Path>) -> Result<Self, Failure> {
         let path = file.unwrap_or(Path::new(".env"));
         let text = match fs::read_to_string(path) {
@@ -47,7 +47,7 @@ impl Variables {
         })
     }
 
-    /// A variable; one that is empty counts as not set.
+    /// Returns a variable, preferring the environment to the file. Empty values count as unset.
     pub(crate) fn get(&self, name: &str) -> Result<Option<Variable>, Failure> {
         if let Some(value) = self.process.get(&OsString::from(name)).filter(|it| !it.is_empty()) {
             let value = value.clone().into_string();
@@ -64,8 +64,8 @@ impl Variables {
     }
 }
 
-/// Reads the text of a `.env` file. The first of two assignments to one name holds. No line is
-/// shown: it may hold a password.
+/// Parses a `.env` file. The first assignment to a name wins. Errors never quote a line, which may
+/// contain a password.
 fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut variables = HashMap::new();
@@ -87,7 +87,7 @@ fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
     Ok(variables)
 }
 
-/// The prefix of the tables, and what to say about it.
+/// Returns the table prefix and an optional note on its source.
 pub(crate) fn prefix(
     pre: Option<&Option<String>>,
     variables: &Variables,
@@ -114,7 +114,7 @@ pub(crate) fn prefix(
     }
 }
 
-/// Where the database is, and what told us so.
+/// Returns the connection options and a description of their source.
 pub(crate) fn connection(
     common: &Common,
     variables: &Variables,
@@ -129,13 +129,13 @@ pub(crate) fn connection(
     if let Some(tls) = common.tls {
         options.tls = tls;
     }
-    for (path, said) in [
+    for (path, given) in [
         (&mut options.tls_ca, &common.tls_ca),
         (&mut options.tls_cert, &common.tls_cert),
         (&mut options.tls_key, &common.tls_key),
     ] {
-        if said.is_some() {
-            path.clone_from(said);
+        if given.is_some() {
+            path.clone_from(given);
         }
     }
     Ok((options, origin))

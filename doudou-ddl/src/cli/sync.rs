@@ -1,4 +1,4 @@
-//! Structs → tables.
+//! The `sync` command: structs → tables.
 
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::session::Session;
 use super::text;
 use super::wrap::wrap;
 
-/// `sync`.
+/// Runs `sync`.
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let allow = arguments.allowed();
     let quiet = session.common.quiet;
@@ -77,7 +77,7 @@ async fn apply(
     .await;
     drop(watch);
     match applied {
-        Ok(report) => Ok(told(&report, quiet)),
+        Ok(report) => Ok(print_report(&report, quiet)),
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
         Err(Error::Graver(changes)) => {
             tell("the database has changed since you were asked, and more is at risk:");
@@ -91,8 +91,8 @@ fn lines(changes: &[RefusedChange]) -> Vec<String> {
     changes.iter().map(|refused| text::refusal(&refused.table, &refused.change)).collect()
 }
 
-/// Tells what became of a plan.
-fn told(report: &Report, quiet: bool) -> Outcome {
+/// Prints the result of a run.
+fn print_report(report: &Report, quiet: bool) -> Outcome {
     let done = report.done.len();
     let statements = if done == 1 { "1 statement" } else { &format!("{done} statements") };
     if let Some(failed) = &report.failed {

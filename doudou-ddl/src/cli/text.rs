@@ -1,4 +1,4 @@
-//! A plan for people.
+//! Formats plans for the terminal.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,7 +9,8 @@ use doudou_ddl::{Allow, AtStake, Change, Estimate, Kept, Plan, Risk, Sign, State
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 use super::wrap::wrap;
 
-/// The whole plan, grouped by table, in the order in which it runs. `allowed` is what may be lost.
+/// Formats a plan in execution order, grouped by table. Changes not covered by `allowed` are marked
+/// as refused.
 pub(crate) fn plan(plan: &Plan, allowed: &[Allow]) -> String {
     let mut text = String::new();
     for group in plan.statements.chunk_by(|one, next| one.table == next.table) {
@@ -20,7 +21,7 @@ pub(crate) fn plan(plan: &Plan, allowed: &[Allow]) -> String {
     text
 }
 
-/// What differs and is left alone; nothing when nothing is.
+/// Formats the differences that are left unchanged. Empty if there are none.
 pub(crate) fn kept(kept: &[Kept]) -> String {
     let mut text = String::new();
     if kept.is_empty() {
@@ -71,7 +72,7 @@ pub(crate) fn title(change: &Change) -> String {
     }
 }
 
-/// What may come of a change, and the rows at stake; nothing when it is safe.
+/// Describes the risk of a change and the affected rows. `None` for a safe change.
 pub(crate) fn risk(change: &Change) -> Option<String> {
     let words = match change.risk {
         Risk::Safe => return None,
@@ -88,7 +89,7 @@ fn rows(stake: &AtStake) -> String {
     format!("{}: {number}", stake.what)
 }
 
-/// How to get past a refusal.
+/// Describes a refusal and how to resolve it.
 fn way_out(change: &Change) -> &'static str {
     match change.allow {
         Some(Allow::Drop) => "without --allow-drop",
@@ -97,7 +98,7 @@ fn way_out(change: &Change) -> &'static str {
     }
 }
 
-/// Every refused change of a plan, one to a line; nothing when none is.
+/// Returns one line per refused change.
 pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
     let of = |statement: &'_ Statement| {
         let refused = statement.changes.iter().filter(|change| change.is_refused(allowed));
@@ -106,7 +107,7 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
     plan.statements.iter().flat_map(of).collect()
 }
 
-/// A refused change.
+/// Formats a refused change.
 pub(crate) fn refusal(table: &str, change: &Change) -> String {
     let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
     let stake = stake.unwrap_or_default();
@@ -114,7 +115,7 @@ pub(crate) fn refusal(table: &str, change: &Change) -> String {
     tame(&line)
 }
 
-/// How many tables come, change and go.
+/// Counts the tables to create, change and drop.
 pub(crate) fn summary(plan: &Plan) -> String {
     let mut fates: BTreeMap<&str, Sign> = BTreeMap::new();
     for statement in &plan.statements {
@@ -146,7 +147,7 @@ pub(crate) fn statement(statement: &Statement) -> String {
     format!("{style}{sign}{style:#} {words}")
 }
 
-/// What becomes of a table as a whole.
+/// Returns whether the statements create, change or drop their table.
 fn fate(statements: &[Statement]) -> Sign {
     let mut changes = statements.iter().flat_map(|statement| &statement.changes);
     let whole = changes.find(|change| change.object == "table" && change.sign != Sign::Change);
@@ -166,7 +167,7 @@ fn size(estimate: Estimate) -> String {
     format!("about {} rows, {mib:.1} MiB", grouped(estimate.rows))
 }
 
-/// The number with a comma before every three digits.
+/// Formats a number with thousands separators.
 fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
@@ -204,7 +205,7 @@ pub(crate) mod tests {
         Some(AtStake { query, what: what.to_owned(), rows: Some(rows) })
     }
 
-    /// A plan with a bit of everything.
+    /// Returns a plan that covers every risk.
     pub(crate) fn example() -> Plan {
         let create = "CREATE TABLE `biz_dept` (\n  `id` int NOT NULL,\n  PRIMARY KEY (`id`)\n)";
         let alter = "ALTER TABLE `biz_user` DROP COLUMN `age`, MODIFY COLUMN `name` varchar(40) \

@@ -1,6 +1,6 @@
-//! SQL, laid out for people.
+//! Line wrapping for SQL.
 
-/// The statement, an `ALTER TABLE` of several clauses with a line for each.
+/// Puts each clause of a long or multi-clause `ALTER TABLE` on its own line.
 pub(crate) fn wrap(sql: &str) -> String {
     const WIDTH: usize = 90;
     let Some(rest) = sql.strip_prefix("ALTER TABLE `") else { return sql.to_owned() };
@@ -13,7 +13,7 @@ pub(crate) fn wrap(sql: &str) -> String {
     format!("ALTER TABLE `{name}\n  {}", clauses.join(",\n  "))
 }
 
-/// Where a text ends that the quote before it began, its closing quote included.
+/// Returns the offset after the closing quote. `text` starts after the opening quote.
 fn end_of_quoted(text: &str, quote: char) -> Option<usize> {
     let mut letters = text.char_indices().peekable();
     while let Some((at, letter)) = letters.next() {
@@ -33,7 +33,7 @@ fn end_of_quoted(text: &str, quote: char) -> Option<usize> {
     None
 }
 
-/// The text split at the commas that stand in no brackets and no quotes.
+/// Splits at commas outside parentheses and quotes.
 fn clauses(text: &str) -> Vec<&str> {
     let mut clauses = Vec::new();
     let (mut start, mut at, mut depth) = (0, 0, 0_usize);

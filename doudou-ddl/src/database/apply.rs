@@ -1,4 +1,4 @@
-//! A plan, carried out.
+//! Executes a plan.
 
 use std::{
     str::FromStr,
@@ -12,20 +12,19 @@ use crate::{
     plan::{Allow, Change, Plan, Risk, Statement},
 };
 
-/// How a plan is carried out.
+/// Options for [`apply()`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApplyOptions {
-    /// What may be lost; nothing unless said.
+    /// The permitted kinds of destructive change. Default: none.
     pub allow: Vec<Allow>,
-    /// The plan that somebody said yes to. When the database has changed since, so that more
-    /// would be at risk, nothing runs.
+    /// The plan that the user confirmed. If the current plan is riskier, nothing runs.
     pub confirmed: Option<Plan>,
-    /// How every `ALTER TABLE` is to be done. Unless said, `INSTANT` is tried where it may do, and
-    /// else the server chooses.
+    /// The `ALGORITHM` of every `ALTER TABLE`. By default `INSTANT` is tried where it may apply;
+    /// otherwise the server chooses.
     pub algorithm: Option<Algorithm>,
-    /// What others may do to the table meanwhile; the server's choice unless said.
+    /// The `LOCK` level of every `ALTER TABLE`. By default the server chooses.
     pub lock: Option<Lock>,
-    /// How long to wait for another run on this database, in whole seconds; 30 s unless said.
+    /// Maximum wait for another run on this database, in whole seconds. Default: 30 s.
     pub wait: Duration,
 }
 
@@ -48,7 +47,7 @@ macro_rules! words {
         pub enum $name { $($(#[$variant_doc])* $variant,)* }
 
         impl $name {
-            /// As SQL.
+            /// Returns the SQL keyword.
             #[must_use]
             pub fn as_sql(self) -> &'static str {
                 match self { $(Self::$variant => $word,)* }
@@ -58,7 +57,7 @@ macro_rules! words {
         impl FromStr for $name {
             type Err = Error;
 
-            /// Its word in SQL, in capitals or not.
+            /// Parses the SQL keyword, ignoring case.
             fn from_str(text: &str) -> Result<Self, Error> {
                 $(if text.eq_ignore_ascii_case($word) { return Ok(Self::$variant); })*
                 let words = [$($word),*].join(", ");
@@ -73,37 +72,36 @@ words! {
     Algorithm: "algorithm",
     /// The server's choice.
     Default "DEFAULT",
-    /// No row is touched.
+    /// Changes only metadata.
     Instant "INSTANT",
     /// MariaDB: the table isn't rebuilt.
     NoCopy "NOCOPY",
-    /// The engine does it.
+    /// The storage engine changes the table in place.
     Inplace "INPLACE",
     /// All rows are copied.
     Copy "COPY",
 }
 
 words! {
-    /// `LOCK=…`: what others may do to the table meanwhile.
+    /// `LOCK=…`: the access that other sessions have during an `ALTER TABLE`.
     Lock: "lock",
     /// The server's choice.
     Default "DEFAULT",
-    /// They read and write.
+    /// Reads and writes continue.
     None "NONE",
-    /// They read.
+    /// Reads continue; writes are blocked.
     Shared "SHARED",
-    /// They wait.
+    /// Reads and writes are blocked.
     Exclusive "EXCLUSIVE",
 }
 
-/// Who watches a plan being carried out. Every method does nothing unless said otherwise, and
-/// `()` watches nothing.
+/// An observer of a running plan. All methods default to doing nothing; pass `()` for no observer.
 pub trait Progress: Send {
-    /// The plan that is about to run.
+    /// Called with the plan before its first statement runs.
     fn planned(&mut self, _plan: &Plan) {}
-    /// A statement begins; `number` counts from 0.
+    /// Called before a statement runs. `number` counts from 0.
     fn started(&mut self, _number: usize, _statement: &Statement) {}
-    /// A statement is done.
+    /// Called after a statement has succeeded.
     fn done(&mut self, _number: usize, _statement: &Statement, _took: Duration) {}
     /// Whether to stop before the next statement.
     fn interrupted(&self) -> bool {
@@ -113,27 +111,27 @@ pub trait Progress: Send {
 
 impl Progress for () {}
 
-/// What became of a plan.
+/// The result of executing a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Report {
-    /// What is done, in order.
+    /// The completed statements, in order.
     pub done: Vec<Done>,
-    /// What failed. Nothing behind it was tried.
+    /// The statement that failed and stopped the run.
     pub failed: Option<Failed>,
-    /// What wasn't tried. The next run does it.
+    /// The statements that were not started.
     pub not_tried: Vec<Statement>,
     /// Whether it was [interrupted](Progress::interrupted).
     pub interrupted: bool,
 }
 
-/// A statement that is done.
+/// A completed statement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Done {
     /// The statement.
     pub statement: Statement,
-    /// How long it took.
+    /// The execution time.
     pub took: Duration,
 }
 
@@ -143,29 +141,30 @@ pub struct Done {
 pub struct Failed {
     /// The statement.
     pub statement: Statement,
-    /// Why, and what to do.
+    /// The cause and a suggested fix.
     pub message: String,
 }
 
-/// A change that may not run.
+/// A refused change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct RefusedChange {
     /// The table.
     pub table: String,
-    /// The change, with the rows at stake and what would let it through.
+    /// The change, with the affected rows and the permission that it needs.
     pub change: Change,
 }
 
-/// Makes the database what is desired: plans anew under a lock that two runs can't hold at once,
-/// and runs the statements in order up to the first that fails.
+/// Makes the database match `desired`: takes the advisory lock, computes a fresh plan and runs its
+/// statements until one fails.
 ///
-/// No statement depends on the run before it having ended well: the next run plans from what it
-/// finds. The future isn't cancel-safe: a statement that has begun goes on when it is dropped.
+/// A failed run can be repeated, because each run plans from the current state. The future is not
+/// cancel-safe: the server continues a started statement after the future is dropped.
 ///
 /// # Errors
-/// Nothing has run: as [`plan()`]; somebody else holds the lock; a change isn't allowed; more is at
-/// risk than was confirmed. A statement that fails is no error but a part of the report.
+/// Fails as [`plan()`] does, or if the lock can't be taken, a change is refused, or the plan is
+/// riskier than the confirmed one. No statement has run in these cases. A failing statement is
+/// returned in [`Report::failed`] instead.
 pub async fn apply(
     connection: &mut Connection,
     desired: &Schema,
@@ -192,9 +191,9 @@ async fn apply_locked(
         return Err(Error::Refused(refused));
     }
     if let Some(confirmed) = &apply.confirmed {
-        let graver = changes(&plan, |table, change| is_graver(table, change, confirmed));
-        if !graver.is_empty() {
-            return Err(Error::Graver(graver));
+        let riskier = changes(&plan, |table, change| is_riskier(table, change, confirmed));
+        if !riskier.is_empty() {
+            return Err(Error::Graver(riskier));
         }
     }
     progress.planned(&plan);
@@ -232,8 +231,8 @@ fn changes(plan: &Plan, is: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange
         .collect()
 }
 
-/// Whether a change puts something at risk that nobody said yes to.
-fn is_graver(table: &str, change: &Change, confirmed: &Plan) -> bool {
+/// Whether a change carries a risk that the confirmed plan did not have.
+fn is_riskier(table: &str, change: &Change, confirmed: &Plan) -> bool {
     let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0);
     let known = |statement: &Statement| {
         statement.table == table
@@ -254,17 +253,17 @@ async fn run(
     apply: &ApplyOptions,
 ) -> Result<(), sqlx::Error> {
     if !is_lossy(statement, &apply.allow) {
-        return run_as_asked(connection, statement, apply).await;
+        return run_with_options(connection, statement, apply).await;
     }
-    // Somebody said yes to values being cut, which the strict mode refuses.
+    // The user allowed truncation, which strict mode would reject.
     let loose = STRICT.replace("STRICT_ALL_TABLES,", "");
     execute(connection, format!("SET sql_mode = '{loose}'")).await?;
-    let result = run_as_asked(connection, statement, apply).await;
+    let result = run_with_options(connection, statement, apply).await;
     let strict = execute(connection, format!("SET sql_mode = '{STRICT}'")).await;
     result.and(strict)
 }
 
-/// Whether values are lost, and may be.
+/// Whether the statement loses values and the user has allowed that.
 fn is_lossy(statement: &Statement, allowed: &[Allow]) -> bool {
     let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows);
     allowed.contains(&Allow::DataLoss)
@@ -274,7 +273,7 @@ fn is_lossy(statement: &Statement, allowed: &[Allow]) -> bool {
             .any(|change| change.allow == Some(Allow::DataLoss) && rows(change) != Some(0))
 }
 
-async fn run_as_asked(
+async fn run_with_options(
     connection: &mut Connection,
     statement: &Statement,
     apply: &ApplyOptions,
@@ -285,7 +284,7 @@ async fn run_as_asked(
     }
     if statement.instant && apply.algorithm.is_none() && apply.lock.is_none() {
         match execute(connection, format!("{sql}, ALGORITHM=INSTANT")).await {
-            Err(error) if is_worth_another_try(&error) => {}
+            Err(error) if should_retry(&error) => {}
             result => return result,
         }
     }
@@ -298,8 +297,8 @@ async fn run_as_asked(
     execute(connection, sql).await
 }
 
-/// Whether the server said no to a way of doing it, or to what another way says better.
-fn is_worth_another_try(error: &sqlx::Error) -> bool {
+/// Whether a failed `ALGORITHM=INSTANT` attempt should be repeated without that clause.
+fn should_retry(error: &sqlx::Error) -> bool {
     const LOCK_WAIT_TIMEOUT: u16 = 1205;
     !error::is_lost(error) && error::code(error).is_some_and(|code| code != LOCK_WAIT_TIMEOUT)
 }

@@ -1,4 +1,4 @@
-//! A connection whose session is set so that definitions mean the same everywhere.
+//! Opens a connection and sends batches of statements.
 
 use std::fmt;
 
@@ -14,14 +14,14 @@ use crate::{
     sql,
 };
 
-/// The `sql_mode` of every session: nothing is cut silently, zero dates stay legal, and the number 0 is no request for the next
-/// number.
+/// The `sql_mode` of every session: truncation is an error, zero dates are accepted, and 0 in an
+/// `AUTO_INCREMENT` column is kept.
 pub const STRICT: &str = "STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO";
 
 /// A connection to one database.
 ///
-/// Its session is strict whatever the server's defaults are: no value is cut without an error.
-/// Dropping it closes it, which also releases the lock of an [`apply`](super::apply()).
+/// The session is strict regardless of the server's defaults. Dropping the connection closes it and
+/// releases the lock of [`apply`](super::apply()).
 pub struct Connection {
     link: MySqlConnection,
     server: Server,
@@ -40,12 +40,11 @@ impl fmt::Debug for Connection {
 }
 
 impl Connection {
-    /// Connects, sets the session and asks the server who it is.
+    /// Connects, configures the session and reads the server's properties.
     ///
     /// # Errors
-    /// The options name no database or another charset than `utf8mb4`; the server can't be reached
-    /// or refuses us; the database or a file with a certificate doesn't exist; the server is older than MySQL 5.7 or MariaDB
-    /// 10.3.
+    /// Fails if the options are invalid, the server is unreachable or rejects the login, the
+    /// database does not exist, or the server is older than MySQL 5.7 or MariaDB 10.3.
     pub async fn open(options: &ConnectOptions) -> Result<Self, Error> {
         check(options)?;
         let failed = |error: &sqlx::Error| Error::Connect {
@@ -58,9 +57,9 @@ impl Connection {
                 Some(1045) if options.socket.is_some() && options.tls == Tls::Disabled => format!(
                     "{}, or it needs TLS, which accounts of caching_sha2_password do over a \
                      socket too",
-                    error::sentence(error)
+                    error::describe(error)
                 ),
-                _ => error::sentence(error),
+                _ => error::describe(error),
             },
         };
         let link = tokio::time::timeout(options.connect_timeout, link(options))
@@ -93,19 +92,19 @@ impl Connection {
         Ok(connection)
     }
 
-    /// The server, as far as it decides what a definition means.
+    /// Returns the server's properties.
     #[must_use]
     pub fn server(&self) -> &Server {
         &self.server
     }
 
-    /// The database's name, as the server keeps it.
+    /// Returns the database name as the server spells it.
     #[must_use]
     pub fn database(&self) -> &str {
         &self.database
     }
 
-    /// How many packets of statements were sent so far, each of which waited for its answer.
+    /// Returns the number of round trips since the login.
     #[must_use]
     pub fn round_trips(&self) -> u64 {
         self.round_trips
@@ -191,7 +190,7 @@ impl Connection {
 
     /// Sends statements as one packet and reads all their answers.
     ///
-    /// Not cancel-safe: a dropped future leaves answers behind, which the next query skips.
+    /// Not cancel-safe: a dropped future leaves unread results, which the next query skips.
     pub(super) async fn query(&mut self, statements: String) -> Answer {
         self.round_trips += 1;
         let mut answer = Answer { sets: Vec::new(), error: None };
@@ -210,8 +209,8 @@ impl Connection {
         }
     }
 
-    /// Sends statements in as few packets as the server takes, and goes on behind one that fails.
-    /// The answers are in the order of the statements; an error is that of a lost connection.
+    /// Sends statements in as few packets as possible and continues after a failed one. Returns one
+    /// result per statement. Fails only if the connection is lost.
     pub(super) async fn query_each(&mut self, statements: &[String]) -> Result<Each, sqlx::Error> {
         let mut answers: Each = Vec::with_capacity(statements.len());
         while let Some(rest) = statements.get(answers.len()..).filter(|rest| !rest.is_empty()) {
@@ -228,19 +227,19 @@ impl Connection {
     }
 }
 
-/// What each statement answered: its rows, or why it failed.
+/// The rows or the error of each statement.
 pub(super) type Each = Vec<Result<Vec<Row>, sqlx::Error>>;
 
 /// The answers to a packet of statements.
 pub(super) struct Answer {
-    /// The rows of each statement that went well, in order.
+    /// The rows of each successful statement, in order.
     pub(super) sets: Vec<Vec<Row>>,
-    /// Why the next one failed. Those behind it didn't run.
+    /// The error that stopped the batch.
     pub(super) error: Option<sqlx::Error>,
 }
 
 impl Answer {
-    /// The rows of all statements, given that none failed.
+    /// Returns the rows of all statements, or the error with `doing` as its context.
     pub(super) fn complete(self, doing: &str) -> Result<Vec<Vec<Row>>, Error> {
         match self.error {
             Some(error) => Err(Error::server(doing, &error)),
@@ -249,7 +248,7 @@ impl Answer {
     }
 }
 
-/// One row, as the server spells it.
+/// A row in the text protocol.
 pub(super) struct Row(Vec<Option<Vec<u8>>>);
 
 impl Row {
@@ -320,7 +319,7 @@ async fn link(options: &ConnectOptions) -> Result<MySqlConnection, sqlx::Error> 
         .username(&options.user)
         .database(&options.schema)
         .ssl_mode(mode)
-        // The session is set by one packet of our own.
+        // `session::configure` sets these itself.
         .pipes_as_concat(false)
         .no_engine_substitution(false)
         .timezone(None)
@@ -362,7 +361,7 @@ fn incomplete() -> Error {
     }
 }
 
-/// `10.11.19-MariaDB-0+deb12u1` → 10, 11, 19.
+/// Parses a version: `10.11.19-MariaDB-0+deb12u1` → 10, 11, 19.
 fn read_version(text: &str) -> (u16, u16, u16) {
     let mut numbers =
         text.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse().unwrap_or(0));
@@ -377,8 +376,7 @@ fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Cha
         known.widths.insert(row.text(0), row.number(2).unwrap_or(1) as u32);
     }
     for row in collations {
-        // MariaDB from 10.10 on has the whole name in a third column: `utf8mb4_uca1400_ai_ci`
-        // beside `uca1400_ai_ci`.
+        // MariaDB 10.10+ has the full name (`utf8mb4_uca1400_ai_ci`) in a third column.
         let name = if row.0.len() > 2 { row.text(2) } else { row.text(0) };
         known.collations.insert(name, row.text(1));
     }
@@ -401,9 +399,9 @@ fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Cha
     known
 }
 
-/// How many statements fit into one packet; one at least.
+/// Returns the number of statements that fit into one packet, at least 1.
 fn packet_length(statements: &[String], bytes: usize) -> usize {
-    // Half of it leaves room for what stands between them and for large answers.
+    // Half the limit leaves room for separators and large results.
     let most = bytes / 2;
     let mut sum = 0;
     let fits = |statement: &&String| {

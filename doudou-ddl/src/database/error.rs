@@ -1,4 +1,4 @@
-//! One sentence for each way to fail: what happened, and what to do now.
+//! Database errors, each with its cause and a suggested fix.
 
 use std::{io, time::Duration};
 
@@ -10,47 +10,47 @@ use crate::{
     plan::{Allow, Kept},
 };
 
-/// Why a database could not be read or changed. No text of it shows a password.
+/// An error from reading or changing a database. Messages never contain the password.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The options of a connection don't say what they must.
+    /// The connection options are invalid or incomplete.
     #[error("{0}")]
     Options(String),
-    /// There is no connection.
+    /// The connection could not be established.
     #[error("can't connect to {to}: {message}")]
     Connect {
         /// `user@host:port/schema`.
         to: String,
-        /// Why, and what to do.
+        /// The cause and a suggested fix.
         message: String,
     },
     /// The server is too old.
     #[error("{0}")]
     TooOld(String),
-    /// The server answered with an error, or not at all.
+    /// A query failed.
     #[error("{doing}: {message}")]
     Server {
-        /// What was being done: `reading the tables`.
+        /// The operation that failed: `reading the tables`.
         doing: String,
-        /// The server's number of the error, when it answered.
+        /// The server's error code, if it responded.
         code: Option<u16>,
-        /// Why, and what to do.
+        /// The cause and a suggested fix.
         message: String,
     },
-    /// Structs claim tables that the model can't say everything of.
+    /// Structs map to tables that are unreadable or use unsupported features.
     #[error("structs claim tables that can't be compared: {}", list(.0, kept))]
     Unreadable(Vec<Kept>),
-    /// The structs contradict each other, or the server.
+    /// The structs conflict with each other or with the database.
     #[error("the structs can't become tables: {}", list(.0, Conflict::to_string))]
     Conflicts(Vec<Conflict>),
-    /// The server refuses what the structs declare.
+    /// The server rejects the declared definitions.
     #[error("the server refuses {}", list(.0, refusal))]
     Definitions(Vec<Refusal>),
-    /// Something would be lost, or must fail, and nobody said yes to it.
+    /// Changes would lose data without permission, or are blocked by existing rows.
     #[error("refused, nothing was changed: {}", list(.0, refused))]
     Refused(Vec<RefusedChange>),
-    /// The database has changed since somebody said yes.
+    /// The plan has become riskier since it was confirmed.
     #[error(
         "the database has changed since the plan was confirmed, nothing was run; plan anew: {}",
         list(.0, refused)
@@ -62,16 +62,16 @@ pub enum Error {
         waited.as_secs()
     )]
     Locked {
-        /// Who holds it.
+        /// The session that holds the lock.
         holder: Holder,
-        /// How long we waited for it.
+        /// The time spent waiting.
         waited: Duration,
     },
 }
 
 impl Error {
     pub(super) fn server(doing: impl Into<String>, error: &sqlx::Error) -> Self {
-        Self::Server { doing: doing.into(), code: code(error), message: sentence(error) }
+        Self::Server { doing: doing.into(), code: code(error), message: describe(error) }
     }
 }
 
@@ -102,13 +102,13 @@ fn refused(refused: &RefusedChange) -> String {
     }
 }
 
-/// The server's number of an error.
+/// Returns the server's error code.
 pub(super) fn code(error: &sqlx::Error) -> Option<u16> {
     let error = error.as_database_error()?;
     Some(error.try_downcast_ref::<MySqlDatabaseError>()?.number())
 }
 
-/// Whether the connection is gone, so that nobody knows what became of the last statement.
+/// Whether the connection was lost, which leaves the outcome of the last statement unknown.
 pub(super) fn is_lost(error: &sqlx::Error) -> bool {
     match code(error) {
         Some(code) => matches!(code, 1053 | 1077..=1079 | 1927 | 2006 | 2013 | 3169 | 4031),
@@ -116,22 +116,22 @@ pub(super) fn is_lost(error: &sqlx::Error) -> bool {
     }
 }
 
-/// What became of a statement that failed, and what to do.
+/// Describes the failure of a statement of the plan.
 pub(super) fn of_statement(error: &sqlx::Error) -> String {
-    let sentence = sentence(error);
+    let describe = describe(error);
     if is_lost(error) {
-        return format!("{sentence}: nobody knows whether this was done, the next plan finds out");
+        return format!("{describe}: nobody knows whether this was done, the next plan finds out");
     }
-    sentence
+    describe
 }
 
-/// What an error says, and what to do.
-pub(super) fn sentence(error: &sqlx::Error) -> String {
+/// Describes an error and suggests a fix.
+pub(super) fn describe(error: &sqlx::Error) -> String {
     if let (Some(code), Some(error)) = (code(error), error.as_database_error()) {
-        return server_sentence(code, error.message());
+        return describe_server_error(code, error.message());
     }
     match error {
-        sqlx::Error::Io(error) => io_sentence(error),
+        sqlx::Error::Io(error) => describe_io_error(error),
         sqlx::Error::Tls(error) => format!("no TLS connection comes about: {error}"),
         sqlx::Error::Configuration(error) if error.to_string().contains("RSA") => {
             "the account's password only travels encrypted: use TLS (`tls=required`) with a \
@@ -140,7 +140,7 @@ pub(super) fn sentence(error: &sqlx::Error) -> String {
         }
         sqlx::Error::Configuration(error) => error.to_string(),
         sqlx::Error::Protocol(message) if message.contains("authentication plugin") => {
-            // Behind it stands where in the driver that was found.
+            // Strip the driver's source location.
             let message = message.split(" (").next().unwrap_or(message);
             format!(
                 "{message}: the account must use caching_sha2_password, mysql_native_password or \
@@ -151,7 +151,7 @@ pub(super) fn sentence(error: &sqlx::Error) -> String {
     }
 }
 
-fn server_sentence(code: u16, message: &str) -> String {
+fn describe_server_error(code: u16, message: &str) -> String {
     let message = message.trim_end_matches(['.', ' ', '\n']);
     if matches!(code, 1142 | 1143)
         && let Some((privilege, _)) = message.split_once(" command denied")
@@ -164,7 +164,7 @@ fn server_sentence(code: u16, message: &str) -> String {
     }
 }
 
-/// What to do about an error of the server.
+/// Returns the suggested fix for a server error code.
 fn advice(code: u16) -> Option<&'static str> {
     Some(match code {
         1045 | 1698 => "the password is wrong, or there is no such account for this host",
@@ -219,7 +219,7 @@ fn advice(code: u16) -> Option<&'static str> {
     })
 }
 
-fn io_sentence(error: &io::Error) -> String {
+fn describe_io_error(error: &io::Error) -> String {
     use io::ErrorKind as Kind;
     match error.kind() {
         Kind::ConnectionRefused => {
@@ -248,13 +248,13 @@ mod tests {
     #[test]
     fn a_missing_privilege_is_named() {
         assert_eq!(
-            server_sentence(1142, "ALTER command denied to user 'a'@'b' for table 't'"),
+            describe_server_error(1142, "ALTER command denied to user 'a'@'b' for table 't'"),
             "the privilege ALTER is missing: ALTER command denied to user 'a'@'b' for table 't'"
         );
     }
 
     #[test]
     fn an_unknown_error_keeps_its_number() {
-        assert_eq!(server_sentence(1, "Odd."), "Odd (error 1)");
+        assert_eq!(describe_server_error(1, "Odd."), "Odd (error 1)");
     }
 }

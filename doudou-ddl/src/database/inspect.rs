@@ -1,4 +1,4 @@
-//! What a database holds.
+//! Reads the schema of a database.
 
 use std::borrow::Cow;
 
@@ -9,22 +9,23 @@ use crate::{
     sql,
 };
 
-/// What a database holds.
+/// The schema of a database.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Inspected {
-    /// The tables that the model can say everything of, and the names of the views; those of
-    /// sequences too, which no table can have either.
+    /// The fully supported tables. `views` also lists sequences, which share the namespace.
     pub schema: Schema,
-    /// The tables that it can't, or that can't be read, each with why. Nothing touches them.
+    /// Tables that are unreadable or use unsupported features, with the reason. They are never
+    /// changed.
     pub inexpressible: Vec<Kept>,
 }
 
-/// Reads every table of the database, in a number of round trips that doesn't grow with theirs.
+/// Reads all tables. The number of round trips does not depend on the number of tables.
 ///
-/// Triggers are seen by accounts with the privilege `TRIGGER`.
+/// Triggers are visible only with the `TRIGGER` privilege. Primary keys that MySQL generated
+/// (`my_row_id`) are omitted.
 ///
 /// # Errors
-/// The server doesn't answer, or tables come and go three times while we read.
+/// Fails if a query fails, or if tables are dropped during each of three attempts.
 pub async fn inspect(connection: &mut Connection) -> Result<Inspected, Error> {
     for _ in 0..2 {
         if let Some(inspected) = inspect_once(connection).await? {
@@ -41,7 +42,7 @@ pub async fn inspect(connection: &mut Connection) -> Result<Inspected, Error> {
 const DOING: &str = "reading the tables";
 const NO_SUCH_TABLE: u16 = 1146;
 
-/// `None`: a table was gone before its text was read.
+/// Returns `None` if a table was dropped before its definition was read.
 async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, Error> {
     let sets =
         connection.query("SHOW FULL TABLES; SHOW TRIGGERS".to_owned()).await.complete(DOING)?;
@@ -52,7 +53,7 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
         match &*row.text(1) {
             "BASE TABLE" | "SYSTEM VERSIONED" => tables.push(row.text(0)),
             "VIEW" | "SYSTEM VIEW" | "SEQUENCE" => inspected.schema.views.push(row.text(0)),
-            // MariaDB from 11.2 on lists those of this session.
+            // MariaDB 11.2+ also lists the session's temporary tables.
             _ => {}
         }
     }
@@ -64,7 +65,7 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
         let table = match answer {
             Ok(rows) => read_table(&rows),
             Err(error) if error::code(&error) == Some(NO_SUCH_TABLE) => return Ok(None),
-            Err(error) => Err(format!("it can't be read: {}", error::sentence(&error))),
+            Err(error) => Err(format!("it can't be read: {}", error::describe(&error))),
         };
         match table {
             Ok(table) => inspected.schema.tables.push(table),
@@ -84,14 +85,13 @@ fn add_triggers(schema: &mut Schema, triggers: &[Row]) {
     }
 }
 
-/// The table that an answer to `SHOW CREATE TABLE` shows.
+/// Parses the result of `SHOW CREATE TABLE`.
 pub(super) fn read_table(rows: &[Row]) -> Result<Table, String> {
     let create = rows.first().and_then(|row| row.bytes(1)).unwrap_or_default();
     let create = match std::str::from_utf8(create) {
         Ok(create) => create.to_owned(),
         Err(_) => without_raw_bytes(create),
     };
-    // Both servers tell of a table of the session what it is.
     let create = match create.strip_prefix("CREATE TEMPORARY TABLE") {
         Some(rest) => format!("CREATE TABLE{rest}"),
         None => create,
@@ -130,8 +130,8 @@ fn doubled(name: &str) -> String {
     }
 }
 
-/// MariaDB before 11 writes the default of a binary column as its raw bytes, in quotes. Where they
-/// are no text, they become `x'…'`.
+/// Rewrites string literals that are not UTF-8 as `x'…'`. MariaDB before 11 prints the default of a
+/// binary column as raw bytes.
 fn without_raw_bytes(create: &[u8]) -> String {
     let mut text = String::with_capacity(create.len() + 64);
     let mut rest = create;
@@ -154,7 +154,7 @@ fn without_raw_bytes(create: &[u8]) -> String {
     text
 }
 
-/// The bytes inside of the quotes that a text begins with, and the length of all that.
+/// Unescapes the quoted token at the start of `text`. Returns its content and its source length.
 fn read_quoted(text: &[u8]) -> (Vec<u8>, usize) {
     let mut bytes = Vec::new();
     let Some((&quote, _)) = text.split_first() else { return (bytes, 0) };

@@ -1,19 +1,19 @@
-//! One run at a time.
+//! The advisory lock that serialises runs on one database.
 
 use std::{fmt, time::Duration};
 
 use super::{Connection, Error};
 use crate::sql;
 
-/// Who holds the lock on a database.
+/// The session that holds the advisory lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Holder {
-    /// The id of the connection, as `SHOW PROCESSLIST` has it.
+    /// The connection id, as in `SHOW PROCESSLIST`.
     pub connection: u64,
-    /// The account, where ours may see it.
+    /// The user name, if the current account may see it.
     pub user: Option<String>,
-    /// The host and port that it comes from, where ours may see it.
+    /// The client's host and port, if the current account may see them.
     pub host: Option<String>,
 }
 
@@ -30,10 +30,10 @@ impl fmt::Display for Holder {
     }
 }
 
-/// Who holds the lock that [`apply`](super::apply()) takes, if anybody does.
+/// Returns the holder of the lock that [`apply`](super::apply()) takes, or `None` if it is free.
 ///
 /// # Errors
-/// The server doesn't answer.
+/// Fails if the query fails.
 pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, Error> {
     let doing = "asking who holds the lock";
     let name = name(connection);
@@ -48,7 +48,7 @@ pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, 
     Ok(Some(Holder { connection: id, user: cell(1), host: cell(2) }))
 }
 
-/// Takes the lock, or says who has it.
+/// Takes the lock, or fails with its holder after `wait`.
 pub(super) async fn lock(connection: &mut Connection, wait: Duration) -> Result<(), Error> {
     loop {
         let name = name(connection);
@@ -66,13 +66,14 @@ pub(super) async fn lock(connection: &mut Connection, wait: Duration) -> Result<
     }
 }
 
-/// Gives the lock back. A connection that is gone has done so already.
+/// Releases the lock. Errors are ignored: a lost connection releases it too.
 pub(super) async fn unlock(connection: &mut Connection) {
     let name = name(connection);
     connection.query(format!("SELECT RELEASE_LOCK({name})")).await;
 }
 
-/// MySQL takes 64 characters at most, so that the database's name is hashed (FNV-1a).
+/// Returns the quoted lock name. The database name is hashed (FNV-1a) to fit MySQL's limit of 64
+/// characters. The hash must stay the same across versions.
 fn name(connection: &Connection) -> String {
     let hash = connection.database().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)

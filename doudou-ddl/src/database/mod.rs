@@ -1,8 +1,8 @@
-//! Databases: read, planned for and changed.
+//! Reads and changes MySQL and MariaDB databases.
 //!
-//! A [`Connection`] speaks to one database. [`inspect()`] reads it, [`plan()`] compares it with
-//! what the structs declare, [`apply()`] carries that out. Everything goes over the text protocol,
-//! many statements to a packet, so that the time doesn't grow with the distance of the server.
+//! [`inspect()`] reads the database of a [`Connection`], [`plan()`] compares it with the structs,
+//! and [`apply()`] executes the plan. Queries are batched over the text protocol to keep the number
+//! of round trips low.
 
 mod apply;
 mod ask;

@@ -1,4 +1,4 @@
-//! Where the database is and who asks.
+//! Connection options and their URL form.
 
 use std::{borrow::Cow, fmt, path::PathBuf, str::FromStr, time::Duration};
 
@@ -6,7 +6,7 @@ use percent_encoding::percent_decode_str;
 
 use super::Error;
 
-/// How a connection is made. From a URL by `parse`, or field by field over the [`Default`].
+/// Connection options. Parse them from a URL, or start from [`Default`].
 ///
 /// ```
 /// # use doudou_ddl::database::{ConnectOptions, Tls};
@@ -16,33 +16,34 @@ use super::Error;
 /// ```
 #[derive(Clone, PartialEq, Eq)]
 pub struct ConnectOptions {
-    /// The server's name or address, IPv6 without brackets; `localhost` unless said.
+    /// The host name or address; IPv6 without brackets. Default: `localhost`.
     pub host: String,
-    /// The server's port; 3306 unless said.
+    /// The TCP port. Default: 3306.
     pub port: u16,
-    /// The server's socket, which goes before host and port.
+    /// A Unix socket, which takes precedence over host and port.
     pub socket: Option<PathBuf>,
-    /// The account; `root` unless said.
+    /// The user name. Default: `root`.
     pub user: String,
-    /// Its password. No error and no `Debug` shows it.
+    /// The password. It never appears in errors or `Debug` output.
     pub password: Option<String>,
     /// The database.
     pub schema: String,
-    /// The charset that somebody asked for. Names and comments travel as `utf8mb4`, so that only
-    /// this one and its parts `utf8` and `utf8mb3` are taken.
+    /// The requested connection charset: `utf8mb4`, `utf8mb3` or `utf8`. The connection always uses
+    /// `utf8mb4`, which includes the other two.
     pub charset: Option<String>,
     /// Whether the connection is encrypted.
     pub tls: Tls,
-    /// A file with certificates, beside the system's, that vouch for the server.
+    /// A PEM file of CAs to trust in addition to the system's. If set, every TLS connection
+    /// verifies the server certificate, also in the modes `Preferred` and `Required`.
     pub tls_ca: Option<PathBuf>,
-    /// A file with the client's certificate; comes with its key.
+    /// A PEM file with the client certificate. Requires `tls_key`.
     pub tls_cert: Option<PathBuf>,
     /// A file with the key of the client's certificate.
     pub tls_key: Option<PathBuf>,
-    /// How long until a connection is there; 10 s unless said.
+    /// Timeout for establishing the connection. Default: 10 s.
     pub connect_timeout: Duration,
-    /// How long a statement waits for a table that another session uses, in whole seconds, one
-    /// at least; 10 s unless said.
+    /// Maximum wait for a table that another session uses, in whole seconds. MySQL waits at least 1
+    /// s; MariaDB also accepts 0. Default: 10 s.
     pub lock_wait_timeout: Duration,
 }
 
@@ -50,24 +51,24 @@ pub struct ConnectOptions {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum Tls {
-    /// Never.
+    /// Never uses TLS.
     Disabled,
-    /// When the server can, whoever it is.
+    /// Uses TLS if the server supports it.
     #[default]
     Preferred,
-    /// Or no connection at all, whoever the server is.
+    /// Fails unless the server supports TLS.
     Required,
-    /// As `Required`, and somebody whom we trust vouches for the server.
+    /// Like `Required`, and verifies the server certificate against the trusted CAs.
     VerifyCa,
-    /// As `VerifyCa`, and the server's certificate is for its name.
+    /// Like `VerifyCa`, and verifies that the certificate matches the host name.
     VerifyIdentity,
 }
 
 impl FromStr for Tls {
     type Err = Error;
 
-    /// `disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`; capitals and `-`
-    /// for `_` are as good.
+    /// Parses `disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`. Ignores case
+    /// and accepts `-` for `_`.
     fn from_str(text: &str) -> Result<Self, Error> {
         match &*text.to_ascii_lowercase().replace('-', "_") {
             "disabled" => Ok(Self::Disabled),
@@ -135,10 +136,12 @@ impl fmt::Display for ConnectOptions {
 impl FromStr for ConnectOptions {
     type Err = Error;
 
-    /// Reads `mysql://user:password@host:port/schema?tls=required&socket=…`, the scheme `mariadb`
-    /// as well. What isn't said stays as in the default. The parameters are `socket`, `charset`,
-    /// `tls`, `tls-ca`, `tls-cert`, `tls-key` (`ssl-mode`, `ssl-ca`, … are the same),
-    /// `connect-timeout` and `lock-wait-timeout` in seconds; any other is an error.
+    /// Parses `mysql://user:password@host:port/schema?tls=required`, or the same with `mariadb://`.
+    /// Omitted parts keep their defaults.
+    ///
+    /// The parameters are `socket`, `charset`, `tls`, `tls-ca`, `tls-cert`, `tls-key` (or sqlx's
+    /// `ssl-mode`, `sslca`, …), `connect-timeout` and `lock-wait-timeout` (seconds). As in sqlx,
+    /// other parameters are ignored.
     fn from_str(url: &str) -> Result<Self, Error> {
         let rest = url
             .strip_prefix("mysql://")
@@ -179,7 +182,7 @@ impl ConnectOptions {
             self.host = decode(host, "host")?.into_owned();
         }
         if let Some(port) = port.filter(|port| !port.is_empty()) {
-            // What stands here may be the end of a password with a raw `@` or `/` in it.
+            // The text is not quoted in the error: it may be part of a password.
             self.port = port.parse().map_err(|_| {
                 invalid(
                     "what stands behind the host's colon is no port; `@`, `:` and `/` inside of \
@@ -224,7 +227,7 @@ fn decode<'a>(text: &'a str, what: &str) -> Result<Cow<'a, str>, Error> {
     })
 }
 
-/// The URL itself isn't shown: it holds the password.
+/// Creates a URL error. It omits the URL, which contains the password.
 fn invalid(why: &str) -> Error {
     Error::Options(format!("the database's URL can't be read: {why}"))
 }

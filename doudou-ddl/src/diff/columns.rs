@@ -1,18 +1,18 @@
-//! The columns of one table: what comes, goes, moves and changes.
+//! Compares the columns of one table.
 
-use super::loss::{self, Fate, Rows};
+use super::loss::{self, Effect, Rows};
 use super::table::Pair;
 use crate::model::{Check, Column, ColumnType, DefaultValue, Table, same_name};
 use crate::plan::{Allow, AtStake, Change, Risk, Sign};
 use crate::sql::{identifier, string};
 
-/// What becomes of a column that both sides have.
+/// The differences of a column that exists on both sides.
 pub(super) struct Difference {
     /// Each aspect that changes.
     pub(super) changes: Vec<Change>,
-    /// Whether its values are made anew: the column goes and comes back in the same statement.
-    pub(super) anew: bool,
-    /// Whether a foreign key on it can't stay while it changes.
+    /// Whether the column is dropped and added again in the same statement.
+    pub(super) recreated: bool,
+    /// Whether foreign keys on the column must be dropped during the change.
     pub(super) touches_keys: bool,
 }
 
@@ -22,10 +22,9 @@ pub(super) fn sequence(table: &Table, other: &Table) -> Vec<String> {
     shared.map(|column| column.name.to_lowercase()).collect()
 }
 
-/// The columns that have to move so that those of `found` come into the order of `wanted`: as few
-/// as possible.
-pub(super) fn moved(wanted: &Table, found: &Table) -> Vec<String> {
-    let (order, was) = (sequence(wanted, found), sequence(found, wanted));
+/// Returns the smallest set of columns to move so that `actual` has the order of `desired`.
+pub(super) fn moved(desired: &Table, actual: &Table) -> Vec<String> {
+    let (order, was) = (sequence(desired, actual), sequence(actual, desired));
     let places: Vec<usize> =
         order.iter().filter_map(|name| was.iter().position(|other| other == name)).collect();
     let stay = longest_increasing(&places);
@@ -33,9 +32,9 @@ pub(super) fn moved(wanted: &Table, found: &Table) -> Vec<String> {
     moves.map(|(_, name)| name).collect()
 }
 
-/// The places of a longest increasing subsequence.
+/// Returns the indices of a longest increasing subsequence.
 fn longest_increasing(values: &[usize]) -> Vec<usize> {
-    // `tails[n]` is the place of the least value that ends a run of n + 1.
+    // `tails[n]` is the index of the smallest value that ends a subsequence of length n + 1.
     let mut tails: Vec<usize> = Vec::new();
     let mut before: Vec<Option<usize>> = Vec::with_capacity(values.len());
     for (at, value) in values.iter().enumerate() {
@@ -56,81 +55,81 @@ fn longest_increasing(values: &[usize]) -> Vec<usize> {
     places
 }
 
-/// The check that MariaDB keeps behind the column.
+/// Returns the column-level check, which only MariaDB keeps.
 pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check> {
     let is_own =
         |check: &&Check| check.column.as_deref().is_some_and(|name| same_name(name, column));
     table.checks.iter().find(is_own)
 }
 
-/// How a column of the database differs from what is wanted.
-pub(super) fn difference(pair: &Pair<'_>, wanted: &Column, found: &Column) -> Difference {
-    let mut seen = Seen { pair, object: format!("column `{}`", wanted.name), changes: Vec::new() };
-    let c = identifier(pair.old_name(&found.name));
-    let (stored, was_stored) = (kind(wanted), kind(found));
+/// Compares the desired and the actual definition of a column.
+pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> Difference {
+    let mut collected = Changes { pair, object: format!("column `{}`", desired.name), changes: Vec::new() };
+    let c = identifier(pair.old_name(&actual.name));
+    let (stored, was_stored) = (kind(desired), kind(actual));
     let computed = was_stored.is_some() && stored.is_some();
 
     let (mut restored, mut replaced) = (false, false);
-    if wanted.ty != found.ty {
-        let fate = match computed {
-            true => Fate::Fits,
-            false => loss::of_type(found, wanted, &c, pair.server),
+    if desired.ty != actual.ty {
+        let effect = match computed {
+            true => Effect::Fits,
+            false => loss::of_type(actual, desired, &c, pair.server),
         };
-        // MariaDB lengthens no text on which a foreign key rests.
-        let held = pair.server.is_mariadb() && matches!(wanted.ty, ColumnType::Varchar(_));
-        restored = fate != Fate::Stays || held;
-        replaced = matches!(fate, Fate::Never(_));
-        seen.fate(format!("{} → {}", found.ty, wanted.ty), fate);
+        // MariaDB can't lengthen a VARCHAR that a foreign key uses.
+        let held = pair.server.is_mariadb() && matches!(desired.ty, ColumnType::Varchar(_));
+        restored = effect != Effect::Unchanged || held;
+        replaced = matches!(effect, Effect::Inconvertible(_));
+        collected.effect(format!("{} → {}", actual.ty, desired.ty), effect);
     }
-    let recoded = wanted.charset != found.charset;
-    // MariaDB keeps it in a text of this charset.
-    let was_json = found.ty == ColumnType::Json && wanted.charset.is_some();
-    if was_json && wanted.charset.as_deref() != Some("utf8mb4") {
-        let text = Column { charset: Some("utf8mb4".to_owned()), ..found.clone() };
-        let reason = format!("charset utf8mb4 → {}", or_none(&wanted.charset));
-        seen.fate(reason, loss::of_charset(&text, wanted, &c, pair.server));
+    let recoded = desired.charset != actual.charset;
+    // MariaDB stores JSON as utf8mb4 text.
+    let was_json = actual.ty == ColumnType::Json && desired.charset.is_some();
+    if was_json && desired.charset.as_deref() != Some("utf8mb4") {
+        let text = Column { charset: Some("utf8mb4".to_owned()), ..actual.clone() };
+        let reason = format!("charset utf8mb4 → {}", or_none(&desired.charset));
+        collected.effect(reason, loss::of_charset(&text, desired, &c, pair.server));
     }
-    if recoded && found.charset.is_some() && wanted.charset.is_some() {
-        let reason = format!("charset {} → {}", or_none(&found.charset), or_none(&wanted.charset));
-        let fate = match computed {
-            true => Fate::Fits,
-            false => loss::of_charset(found, wanted, &c, pair.server),
+    if recoded && actual.charset.is_some() && desired.charset.is_some() {
+        let reason = format!("charset {} → {}", or_none(&actual.charset), or_none(&desired.charset));
+        let effect = match computed {
+            true => Effect::Fits,
+            false => loss::of_charset(actual, desired, &c, pair.server),
         };
-        seen.fate(reason, fate);
+        collected.effect(reason, effect);
     }
-    let recollated = !recoded && wanted.collation != found.collation;
+    let recollated = !recoded && desired.collation != actual.collation;
     if recollated {
-        let (before, after) = (or_none(&found.collation), or_none(&wanted.collation));
-        seen.note(format!("collation {before} → {after}"), Risk::Rebuild);
+        let (before, after) = (or_none(&actual.collation), or_none(&desired.collation));
+        collected.note(format!("collation {before} → {after}"), Risk::Rebuild);
     }
-    if wanted.nullable != found.nullable {
-        seen.nullability(wanted, &c);
+    if desired.nullable != actual.nullable {
+        collected.nullability(desired, &c);
     }
-    if wanted.default != found.default {
-        let (before, after) = (show(found.default.as_ref()), show(wanted.default.as_ref()));
-        seen.note(format!("default {before} → {after}"), Risk::Safe);
+    if desired.default != actual.default {
+        let (before, after) = (show(actual.default.as_ref()), show(desired.default.as_ref()));
+        collected.note(format!("default {before} → {after}"), Risk::Safe);
     }
-    if wanted.on_update != found.on_update {
-        seen.switch("ON UPDATE CURRENT_TIMESTAMP", wanted.on_update.is_some());
+    if desired.on_update != actual.on_update {
+        collected.switch("ON UPDATE CURRENT_TIMESTAMP", desired.on_update.is_some());
     }
-    if wanted.auto_increment != found.auto_increment {
-        seen.switch("AUTO_INCREMENT", wanted.auto_increment);
+    if desired.auto_increment != actual.auto_increment {
+        collected.switch("AUTO_INCREMENT", desired.auto_increment);
     }
-    let anew = seen.generated(wanted, found, &c) || replaced;
-    if wanted.srid != found.srid {
-        seen.srid(wanted.srid, &c);
+    let recreated = collected.generated(desired, actual, &c) || replaced;
+    if desired.srid != actual.srid {
+        collected.srid(desired.srid, &c);
     }
-    if wanted.comment != found.comment {
-        seen.note(format!("comment {}", string(&wanted.comment)), Risk::Safe);
+    if desired.comment != actual.comment {
+        collected.note(format!("comment {}", string(&desired.comment)), Risk::Safe);
     }
-    if wanted.invisible != found.invisible {
-        seen.switch("INVISIBLE", wanted.invisible);
+    if desired.invisible != actual.invisible {
+        collected.switch("INVISIBLE", desired.invisible);
     }
-    seen.check(own_check(&pair.wanted, &wanted.name), own_check(&pair.found, &found.name));
-    let tightened = found.nullable && !wanted.nullable;
-    let counts = wanted.auto_increment != found.auto_increment;
-    let touches_keys = restored || recoded || recollated || anew || tightened || counts;
-    Difference { changes: seen.changes, anew, touches_keys }
+    collected.check(own_check(&pair.desired, &desired.name), own_check(&pair.actual, &actual.name));
+    let tightened = actual.nullable && !desired.nullable;
+    let counts = desired.auto_increment != actual.auto_increment;
+    let touches_keys = restored || recoded || recollated || recreated || tightened || counts;
+    Difference { changes: collected.changes, recreated, touches_keys }
 }
 
 fn kind(column: &Column) -> Option<bool> {
@@ -141,7 +140,7 @@ fn or_none(name: &Option<String>) -> &str {
     name.as_deref().unwrap_or("none")
 }
 
-/// A default as a person writes it.
+/// Formats a default for display.
 fn show(default: Option<&DefaultValue>) -> String {
     match default {
         None => "none".to_owned(),
@@ -157,14 +156,14 @@ fn show(default: Option<&DefaultValue>) -> String {
     }
 }
 
-/// The aspects of a column in which the two sides were seen to differ.
-struct Seen<'a> {
+/// Collects the changes of one column.
+struct Changes<'a> {
     pair: &'a Pair<'a>,
     object: String,
     changes: Vec<Change>,
 }
 
-impl Seen<'_> {
+impl Changes<'_> {
     fn push(&mut self, reason: String, risk: Risk, allow: Option<Allow>, rows: Option<Rows>) {
         let at_stake = rows.map(|rows| self.pair.count(&rows));
         let (object, sign) = (self.object.clone(), Sign::Change);
@@ -179,44 +178,44 @@ impl Seen<'_> {
         self.note(if on { what.to_owned() } else { format!("no {what}") }, Risk::Safe);
     }
 
-    fn fate(&mut self, reason: String, fate: Fate) {
-        match fate {
-            Fate::Stays => self.note(reason, Risk::Safe),
-            Fate::Fits => self.note(reason, Risk::Rebuild),
-            Fate::Fails(rows) => self.push(reason, Risk::MayFail, None, Some(rows)),
-            Fate::Loses(rows) | Fate::Never(rows) => {
+    fn effect(&mut self, reason: String, effect: Effect) {
+        match effect {
+            Effect::Unchanged => self.note(reason, Risk::Safe),
+            Effect::Fits => self.note(reason, Risk::Rebuild),
+            Effect::Fails(rows) => self.push(reason, Risk::MayFail, None, Some(rows)),
+            Effect::Loses(rows) | Effect::Inconvertible(rows) => {
                 self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
             }
         }
     }
 
-    fn nullability(&mut self, wanted: &Column, c: &str) {
-        if wanted.nullable {
+    fn nullability(&mut self, desired: &Column, c: &str) {
+        if desired.nullable {
             return self.note("NOT NULL → NULL".to_owned(), Risk::Rebuild);
         }
         let rows = Rows { condition: format!("{c} IS NULL"), what: "rows that are NULL".into() };
         let reason = "NULL → NOT NULL".to_owned();
-        // A value in place of NULL would refer to nothing.
-        let refers = self.pair.wanted.foreign_keys.iter().flat_map(|key| &key.columns);
-        let refers = refers.into_iter().any(|name| same_name(name, &wanted.name));
-        match wanted.generated.is_some() || refers {
+        // Replacing NULL in a foreign key column would create orphans.
+        let refers = self.pair.desired.foreign_keys.iter().flat_map(|key| &key.columns);
+        let refers = refers.into_iter().any(|name| same_name(name, &desired.name));
+        match desired.generated.is_some() || refers {
             true => self.push(reason, Risk::MayFail, None, Some(rows)),
             false => self.push(reason, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
         }
     }
 
-    fn srid(&mut self, wanted: Option<u32>, c: &str) {
-        let Some(srid) = wanted else {
+    fn srid(&mut self, desired: Option<u32>, c: &str) {
+        let Some(srid) = desired else {
             return self.note("no SRID".to_owned(), Risk::Rebuild);
         };
         let (condition, what) = (format!("ST_SRID({c}) <> {srid}"), "rows of another SRID".into());
-        self.fate(format!("SRID {srid}"), Fate::Fails(Rows { condition, what }));
+        self.effect(format!("SRID {srid}"), Effect::Fails(Rows { condition, what }));
     }
 
-    /// Whether the column has to be made anew.
-    fn generated(&mut self, wanted: &Column, found: &Column, c: &str) -> bool {
+    /// Compares the generation expressions. Returns whether the column must be recreated.
+    fn generated(&mut self, desired: &Column, actual: &Column, c: &str) -> bool {
         let word = |stored: bool| if stored { "STORED" } else { "VIRTUAL" };
-        match (&wanted.generated, &found.generated) {
+        match (&desired.generated, &actual.generated) {
             (None, None) => false,
             (Some(new), Some(old)) if new.stored != old.stored => {
                 self.note(format!("{} → {}", word(old.stored), word(new.stored)), Risk::Rebuild);
@@ -243,11 +242,11 @@ impl Seen<'_> {
         }
     }
 
-    fn check(&mut self, wanted: Option<&Check>, found: Option<&Check>) {
-        if wanted.map(|check| &check.expression) == found.map(|check| &check.expression) {
+    fn check(&mut self, desired: Option<&Check>, actual: Option<&Check>) {
+        if desired.map(|check| &check.expression) == actual.map(|check| &check.expression) {
             return;
         }
-        match wanted {
+        match desired {
             None => self.note("no CHECK".to_owned(), Risk::Safe),
             Some(check) => {
                 let rows = self.pair.violating(&check.expression);
@@ -257,15 +256,15 @@ impl Seen<'_> {
     }
 }
 
-/// A column that goes.
-pub(super) fn dropped(pair: &Pair<'_>, found: &Column) -> Change {
-    let object = format!("column `{}`", found.name);
-    let (sign, reason) = (Sign::Remove, found.ty.to_string());
-    if found.generated.is_some() {
+/// Describes dropping a column.
+pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
+    let object = format!("column `{}`", actual.name);
+    let (sign, reason) = (Sign::Remove, actual.ty.to_string());
+    if actual.generated.is_some() {
         let reason = format!("{reason}, computed");
         return Change { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None };
     }
-    let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&found.name)));
+    let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&actual.name)));
     let at_stake: AtStake = pair.count(&Rows { condition, what: "rows that hold a value".into() });
     let (risk, allow) = (Risk::LosesData, Some(Allow::Drop));
     Change { sign, object, reason, risk, allow, at_stake: Some(at_stake) }

@@ -6,20 +6,19 @@ use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, sam
 use crate::plan::{AtStake, Change, Risk, Sign};
 use crate::sql::{self, identifier};
 
-/// What becomes of the primary key and the indexes. `anew` are the columns that go and come back,
-/// and take their indexes with them.
-pub(super) fn indexes(pair: &Pair<'_>, anew: &[String]) -> Vec<Clause> {
+/// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
+pub(super) fn indexes(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
     let mut clauses = Vec::new();
-    // MySQL renames no column that the expression of an index names.
+    // MySQL can't rename a column that an index expression uses.
     let is_renamed = |part: &IndexPart| match &part.key {
         IndexKey::Column(_) => false,
         IndexKey::Expression(sql) => pair.names_renamed(sql),
     };
     let remade = |index: &Index| {
-        index.columns().any(|name| anew.iter().any(|other| same_name(other, name)))
+        index.columns().any(|name| recreated.iter().any(|other| same_name(other, name)))
             || index.parts.iter().any(is_renamed)
     };
-    let (new, old) = (&pair.wanted.primary_key, &pair.found.primary_key);
+    let (new, old) = (&pair.desired.primary_key, &pair.actual.primary_key);
     let same = match (new, old) {
         (Some(new), Some(old)) => same_index(new, old),
         (None, None) => true,
@@ -41,11 +40,11 @@ pub(super) fn indexes(pair: &Pair<'_>, anew: &[String]) -> Vec<Clause> {
         clauses.push(add(pair, key));
     }
 
-    let mut gone: Vec<&Index> = pair.found.indexes.iter().collect();
-    gone.retain(|index| pair.wanted.index(&index.name).is_none());
-    for new in &pair.wanted.indexes {
+    let mut gone: Vec<&Index> = pair.actual.indexes.iter().collect();
+    gone.retain(|index| pair.desired.index(&index.name).is_none());
+    for new in &pair.desired.indexes {
         let object = format!("index `{}`", new.name);
-        match pair.found.index(&new.name) {
+        match pair.actual.index(&new.name) {
             Some(old) if same_index(new, old) => {
                 if remade(new) {
                     clauses.push(drop(old));
@@ -92,7 +91,7 @@ pub(super) fn indexes(pair: &Pair<'_>, anew: &[String]) -> Vec<Clause> {
     clauses
 }
 
-/// Whether two indexes are the same, names and visibility aside.
+/// Whether two indexes are equal, ignoring name and visibility.
 fn same_index(one: &Index, other: &Index) -> bool {
     let same_part = |(a, b): (&IndexPart, &IndexPart)| {
         let same_key = match (&a.key, &b.key) {
@@ -115,19 +114,19 @@ fn drop(index: &Index) -> Clause {
 }
 
 fn add(pair: &Pair<'_>, index: &Index) -> Clause {
-    let said = match index.kind {
-        IndexKind::Primary => pair.said.primary_key.as_ref(),
-        _ => pair.said.index(&index.name),
+    let declared = match index.kind {
+        IndexKind::Primary => pair.declared.primary_key.as_ref(),
+        _ => pair.declared.index(&index.name),
     };
-    let sql = format!("ADD {}", sql::index(said.unwrap_or(index), pair.server));
+    let sql = format!("ADD {}", sql::index(declared.unwrap_or(index), pair.server));
     match index.kind {
         IndexKind::Fulltext => Clause::new(Group::AddFulltext, sql),
         _ => Clause::new(Group::AddIndex, sql),
     }
 }
 
-/// MySQL overlooks that a full-text index of the same columns gets another parser, unless the old
-/// one is gone already.
+/// Adds a changed index. MySQL ignores a new full-text parser unless the old index was dropped by
+/// an earlier statement.
 fn add_again(pair: &Pair<'_>, new: &Index, old: &Index) -> Clause {
     let clause = add(pair, new);
     match new.parser == old.parser {
@@ -148,7 +147,7 @@ fn visibility(pair: &Pair<'_>, index: &Index, object: String) -> Clause {
     Clause::new(Group::DropIndex, sql).quick().with(change)
 }
 
-/// An index as a person reads it: `unique (a, b)`.
+/// Formats an index for display: `unique (a, b)`.
 fn parts(index: &Index) -> String {
     let kind = match index.kind {
         IndexKind::Unique => "unique ",
@@ -190,10 +189,10 @@ fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
     let mut keys = Vec::with_capacity(index.parts.len());
     for part in &index.parts {
         let IndexKey::Column(name) = &part.key else { return None };
-        let old = pair.found.column(name)?;
+        let old = pair.actual.column(name)?;
         let c = identifier(pair.old_name(&old.name));
         let key = part.prefix.map_or_else(|| c.clone(), |length| format!("LEFT({c}, {length})"));
-        let new = pair.wanted.column(name)?;
+        let new = pair.desired.column(name)?;
         keys.push(match &new.collation {
             Some(collation) if new.charset == old.charset => format!("{key} COLLATE {collation}"),
             _ => key,
@@ -215,22 +214,21 @@ fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
     Some(AtStake { query, what: "rows that hold the value of another".to_owned(), rows: None })
 }
 
-/// What becomes of the checks of the table; those that MariaDB keeps behind a column are part of
-/// the column. `anew` are the columns that go and come back, and take their checks with them.
-pub(super) fn checks(pair: &Pair<'_>, anew: &[String]) -> Vec<Clause> {
+/// Compares the table-level checks. Checks on `recreated` columns are recreated too.
+pub(super) fn checks(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
     let of_table = |checks: &[Check]| -> Vec<Check> {
         checks.iter().filter(|check| check.column.is_none()).cloned().collect()
     };
-    let mut old = of_table(&pair.found.checks);
+    let mut old = of_table(&pair.actual.checks);
     let mut unmatched = Vec::new();
     let mut clauses = Vec::new();
-    for new in of_table(&pair.wanted.checks) {
+    for new in of_table(&pair.desired.checks) {
         let named = |check: &Check| match (&new.name, &check.name) {
             (Some(new), Some(old)) => same_name(new, old),
             _ => false,
         };
         match old.iter().position(named) {
-            Some(at) => clauses.extend(changed_check(pair, &new, &old.remove(at), anew)),
+            Some(at) => clauses.extend(changed_check(pair, &new, &old.remove(at), recreated)),
             None => unmatched.push(new),
         }
     }
@@ -238,7 +236,7 @@ pub(super) fn checks(pair: &Pair<'_>, anew: &[String]) -> Vec<Clause> {
         let twin =
             old.iter().position(|check| new.name.is_none() && check.expression == new.expression);
         match twin {
-            Some(at) => clauses.extend(changed_check(pair, &new, &old.remove(at), anew)),
+            Some(at) => clauses.extend(changed_check(pair, &new, &old.remove(at), recreated)),
             None => clauses.push(add_check(pair, &new).with(check_change(pair, Sign::Add, &new))),
         }
     }
@@ -253,14 +251,14 @@ fn object(check: &Check) -> String {
     check.name.as_ref().map_or_else(|| "check".to_owned(), |name| format!("check `{name}`"))
 }
 
-fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, anew: &[String]) -> Vec<Clause> {
+fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]) -> Vec<Clause> {
     if new.expression != old.expression {
         let mut clauses: Vec<_> = drop_check(pair, old).into_iter().collect();
         clauses.push(add_check(pair, new).with(check_change(pair, Sign::Change, new)));
         return clauses;
     }
-    // MySQL renames no column that a check names; the check goes and comes back.
-    let remade = anew.iter().any(|name| old.expression.contains(&identifier(name)));
+    // MySQL can't rename a column that a check uses, so the check is recreated.
+    let remade = recreated.iter().any(|name| old.expression.contains(&identifier(name)));
     if remade || !pair.server.is_mariadb() && pair.names_renamed(&new.expression) {
         let mut add = add_check(pair, &Check { enforced: new.enforced, ..old.clone() });
         if new.enforced != old.enforced {
@@ -291,7 +289,7 @@ fn add_check(pair: &Pair<'_>, check: &Check) -> Clause {
     Clause::new(Group::AddCheck, format!("ADD {}", sql::check(check, pair.server)))
 }
 
-/// Whether two foreign keys are the same, names aside.
+/// Whether two foreign keys are equal, ignoring their names.
 pub(super) fn same_foreign_key(one: &ForeignKey, other: &ForeignKey) -> bool {
     let same = |a: &[String], b: &[String]| {
         a.len() == b.len() && a.iter().zip(b).all(|(a, b)| same_name(a, b))
@@ -304,7 +302,7 @@ pub(super) fn same_foreign_key(one: &ForeignKey, other: &ForeignKey) -> bool {
         && one.on_update == other.on_update
 }
 
-/// A foreign key as a person reads it.
+/// Formats a foreign key for display.
 pub(super) fn describe(key: &ForeignKey) -> String {
     let mut text =
         format!("({}) → {} ({})", key.columns.join(", "), key.table, key.references.join(", "));
@@ -325,8 +323,8 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> O
     let mut known = Vec::with_capacity(key.columns.len());
     let mut missing = String::new();
     for (child, referred) in key.columns.iter().zip(&key.references) {
-        let child = identifier(pair.old_name(&pair.found.column(child)?.name));
-        let referred = identifier(parent.old_name(&parent.found.column(referred)?.name));
+        let child = identifier(pair.old_name(&pair.actual.column(child)?.name));
+        let referred = identifier(parent.old_name(&parent.actual.column(referred)?.name));
         joined.push(format!("c.{child} = p.{referred}"));
         known.push(format!("c.{child} IS NOT NULL"));
         missing = format!("p.{referred} IS NULL");

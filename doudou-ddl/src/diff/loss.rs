@@ -1,29 +1,29 @@
-//! What becomes of the values of a column when its type or its charset changes.
+//! Determines the effect of a type or charset change on the values of a column.
 
 use crate::model::{Column, ColumnType, Server, Size};
 use crate::sql::string;
 
-/// What a change does to values.
+/// The effect of a change on stored values.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum Effect {
     /// Every value stays as it is stored.
-    Stays,
+    Unchanged,
     /// Every value fits, and the table may have to be rebuilt.
     Fits,
-    /// The server refuses the change while such rows are there.
+    /// The server rejects the change if such rows exist.
     Fails(Rows),
-    /// Such rows lose something.
+    /// Such rows lose data.
     Loses(Rows),
-    /// No value becomes one of the new type: the column is made anew.
-    Never(Rows),
+    /// No value can be converted, so the column is recreated.
+    Inconvertible(Rows),
 }
 
 /// Some rows of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rows {
-    /// The condition that they meet, as SQL.
+    /// The SQL condition that selects the rows.
     pub(super) condition: String,
-    /// What they are.
+    /// A description of the rows.
     pub(super) what: String,
 }
 
@@ -31,17 +31,17 @@ fn rows(condition: String, what: impl Into<String>) -> Rows {
     Rows { condition, what: what.into() }
 }
 
-fn loses(condition: String, what: impl Into<String>) -> Fate {
-    Fate::Loses(rows(condition, what))
+fn loses(condition: String, what: impl Into<String>) -> Effect {
+    Effect::Loses(rows(condition, what))
 }
 
-/// Every value that there is.
-fn any_value(c: &str, what: impl Into<String>) -> Fate {
+/// Returns a loss that affects every non-NULL value.
+fn any_value(c: &str, what: impl Into<String>) -> Effect {
     loses(format!("{c} IS NOT NULL"), what)
 }
 
-/// Whether no value of one type becomes one of the other.
-fn are_apart(old: &ColumnType, new: &ColumnType) -> bool {
+/// Whether no value of `old` can be converted to `new`.
+fn are_inconvertible(old: &ColumnType, new: &ColumnType) -> bool {
     use ColumnType as T;
     let is_vector = |ty: &T| matches!(ty, T::Other(name) if name.starts_with("vector"));
     match (old, new) {
@@ -52,27 +52,27 @@ fn are_apart(old: &ColumnType, new: &ColumnType) -> bool {
     }
 }
 
-/// `Fits` when the condition holds, else what `or` says.
-fn fits_if(fits: bool, or: impl FnOnce() -> Fate) -> Fate {
-    if fits { Fate::Fits } else { or() }
+/// Returns `Fits` if `fits` is true, otherwise the result of `or`.
+fn fits_if(fits: bool, or: impl FnOnce() -> Effect) -> Effect {
+    if fits { Effect::Fits } else { or() }
 }
 
-/// What becomes of the values of a column, written `c` in SQL, when its type changes.
-pub(super) fn of_type(from: &Column, to: &Column, c: &str, server: &Server) -> Fate {
+/// Returns the effect of a type change. `c` is the quoted column name.
+pub(super) fn of_type(from: &Column, to: &Column, c: &str, server: &Server) -> Effect {
     use ColumnType as T;
     let (old, new) = (&from.ty, &to.ty);
     if old == new {
-        return Fate::Stays;
+        return Effect::Unchanged;
     }
-    if are_apart(old, new) {
-        return Fate::Never(rows(format!("{c} IS NOT NULL"), "rows that hold a value"));
+    if are_inconvertible(old, new) {
+        return Effect::Inconvertible(rows(format!("{c} IS NOT NULL"), "rows that hold a value"));
     }
     match (old, new) {
         (T::Enum(before), T::Enum(after)) => of_members(before, after, c, false),
         (T::Set(before), T::Set(after)) => of_members(before, after, c, true),
         (T::Json, _) if is_text(new) => of_text(u64::from(u32::MAX), to, c, server),
         (_, T::Json) if is_text(old) => {
-            Fate::Fails(rows(format!("NOT JSON_VALID({c})"), "rows that hold no JSON"))
+            Effect::Fails(rows(format!("NOT JSON_VALID({c})"), "rows that hold no JSON"))
         }
         (T::Enum(members) | T::Set(members), _) if is_text(new) => {
             of_text(longest(old, members), to, c, server)
@@ -83,9 +83,9 @@ pub(super) fn of_type(from: &Column, to: &Column, c: &str, server: &Server) -> F
         _ if is_text(old) && is_text(new) => {
             let trims = matches!(new, T::Char(_)) && !matches!(old, T::Char(_));
             match of_text(characters(old), to, c, server) {
-                Fate::Fits if trims => loses(format!("{c} LIKE '% '"), "rows that end in a space"),
-                Fate::Fits if grows_in_place(from, to, server) => Fate::Stays,
-                fate => fate,
+                Effect::Fits if trims => loses(format!("{c} LIKE '% '"), "rows that end in a space"),
+                Effect::Fits if grows_in_place(from, to, server) => Effect::Unchanged,
+                effect => effect,
             }
         }
         _ if is_binary(old) && is_binary(new) => of_bytes(old, new, c),
@@ -104,13 +104,13 @@ pub(super) fn of_type(from: &Column, to: &Column, c: &str, server: &Server) -> F
     }
 }
 
-/// What becomes of the values of a column when its charset changes.
-pub(super) fn of_charset(from: &Column, to: &Column, c: &str, server: &Server) -> Fate {
+/// Returns the effect of a charset change.
+pub(super) fn of_charset(from: &Column, to: &Column, c: &str, server: &Server) -> Effect {
     let (Some(old), Some(new)) = (from.charset.as_deref(), to.charset.as_deref()) else {
-        return Fate::Stays;
+        return Effect::Unchanged;
     };
     if old == new {
-        return Fate::Stays;
+        return Effect::Unchanged;
     }
     let wide = |name: &str| matches!(name, "utf8mb4" | "utf8mb3" | "utf8");
     let holds_all = old == "ascii"
@@ -124,9 +124,9 @@ pub(super) fn of_charset(from: &Column, to: &Column, c: &str, server: &Server) -
     match &to.ty {
         ColumnType::Text(size) if width(to, server) > width(from, server) => {
             let (max, bytes) = (size.max_bytes(), format!("LENGTH(CONVERT({c} USING {new}))"));
-            Fate::Fails(rows(format!("{bytes} > {max}"), format!("rows longer than {max} bytes")))
+            Effect::Fails(rows(format!("{bytes} > {max}"), format!("rows longer than {max} bytes")))
         }
-        _ => Fate::Fits,
+        _ => Effect::Fits,
     }
 }
 
@@ -148,7 +148,7 @@ fn is_time(ty: &ColumnType) -> bool {
     matches!(ty, T::Date | T::Time(_) | T::DateTime(_) | T::Timestamp(_))
 }
 
-/// The most characters of a text.
+/// Returns the maximum length of a text type, in characters.
 fn characters(ty: &ColumnType) -> u64 {
     match ty {
         ColumnType::Char(n) | ColumnType::Varchar(n) => u64::from(*n),
@@ -157,7 +157,7 @@ fn characters(ty: &ColumnType) -> u64 {
     }
 }
 
-/// The most bytes of a binary type.
+/// Returns the maximum length of a binary type, in bytes.
 fn capacity(ty: &ColumnType) -> u64 {
     match ty {
         ColumnType::Binary(n) | ColumnType::Varbinary(n) => u64::from(*n),
@@ -166,22 +166,22 @@ fn capacity(ty: &ColumnType) -> u64 {
     }
 }
 
-/// The most bytes of a character of the column.
+/// Returns the maximum bytes per character of the column's charset.
 fn width(column: &Column, server: &Server) -> u64 {
     let known = column.charset.as_ref().and_then(|charset| server.charsets.widths.get(charset));
     known.map_or(4, |width| u64::from(*width))
 }
 
-fn longer_than(c: &str, bytes: u64) -> Fate {
+fn longer_than(c: &str, bytes: u64) -> Effect {
     loses(format!("LENGTH({c}) > {bytes}"), format!("rows longer than {bytes} bytes"))
 }
 
-fn longer_than_characters(c: &str, n: u64) -> Fate {
+fn longer_than_characters(c: &str, n: u64) -> Effect {
     loses(format!("CHAR_LENGTH({c}) > {n}"), format!("rows longer than {n} characters"))
 }
 
-/// A text of at most so many characters becomes another.
-fn of_text(most: u64, to: &Column, c: &str, server: &Server) -> Fate {
+/// Returns the effect of storing text of up to `most` characters in `to`.
+fn of_text(most: u64, to: &Column, c: &str, server: &Server) -> Effect {
     match &to.ty {
         ColumnType::Text(size) => {
             let max = size.max_bytes();
@@ -195,7 +195,7 @@ fn of_text(most: u64, to: &Column, c: &str, server: &Server) -> Fate {
     }
 }
 
-/// Whether a `VARCHAR` grows without its length taking a second byte.
+/// Whether a `VARCHAR` grows without needing a second length byte.
 fn grows_in_place(from: &Column, to: &Column, server: &Server) -> bool {
     let (ColumnType::Varchar(old), ColumnType::Varchar(new)) = (&from.ty, &to.ty) else {
         return false;
@@ -204,7 +204,7 @@ fn grows_in_place(from: &Column, to: &Column, server: &Server) -> bool {
     old <= new && (server.is_mariadb() || long(old) == long(new))
 }
 
-fn of_bytes(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
+fn of_bytes(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
     match (old, new) {
         (ColumnType::Binary(_), _) => {
             any_value(c, "rows whose padding with zero bytes becomes part of the value")
@@ -220,7 +220,7 @@ fn list(members: &[String]) -> String {
     members.iter().map(|member| string(member)).collect::<Vec<_>>().join(", ")
 }
 
-/// The most characters of an enum or a set.
+/// Returns the length of the longest enum or set value, in characters.
 fn longest(ty: &ColumnType, members: &[String]) -> u64 {
     let lengths = members.iter().map(|member| member.chars().count() as u64);
     match ty {
@@ -229,9 +229,9 @@ fn longest(ty: &ColumnType, members: &[String]) -> u64 {
     }
 }
 
-fn of_members(before: &[String], after: &[String], c: &str, set: bool) -> Fate {
+fn of_members(before: &[String], after: &[String], c: &str, set: bool) -> Effect {
     if after.starts_with(before) {
-        return Fate::Stays;
+        return Effect::Unchanged;
     }
     let gone: Vec<_> = before.iter().filter(|member| !after.contains(member)).cloned().collect();
     if gone.is_empty() {
@@ -249,7 +249,7 @@ fn of_members(before: &[String], after: &[String], c: &str, set: bool) -> Fate {
     loses(condition, format!("rows that hold {}", list(&gone)))
 }
 
-/// The digits behind the second.
+/// Returns the fractional seconds precision.
 fn fraction(ty: &ColumnType) -> u8 {
     match ty {
         ColumnType::Time(n) | ColumnType::DateTime(n) | ColumnType::Timestamp(n) => *n,
@@ -257,10 +257,10 @@ fn fraction(ty: &ColumnType) -> u8 {
     }
 }
 
-fn of_time(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
+fn of_time(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
     use ColumnType as T;
     match (old, new) {
-        (T::Date, T::DateTime(_)) => Fate::Fits,
+        (T::Date, T::DateTime(_)) => Effect::Fits,
         (T::Time(_), T::Time(_))
         | (T::DateTime(_), T::DateTime(_))
         | (T::Timestamp(_), T::Timestamp(_)) => {
@@ -281,7 +281,7 @@ fn of_time(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
     }
 }
 
-/// The least and the greatest whole number that a type holds.
+/// Returns the smallest and largest integer that a type can store.
 fn whole_range(ty: &ColumnType) -> Option<(i128, i128)> {
     match ty {
         ColumnType::Integer { kind, unsigned, .. } => Some(kind.range(*unsigned)),
@@ -303,20 +303,20 @@ fn outside(c: &str, (least, most): (i128, i128)) -> Rows {
     rows(format!("{c} < {least} OR {c} > {most}"), format!("rows outside of {least} to {most}"))
 }
 
-fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
+fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
     use ColumnType as T;
     let other = || any_value(c, "rows that hold a value");
     match (old, new) {
         (T::Integer { kind: a, unsigned: u, .. }, T::Integer { kind: b, unsigned: v, .. })
             if a == b && u == v =>
         {
-            Fate::Stays
+            Effect::Unchanged
         }
         (_, T::Float { double, digits: None, unsigned, .. }) => match (old, whole_range(old)) {
             (T::Integer { .. } | T::Bit(_) | T::Year, Some(range)) => {
                 let most = 1_i128 << if *double { 53 } else { 24 };
                 let exact = (if *unsigned { 0 } else { -most }, most);
-                fits_if(within(range, exact), || Fate::Loses(outside(c, exact)))
+                fits_if(within(range, exact), || Effect::Loses(outside(c, exact)))
             }
             (T::Float { double: before, unsigned: bare, .. }, _) => {
                 fits_if((*double || !before) && (!unsigned || *bare), other)
@@ -333,9 +333,9 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
                 return other();
             };
             if before <= *scale && within(had, has) {
-                return Fate::Fits;
+                return Effect::Fits;
             }
-            // `most` is a whole number: what is above it by a fraction still fits.
+            // The range covers integers; a value that exceeds it by a fraction still fits.
             let (least, most) = (if has.0 == 0 { 0 } else { has.0 - 1 }, has.1 + 1);
             let bound = if has.0 == 0 { "<" } else { "<=" };
             let condition =
@@ -355,7 +355,7 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
         ) if !matches!(old, T::Bit(_)) => fits_if(display_width(old) <= u64::from(*n), || {
             loses(format!("CHAR_LENGTH({c}) > {n}"), format!("rows longer than {n} characters"))
         }),
-        (T::Integer { .. } | T::Decimal { .. } | T::Year, T::Text(_)) => Fate::Fits,
+        (T::Integer { .. } | T::Decimal { .. } | T::Year, T::Text(_)) => Effect::Fits,
         (T::Integer { .. } | T::Bit(_) | T::Decimal { .. }, T::Year) => {
             let outside = format!("{c} < 1901 OR {c} > 2155 OR ROUND({c}) <> {c}");
             let condition = format!("{c} <> 0 AND ({outside})");
@@ -369,23 +369,23 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Fate {
                 longer_than_characters(c, characters(new))
             })
         }
-        (T::Geometry(_), T::Geometry(any)) if any == "geometry" => Fate::Fits,
+        (T::Geometry(_), T::Geometry(any)) if any == "geometry" => Effect::Fits,
         (T::Geometry(_), T::Geometry(kind)) => {
             let kinds = match &**kind {
                 "geometrycollection" => "'GEOMETRYCOLLECTION', 'GEOMCOLLECTION'".to_owned(),
                 kind => string(&kind.to_uppercase()),
             };
             let condition = format!("ST_GeometryType({c}) NOT IN ({kinds})");
-            Fate::Fails(rows(condition, format!("rows that hold no {kind}")))
+            Effect::Fails(rows(condition, format!("rows that hold no {kind}")))
         }
         _ => match (whole_range(old), whole_range(new)) {
-            (Some(had), Some(has)) => fits_if(within(had, has), || Fate::Loses(outside(c, has))),
+            (Some(had), Some(has)) => fits_if(within(had, has), || Effect::Loses(outside(c, has))),
             _ => other(),
         },
     }
 }
 
-/// How many characters the values of a number take.
+/// Returns the maximum length of a numeric type's values as text.
 fn display_width(ty: &ColumnType) -> u64 {
     let digits = match (ty, whole_range(ty)) {
         (ColumnType::Decimal { precision, .. }, _) => u64::from(*precision) + 2,

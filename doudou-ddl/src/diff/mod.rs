@@ -1,5 +1,7 @@
-//! From what is wanted and what is there to a [`Plan`]: which tables belong together, in what
-//! order they are brought about, and which foreign keys have to step aside meanwhile.
+//! Compares two schemas and produces a [`Plan`].
+//!
+//! A table is *declared* as its struct spells it, *desired* in canonical form, and *actual* as it
+//! exists in the database.
 
 mod columns;
 mod keys;
@@ -15,35 +17,35 @@ use crate::model::{Schema, Server, Table};
 use crate::normalise::{canonical, unsupported};
 use crate::plan::Plan;
 
-/// What is compared, and how.
+/// Options for comparing schemas.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct Options {
-    /// The tables whose names begin so are ours. Empty: all of the database are.
+    /// The name prefix of the managed tables. Empty means all tables.
     pub prefix: String,
-    /// Whether the order of columns doesn't matter.
+    /// Whether to ignore the order of columns.
     pub ignore_order: bool,
-    /// Whether tables of ours that no struct declares are dropped.
+    /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
 }
 
-/// Why no plan can be made.
+/// A problem that prevents planning.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("table `{table}`: {message}")]
 pub struct Conflict {
     /// The table.
     pub table: String,
-    /// What is wrong, and what to do about it.
+    /// The problem and a suggested fix.
     pub message: String,
 }
 
-/// The plan that makes a database what the structs declare.
+/// Returns the plan that turns `actual` into `desired`.
 ///
-/// The plan of two schemas that mean the same to the server is empty. Rows aren't looked at: what
-/// they could stand against has a query with it ([`AtStake`](crate::AtStake)).
+/// The plan is empty if the schemas are equivalent on this server. No rows are read: a change that
+/// depends on rows carries a query that counts them ([`AtStake`](crate::AtStake)).
 ///
 /// # Errors
-/// Every reason why there can be none.
+/// Returns all conflicts that prevent planning.
 pub fn diff(
     desired: &Schema,
     actual: &Schema,
@@ -53,8 +55,8 @@ pub fn diff(
     diff_understood(desired, &[], actual, server, options)
 }
 
-/// As [`diff`], where the server has told how it understands some of the desired tables: they are
-/// compared as it says, and written as the structs say.
+/// Like [`diff`], but compares the tables in `understood` (desired tables in the server's own
+/// spelling) in place of their declarations. Statements still use the declared spelling.
 ///
 /// # Errors
 /// As [`diff`].
@@ -66,26 +68,26 @@ pub fn diff_understood(
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
     let mut conflicts = conflicts(desired, actual, server);
-    let means = |said: &Table| {
-        let told = understood.iter().find(|table| table.name == said.name);
-        let mut table = canonical(told.unwrap_or(said), server);
+    let means = |declared: &Table| {
+        let told = understood.iter().find(|table| table.name == declared.name);
+        let mut table = canonical(told.unwrap_or(declared), server);
         if told.is_some() {
-            keep_renames(&mut table, said);
+            keep_renames(&mut table, declared);
         }
         table
     };
-    let wanted: Vec<Table> = desired.tables.iter().map(means).collect();
-    let found: Vec<Table> = actual.tables.iter().map(|table| canonical(table, server)).collect();
-    let plan = order::plan(&desired.tables, wanted, &found, server, options, &mut conflicts);
+    let desired: Vec<Table> = desired.tables.iter().map(means).collect();
+    let actual: Vec<Table> = actual.tables.iter().map(|table| canonical(table, server)).collect();
+    let plan = order::plan(&desired.tables, desired, &actual, server, options, &mut conflicts);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
 }
 
-/// A server knows no former names.
-fn keep_renames(table: &mut Table, said: &Table) {
-    table.renamed_from.clone_from(&said.renamed_from);
+/// Restores the `rename_from` names, which a table read from the server lacks.
+fn keep_renames(table: &mut Table, declared: &Table) {
+    table.renamed_from.clone_from(&declared.renamed_from);
     for column in &mut table.columns {
-        let said = said.column(&column.name).and_then(|column| column.renamed_from.clone());
-        column.renamed_from = said;
+        let declared = declared.column(&column.name).and_then(|column| column.renamed_from.clone());
+        column.renamed_from = declared;
     }
 }
 

@@ -1,5 +1,5 @@
-//! The order of a plan: tables that are referred to come first, foreign keys step aside while what
-//! they rest on changes, and what goes goes last.
+//! Orders the statements of a plan: referenced tables first, dropped tables last. Foreign keys are
+//! dropped temporarily while their columns change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,117 +11,117 @@ use crate::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::plan::{Allow, AtStake, Change, Kept, Plan, Risk, Sign, Statement};
 use crate::sql::{self, identifier};
 
-/// What becomes of a table.
-enum Fate<'a> {
-    /// It is made.
+/// The planned work for one declared table.
+enum TablePlan<'a> {
+    /// A table to create, in declared and canonical form.
     New(&'a Table, Box<Table>),
-    /// It is there, and may change.
-    There(Box<Pair<'a>>, Delta),
+    /// An existing table and its changes.
+    Existing(Box<Pair<'a>>, Delta),
 }
 
-impl Fate<'_> {
-    fn wanted(&self) -> &Table {
+impl TablePlan<'_> {
+    fn desired(&self) -> &Table {
         match self {
-            Self::New(_, wanted) => wanted,
-            Self::There(pair, _) => &pair.wanted,
+            Self::New(_, desired) => desired,
+            Self::Existing(pair, _) => &pair.desired,
         }
     }
 }
 
-/// What becomes of the foreign keys of a table.
+/// The foreign key changes of a table, by phase.
 #[derive(Default)]
 struct KeyMoves {
-    /// They go before anything else changes.
+    /// Dropped before any other change.
     early: Vec<Clause>,
-    /// They go with the other changes of their table.
+    /// Dropped together with the table's other changes.
     inline: Vec<Clause>,
-    /// They come with their table, or once it is made.
+    /// Added with the table, or as soon as the referenced table is ready.
     add: Vec<(ForeignKey, Option<Change>)>,
-    /// They come after everything else has changed.
+    /// Added after all other changes.
     late: Vec<Clause>,
 }
 
 pub(super) fn plan(
-    said: &[Table],
-    wanted: Vec<Table>,
-    found: &[Table],
+    declared: &[Table],
+    desired: Vec<Table>,
+    actual: &[Table],
     server: &Server,
     options: &Options,
     conflicts: &mut Vec<Conflict>,
 ) -> Plan {
     let mut plan = Plan::default();
-    let renamed = renames::of_tables(&wanted, found);
+    let renamed = renames::of_tables(&desired, actual);
     plan.statements.extend(renamed.iter().map(rename_table));
-    let mut found = under_new_names(found, &renamed, server);
+    let mut actual = under_new_names(actual, &renamed, server);
 
-    let mut fates = Vec::with_capacity(wanted.len());
-    for (said, wanted) in said.iter().zip(wanted) {
-        let Some((now, before)) = found.remove(&wanted.name) else {
-            fates.push(Fate::New(said, Box::new(wanted)));
+    let mut tables = Vec::with_capacity(desired.len());
+    for (declared, desired) in declared.iter().zip(desired) {
+        let Some((current, original)) = actual.remove(&desired.name) else {
+            tables.push(TablePlan::New(declared, Box::new(desired)));
             continue;
         };
-        match renames::of_columns(&wanted, &now) {
+        match renames::of_columns(&desired, &current) {
             Err(conflict) => conflicts.push(conflict),
             Ok((renames, done)) => {
-                let table = wanted.name.clone();
+                let table = desired.name.clone();
                 plan.kept.extend(done.map(|reason| Kept { table, reason }));
-                let found = renames::renamed(now, &renames);
-                let pair = Pair { said, wanted, found, before, renames, server };
+                let actual = renames::renamed(current, &renames);
+                let pair = Pair { declared, desired, actual, original, renames, server };
                 let delta = table::delta(&pair, options.ignore_order);
-                fates.push(Fate::There(Box::new(pair), delta));
+                tables.push(TablePlan::Existing(Box::new(pair), delta));
             }
         }
     }
-    follow_column_renames(&mut fates);
+    follow_column_renames(&mut tables);
 
-    // What is left is no struct's.
-    let outside: Vec<&Table> = found.values().map(|(now, _)| now).collect();
+    // The remaining tables have no struct.
+    let outside: Vec<&Table> = actual.values().map(|(current, _)| current).collect();
     let mut dropped = Vec::new();
-    for now in outside.iter().filter(|now| now.name.starts_with(&options.prefix)) {
+    for current in outside.iter().filter(|current| current.name.starts_with(&options.prefix)) {
         if options.prune {
-            dropped.push(*now);
+            dropped.push(*current);
         } else {
             let reason = "no struct declares it; `--prune` would drop it".to_owned();
-            plan.kept.push(Kept { table: now.name.clone(), reason });
+            plan.kept.push(Kept { table: current.name.clone(), reason });
         }
     }
-    conflicts.extend(refused_by_others(&fates, &outside, &dropped));
-    let said: BTreeMap<&str, &Table> = said.iter().map(|table| (&*table.name, table)).collect();
-    let mut moves = key_moves(&fates, &said);
+    conflicts.extend(external_conflicts(&tables, &outside, &dropped));
+    let declared: BTreeMap<&str, &Table> = declared.iter().map(|table| (&*table.name, table)).collect();
+    let mut moves = key_moves(&tables, &declared);
 
-    for fate in &fates {
-        if let Fate::There(pair, delta) = fate
+    for entry in &tables {
+        if let TablePlan::Existing(pair, delta) = entry
             && !delta.clauses.is_empty()
         {
-            let name = &pair.wanted.name;
-            plan.statements.extend(dropped.iter().filter_map(|gone| forget(gone, name)));
+            let name = &pair.desired.name;
+            plan.statements.extend(dropped.iter().filter_map(|gone| drop_keys_to(gone, name)));
         }
     }
-    for fate in &fates {
-        let name = &fate.wanted().name;
+    for entry in &tables {
+        let name = &entry.desired().name;
         let early = moves.get_mut(name).map(|moves| std::mem::take(&mut moves.early));
         plan.statements.extend(table::alter(name, early.unwrap_or_default()));
     }
     let mut late = Vec::new();
     let mut done: BTreeSet<String> = BTreeSet::new();
-    for at in parents_first(&fates) {
-        let fate = &fates[at];
-        let name = fate.wanted().name.clone();
+    for at in parents_first(&tables) {
+        let entry = &tables[at];
+        let name = entry.desired().name.clone();
         done.insert(name.clone());
         let mut moves = moves.remove(&name).unwrap_or_default();
         let is_ready = |key: &ForeignKey| {
-            let known = done.contains(&key.table) || found.contains_key(&key.table);
-            key.database.is_some() || known && !waits_for_its_table(fate, key)
+            let known = done.contains(&key.table) || actual.contains_key(&key.table);
+            key.database.is_some() || known && !waits_for_its_table(entry, key)
         };
         let (ready, waiting): (Vec<_>, Vec<_>) =
             moves.add.into_iter().partition(|(key, _)| is_ready(key));
         moves.late.extend(waiting.into_iter().map(|(key, change)| add_key(&key, change)));
-        match fate {
-            Fate::New(said, _) => {
+        match entry {
+            TablePlan::New(declared, _) => {
                 let keys: Vec<ForeignKey> = ready.into_iter().map(|(key, _)| key).collect();
-                plan.statements.push(create(said, keys, server));
+                plan.statements.push(create(declared, keys, server));
             }
-            Fate::There(pair, delta) => {
+            TablePlan::Existing(pair, delta) => {
                 let mut clauses = delta.clauses.clone();
                 clauses.extend(moves.inline);
                 clauses.extend(ready.into_iter().map(|(key, change)| add_key(&key, change)));
@@ -129,7 +129,7 @@ pub(super) fn plan(
                 plan.statements.extend(delta.after.iter().cloned());
                 let kept = delta.kept.clone();
                 plan.kept
-                    .extend(kept.map(|reason| Kept { table: pair.wanted.name.clone(), reason }));
+                    .extend(kept.map(|reason| Kept { table: pair.desired.name.clone(), reason }));
             }
         }
         late.extend(table::alter(&name, moves.late));
@@ -139,18 +139,18 @@ pub(super) fn plan(
     plan
 }
 
-/// Whether a foreign key rests on what its own table gets in this plan: MySQL 9 doesn't survive one
-/// that refers to a column by its new name in the statement that renames it, and MariaDB wants to
-/// see the key that a table refers to in itself.
-fn waits_for_its_table(fate: &Fate<'_>, key: &ForeignKey) -> bool {
-    let Fate::There(pair, delta) = fate else { return false };
-    let itself = key.table == pair.wanted.name && key.database.is_none();
+/// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the
+/// same statement renames one of its columns. MariaDB needs the index of a self-reference to exist
+/// already.
+fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
+    let TablePlan::Existing(pair, delta) = entry else { return false };
+    let itself = key.table == pair.desired.name && key.database.is_none();
     let is_renamed = |name: &String| pair.renames.iter().any(|rename| same_name(&rename.to, name));
     if key.columns.iter().any(is_renamed) || itself && key.references.iter().any(is_renamed) {
         return true;
     }
-    let other_engine = pair.wanted.options.engine != pair.found.options.engine;
-    let mut indexes = pair.found.primary_key.iter().chain(&pair.found.indexes);
+    let other_engine = pair.desired.options.engine != pair.actual.options.engine;
+    let mut indexes = pair.actual.primary_key.iter().chain(&pair.actual.indexes);
     let leads = |index: &Index| {
         let mut columns = index.columns();
         key.references.iter().all(|name| columns.next().is_some_and(|it| same_name(it, name)))
@@ -160,9 +160,9 @@ fn waits_for_its_table(fate: &Fate<'_>, key: &ForeignKey) -> bool {
     itself && pair.server.is_mariadb() && is_new
 }
 
-/// Each table under the name that it is to have, with what it is now.
+/// Maps each table's new name to its renamed and its original definition.
 fn under_new_names<'a>(
-    found: &'a [Table],
+    actual: &'a [Table],
     renamed: &[Rename],
     server: &Server,
 ) -> BTreeMap<String, (Table, &'a Table)> {
@@ -171,44 +171,44 @@ fn under_new_names<'a>(
         rename.map_or_else(|| name.to_owned(), |rename| rename.to.clone())
     };
     let renamed = |table: &'a Table| {
-        let mut now = table.clone();
-        now.name = new_name(&table.name);
-        // What the servers named after the table follows it.
+        let mut current = table.clone();
+        current.name = new_name(&table.name);
+        // Server-generated constraint names follow the table name.
         let follow = |name: &mut String, kind: &str| {
             if let Some(number) = name.strip_prefix(&format!("{}{kind}", table.name)) {
                 *name = format!("{}{kind}{number}", new_name(&table.name));
             }
         };
-        now.foreign_keys.iter_mut().for_each(|key| follow(&mut key.name, "_ibfk_"));
+        current.foreign_keys.iter_mut().for_each(|key| follow(&mut key.name, "_ibfk_"));
         if !server.is_mariadb() {
-            now.checks
+            current.checks
                 .iter_mut()
                 .filter_map(|it| it.name.as_mut())
                 .for_each(|it| follow(it, "_chk_"));
         }
-        for key in now.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
+        for key in current.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
             key.table = new_name(&key.table);
         }
-        (now.name.clone(), (now, table))
+        (current.name.clone(), (current, table))
     };
-    found.iter().map(renamed).collect()
+    actual.iter().map(renamed).collect()
 }
 
-/// A foreign key follows the columns of the table that it refers to.
-fn follow_column_renames(fates: &mut [Fate<'_>]) {
-    let renames: BTreeMap<String, Vec<Rename>> = fates
+/// Applies column renames to the foreign keys that reference those columns.
+fn follow_column_renames(tables: &mut [TablePlan<'_>]) {
+    let renames: BTreeMap<String, Vec<Rename>> = tables
         .iter()
-        .filter_map(|fate| match fate {
-            Fate::There(pair, _) if !pair.renames.is_empty() => {
-                Some((pair.wanted.name.clone(), pair.renames.clone()))
+        .filter_map(|entry| match entry {
+            TablePlan::Existing(pair, _) if !pair.renames.is_empty() => {
+                Some((pair.desired.name.clone(), pair.renames.clone()))
             }
             _ => None,
         })
         .collect();
-    for fate in fates {
-        let Fate::There(pair, _) = fate else { continue };
-        let own = pair.wanted.name.clone();
-        for key in pair.found.foreign_keys.iter_mut().filter(|key| key.table != own) {
+    for entry in tables {
+        let TablePlan::Existing(pair, _) = entry else { continue };
+        let own = pair.desired.name.clone();
+        for key in pair.actual.foreign_keys.iter_mut().filter(|key| key.table != own) {
             let Some(renames) = renames.get(&key.table) else { continue };
             for column in &mut key.references {
                 if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, column))
@@ -234,8 +234,8 @@ fn rename_table(rename: &Rename) -> Statement {
     }
 }
 
-fn create(said: &Table, keys: Vec<ForeignKey>, server: &Server) -> Statement {
-    let mut table = said.clone();
+fn create(declared: &Table, keys: Vec<ForeignKey>, server: &Server) -> Statement {
+    let mut table = declared.clone();
     table.foreign_keys = keys;
     let sql = sql::create_table(&table, true, server);
     let reason = format!(
@@ -262,12 +262,12 @@ fn count(number: usize, noun: &str) -> String {
     }
 }
 
-/// The columns of each table on which no foreign key may rest while they change.
-fn touched<'a>(fates: &'a [Fate<'_>]) -> BTreeSet<(&'a str, String)> {
+/// Returns the (table, column) pairs whose foreign keys must be dropped during the change.
+fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, String)> {
     let mut touched = BTreeSet::new();
-    for fate in fates {
-        if let Fate::There(pair, delta) = fate {
-            let name = &*pair.wanted.name;
+    for entry in tables {
+        if let TablePlan::Existing(pair, delta) = entry {
+            let name = &*pair.desired.name;
             touched.extend(delta.touched.iter().map(|column| (name, column.clone())));
             if !renames_alone(pair, delta) {
                 let renamed = pair.renames.iter().map(|rename| (name, rename.to.to_lowercase()));
@@ -278,77 +278,77 @@ fn touched<'a>(fates: &'a [Fate<'_>]) -> BTreeSet<(&'a str, String)> {
     touched
 }
 
-/// Whether columns get names that none of them had, and nothing else changes: only then a server
-/// renames columns of foreign keys.
+/// Whether the only changes are renames to unused names. Only then can the server rename foreign
+/// key columns.
 fn renames_alone(pair: &Pair<'_>, delta: &Delta) -> bool {
     let trade = |rename: &Rename| pair.renames.iter().any(|it| same_name(&it.from, &rename.to));
-    let keys = &pair.wanted.foreign_keys;
-    // MySQL copies a table with checks for it.
-    let copies = !pair.server.is_mariadb() && !pair.found.checks.is_empty();
+    let keys = &pair.desired.foreign_keys;
+    // MySQL copies a table that has checks in order to rename a column.
+    let copies = !pair.server.is_mariadb() && !pair.actual.checks.is_empty();
     !copies
         && delta.clauses.len() <= pair.renames.len()
         && !pair.renames.iter().any(trade)
-        && keys.iter().all(|key| pair.found.foreign_key(&key.name).is_some())
+        && keys.iter().all(|key| pair.actual.foreign_key(&key.name).is_some())
 }
 
-/// Whether a foreign key of `table` rests on a column that is touched.
-fn rests_on(touched: &BTreeSet<(&str, String)>, table: &str, key: &ForeignKey) -> bool {
+/// Whether a foreign key of `table` uses a column in `touched`.
+fn uses_any(touched: &BTreeSet<(&str, String)>, table: &str, key: &ForeignKey) -> bool {
     let hit = |table: &str, column: &String| touched.contains(&(table, column.to_lowercase()));
     key.columns.iter().any(|column| hit(table, column))
         || (key.database.is_none() && key.references.iter().any(|column| hit(&key.table, column)))
 }
 
-fn key_moves(fates: &[Fate<'_>], said: &BTreeMap<&str, &Table>) -> BTreeMap<String, KeyMoves> {
-    let touched = touched(fates);
-    let pairs: BTreeMap<&str, &Pair<'_>> = fates
+fn key_moves(tables: &[TablePlan<'_>], declared: &BTreeMap<&str, &Table>) -> BTreeMap<String, KeyMoves> {
+    let touched = touched(tables);
+    let pairs: BTreeMap<&str, &Pair<'_>> = tables
         .iter()
-        .filter_map(|fate| match fate {
-            Fate::There(pair, _) => Some((&*pair.wanted.name, &**pair)),
-            Fate::New(..) => None,
+        .filter_map(|entry| match entry {
+            TablePlan::Existing(pair, _) => Some((&*pair.desired.name, &**pair)),
+            TablePlan::New(..) => None,
         })
         .collect();
-    // Those that may lose the index that a key refers to.
-    let changing: BTreeSet<&str> = fates
+    // These tables may lose an index that a foreign key references.
+    let changing: BTreeSet<&str> = tables
         .iter()
-        .filter_map(|fate| match fate {
-            Fate::There(pair, delta) if !delta.clauses.is_empty() => Some(&*pair.wanted.name),
+        .filter_map(|entry| match entry {
+            TablePlan::Existing(pair, delta) if !delta.clauses.is_empty() => Some(&*pair.desired.name),
             _ => None,
         })
         .collect();
     let mut all = BTreeMap::new();
-    for fate in fates {
-        let wanted = fate.wanted();
+    for entry in tables {
+        let desired = entry.desired();
         let mut moves = KeyMoves::default();
-        let as_said = |key: &ForeignKey| {
-            let said = said.get(&*wanted.name).and_then(|table| table.foreign_key(&key.name));
-            let mut written = said.unwrap_or(key).clone();
+        let as_declared = |key: &ForeignKey| {
+            let declared = declared.get(&*desired.name).and_then(|table| table.foreign_key(&key.name));
+            let mut written = declared.unwrap_or(key).clone();
             written.table.clone_from(&key.table);
             written
         };
-        let (pair, delta) = match fate {
-            Fate::New(..) => {
-                moves.add = wanted
+        let (pair, delta) = match entry {
+            TablePlan::New(..) => {
+                moves.add = desired
                     .foreign_keys
                     .iter()
-                    .map(|key| (as_said(key), Some(added(key))))
+                    .map(|key| (as_declared(key), Some(added(key))))
                     .collect();
-                all.insert(wanted.name.clone(), moves);
+                all.insert(desired.name.clone(), moves);
                 continue;
             }
-            Fate::There(pair, delta) => (pair, delta),
+            TablePlan::Existing(pair, delta) => (pair, delta),
         };
-        for old in &pair.found.foreign_keys {
+        for old in &pair.actual.foreign_keys {
             let drop = drop_key(old);
-            let rests = rests_on(&touched, &wanted.name, old);
-            match wanted.foreign_key(&old.name) {
+            let is_affected = uses_any(&touched, &desired.name, old);
+            match desired.foreign_key(&old.name) {
                 Some(new) if same_foreign_key(new, old) => {
-                    if rests {
+                    if is_affected {
                         let reason = "steps aside while what it rests on changes".to_owned();
                         let change = Change::safe(Sign::Change, object(old), reason);
                         moves.early.push(drop.with(change));
                         let back = Change::safe(Sign::Change, object(new), "comes back".to_owned());
                         moves.late.push(add_key(
-                            &as_said(new),
+                            &as_declared(new),
                             Some(Change { risk: Risk::MayFail, ..back }),
                         ));
                     }
@@ -357,27 +357,27 @@ fn key_moves(fates: &[Fate<'_>], said: &BTreeMap<&str, &Table>) -> BTreeMap<Stri
                     let reason = format!("{}, to come back as {}", describe(old), describe(new));
                     moves.early.push(drop.with(Change::safe(Sign::Change, object(old), reason)));
                     let change = with_orphans(added(new), pair, new, &pairs);
-                    moves.add.push((as_said(new), Some(Change { sign: Sign::Change, ..change })));
+                    moves.add.push((as_declared(new), Some(Change { sign: Sign::Change, ..change })));
                 }
                 None => {
                     let drop = drop.with(Change::safe(Sign::Remove, object(old), describe(old)));
-                    let engine = pair.wanted.options.engine != pair.found.options.engine;
+                    let engine = pair.desired.options.engine != pair.actual.options.engine;
                     let drops = |clause: &Clause| clause.group == Group::DropIndex;
-                    let is_early = match old.table == wanted.name {
-                        true => rests || engine || delta.clauses.iter().any(drops),
-                        false => rests || engine || changing.contains(&*old.table),
+                    let is_early = match old.table == desired.name {
+                        true => is_affected || engine || delta.clauses.iter().any(drops),
+                        false => is_affected || engine || changing.contains(&*old.table),
                     };
                     if is_early { moves.early.push(drop) } else { moves.inline.push(drop) }
                 }
             }
         }
-        for new in &wanted.foreign_keys {
-            if pair.found.foreign_key(&new.name).is_none() {
+        for new in &desired.foreign_keys {
+            if pair.actual.foreign_key(&new.name).is_none() {
                 let change = with_orphans(added(new), pair, new, &pairs);
-                moves.add.push((as_said(new), Some(change)));
+                moves.add.push((as_declared(new), Some(change)));
             }
         }
-        all.insert(wanted.name.clone(), moves);
+        all.insert(desired.name.clone(), moves);
     }
     all
 }
@@ -407,29 +407,29 @@ fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {
     Clause { changes: change.into_iter().collect(), ..clause }
 }
 
-/// The tables in an order in which each comes after those that it refers to, as far as that goes.
-fn parents_first(fates: &[Fate<'_>]) -> Vec<usize> {
+/// Sorts the tables topologically, referenced tables first. Cycles are broken arbitrarily.
+fn parents_first(tables: &[TablePlan<'_>]) -> Vec<usize> {
     let places: BTreeMap<&str, usize> =
-        fates.iter().enumerate().map(|(at, fate)| (&*fate.wanted().name, at)).collect();
+        tables.iter().enumerate().map(|(at, entry)| (&*entry.desired().name, at)).collect();
     let parents = |at: usize| {
-        let keys = fates[at].wanted().foreign_keys.iter();
+        let keys = tables[at].desired().foreign_keys.iter();
         keys.filter_map(|key| places.get(&*key.table).copied()).collect::<Vec<_>>()
     };
-    let mut order = Vec::with_capacity(fates.len());
-    let mut seen = vec![false; fates.len()];
-    for start in 0..fates.len() {
+    let mut order = Vec::with_capacity(tables.len());
+    let mut collected = vec![false; tables.len()];
+    for start in 0..tables.len() {
         // Depth first, without recursion: a chain may be as long as there are tables.
         let mut path = vec![(start, false)];
         while let Some((at, parents_done)) = path.pop() {
             if parents_done {
                 order.push(at);
-            } else if !std::mem::replace(&mut seen[at], true) {
+            } else if !std::mem::replace(&mut collected[at], true) {
                 path.push((at, true));
                 path.extend(
                     parents(at)
                         .into_iter()
                         .rev()
-                        .filter(|parent| !seen[*parent])
+                        .filter(|parent| !collected[*parent])
                         .map(|parent| (parent, false)),
                 );
             }
@@ -438,14 +438,14 @@ fn parents_first(fates: &[Fate<'_>]) -> Vec<usize> {
     order
 }
 
-/// What tables that aren't ours to change stand against.
-fn refused_by_others(fates: &[Fate<'_>], outside: &[&Table], dropped: &[&Table]) -> Vec<Conflict> {
-    let touched = touched(fates);
+/// Returns the conflicts with foreign keys of undeclared tables.
+fn external_conflicts(tables: &[TablePlan<'_>], outside: &[&Table], dropped: &[&Table]) -> Vec<Conflict> {
+    let touched = touched(tables);
     let mut conflicts = Vec::new();
     for table in outside.iter().filter(|table| !dropped.contains(table)) {
         for key in &table.foreign_keys {
             let (name, other) = (&key.name, &table.name);
-            if rests_on(&touched, "", key) {
+            if uses_any(&touched, "", key) {
                 conflicts.push(Conflict {
                     table: key.table.clone(),
                     message: format!(
@@ -467,7 +467,7 @@ fn refused_by_others(fates: &[Fate<'_>], outside: &[&Table], dropped: &[&Table])
     conflicts
 }
 
-/// Tables go in an order in which none is referred to any more.
+/// Drops tables, referencing tables first.
 fn drops(dropped: &[&Table]) -> Vec<Statement> {
     let mut statements = Vec::new();
     let mut left: Vec<&Table> = dropped.to_vec();
@@ -480,8 +480,8 @@ fn drops(dropped: &[&Table]) -> Vec<Statement> {
         if next.is_none()
             && let Some(table) = left.first()
         {
-            // A ring: the keys that refer to one of its tables go first.
-            statements.extend(left.iter().filter_map(|other| forget(other, &table.name)));
+            // Break a cycle by dropping the keys that reference one of its tables.
+            statements.extend(left.iter().filter_map(|other| drop_keys_to(other, &table.name)));
         }
         let table = left.remove(next.unwrap_or(0));
         statements.push(drop_table(table));
@@ -489,8 +489,8 @@ fn drops(dropped: &[&Table]) -> Vec<Statement> {
     statements
 }
 
-/// Drops the foreign keys of a table that refer to another.
-fn forget(table: &Table, other: &str) -> Option<Statement> {
+/// Drops the foreign keys of `table` that reference `other`.
+fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
     let keys = table.foreign_keys.iter().filter(|key| key.table == other && table.name != other);
     let drop = |key: &ForeignKey| {
         let change = Change::safe(Sign::Remove, object(key), describe(key));

@@ -4,36 +4,36 @@ use super::table::Pair;
 use crate::plan::{Change, Risk, Sign, Statement};
 use crate::sql::identifier;
 
-/// The statement that brings the partitions of a table to what its struct says, or why they are
-/// left alone.
+/// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
+/// are kept.
 pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
-    let (wanted, found) = (&pair.wanted.partitioning, &pair.found.partitioning);
-    let Some(new) = wanted else {
-        return match found {
+    let (desired, actual) = (&pair.desired.partitioning, &pair.actual.partitioning);
+    let Some(new) = desired else {
+        return match actual {
             None => Ok(None),
             Some(_) => Err("its partitions stay: the struct says nothing of them".to_owned()),
         };
     };
-    if Some(new) == found.as_ref() {
+    if Some(new) == actual.as_ref() {
         return Ok(None);
     }
-    let said = pair.said.partitioning.as_deref().unwrap_or(new);
-    let table = identifier(&pair.wanted.name);
-    if let Some(appended) = found.as_ref().and_then(|old| appended(old, new, said)) {
+    let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
+    let table = identifier(&pair.desired.name);
+    if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
         let change = Change::safe(Sign::Add, "partitions".to_owned(), appended);
         return Ok(Some(statement(pair, sql, change)));
     }
-    // Nothing is dropped: the server puts each row where it belongs, or refuses.
-    let sign = if found.is_some() { Sign::Change } else { Sign::Add };
-    let change = Change::safe(sign, "partitions".to_owned(), said.to_owned());
-    let sql = format!("ALTER TABLE {table} {said}");
+    // No data is lost: the server redistributes the rows or rejects the statement.
+    let sign = if actual.is_some() { Sign::Change } else { Sign::Add };
+    let change = Change::safe(sign, "partitions".to_owned(), declared.to_owned());
+    let sql = format!("ALTER TABLE {table} {declared}");
     Ok(Some(statement(pair, sql, Change { risk: Risk::Rebuild, ..change })))
 }
 
 fn statement(pair: &Pair<'_>, sql: String, change: Change) -> Statement {
     Statement {
-        table: pair.wanted.name.clone(),
+        table: pair.desired.name.clone(),
         sql,
         changes: vec![change],
         alter: false,
@@ -42,16 +42,17 @@ fn statement(pair: &Pair<'_>, sql: String, change: Change) -> Statement {
     }
 }
 
-/// The definitions that `said` has behind those of `old`, when the ones before are the same.
-fn appended(old: &str, new: &str, said: &str) -> Option<String> {
+/// Returns the declared partition definitions that follow those of `old`, if `old` is a prefix of
+/// `new`.
+fn appended(old: &str, new: &str, declared: &str) -> Option<String> {
     let (head, before) = definitions(old)?;
     let (new_head, after) = definitions(new)?;
-    let (_, said) = definitions(said)?;
-    let more = said.get(before.len()..).filter(|more| !more.is_empty())?;
+    let (_, declared) = definitions(declared)?;
+    let more = declared.get(before.len()..).filter(|more| !more.is_empty())?;
     (head == new_head && after.starts_with(&before)).then(|| more.join(", "))
 }
 
-/// What stands before the list of partitions, and each of them.
+/// Splits a partition clause into its head and its partition definitions.
 fn definitions(clause: &str) -> Option<(&str, Vec<&str>)> {
     let (mut depth, mut quoted, mut open) = (0_usize, false, 0);
     let mut parts = Vec::new();
@@ -92,10 +93,10 @@ mod tests {
     fn partitions_behind_the_others_are_appended() {
         let old = "partition by range (`id`) (partition `a` values less than (1))";
         let new = "partition by range (`id`) (partition `a` values less than (1), partition `b` values less than (2), partition `c` values less than (3))";
-        let said = "PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (1), PARTITION b VALUES LESS THAN (2), PARTITION c VALUES LESS THAN (3))";
+        let declared = "PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (1), PARTITION b VALUES LESS THAN (2), PARTITION c VALUES LESS THAN (3))";
         let more = "PARTITION b VALUES LESS THAN (2), PARTITION c VALUES LESS THAN (3)";
-        assert_eq!(appended(old, new, said).as_deref(), Some(more));
-        assert_eq!(appended(new, old, said), None);
+        assert_eq!(appended(old, new, declared).as_deref(), Some(more));
+        assert_eq!(appended(new, old, declared), None);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Which renames are still to be done, and what a database looks like after them.
+//! Finds pending renames and applies them to the model.
 
 use std::borrow::Cow;
 
@@ -6,44 +6,43 @@ use super::Conflict;
 use super::columns::sequence;
 use crate::model::{IndexKey, Table, same_name};
 
-/// A name that becomes another.
+/// A rename of a table or column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rename {
     pub(super) from: String,
     pub(super) to: String,
 }
 
-/// The renames of columns that are still to be done, and a word on those that seem to be done.
+/// Returns the pending column renames, and a note on swaps that appear to be done.
 ///
-/// One whose old name is there and whose new name is free is; so is a chain of them. Columns that
-/// trade names are compared with the table: they are to be renamed when the table is closer to
-/// what is wanted afterwards.
+/// A rename is pending if the old column exists and the new name is unused or freed by another
+/// rename. A swap is pending if it brings the table closer to the desired one.
 pub(super) fn of_columns(
-    wanted: &Table,
-    found: &Table,
+    desired: &Table,
+    actual: &Table,
 ) -> Result<(Vec<Rename>, Option<String>), Conflict> {
-    let mut asked: Vec<Rename> = Vec::new();
-    for column in &wanted.columns {
-        let old = column.renamed_from.as_ref().and_then(|name| found.column(name));
-        asked.extend(old.map(|old| Rename { from: old.name.clone(), to: column.name.clone() }));
+    let mut requested: Vec<Rename> = Vec::new();
+    for column in &desired.columns {
+        let old = column.renamed_from.as_ref().and_then(|name| actual.column(name));
+        requested.extend(old.map(|old| Rename { from: old.name.clone(), to: column.name.clone() }));
     }
-    let mut pending = free(&asked, |name| found.column(name).is_some());
-    let mut rest = asked;
+    let mut pending = free(&requested, |name| actual.column(name).is_some());
+    let mut rest = requested;
     rest.retain(|rename| !pending.contains(rename));
     let mut done = None;
-    while let Some(ring) = take_ring(&mut rest) {
-        if is_to_be_turned(wanted, found, &ring)? {
-            pending.extend(ring);
+    while let Some(cycle) = take_cycle(&mut rest) {
+        if is_swap_pending(desired, actual, &cycle)? {
+            pending.extend(cycle);
         } else {
-            let names = names(&ring);
+            let names = names(&cycle);
             done = Some(format!(
                 "{names} are taken to have traded names already: remove their `rename_from`"
             ));
         }
     }
-    // A column whose name differs in its capitals alone.
-    for column in &wanted.columns {
-        let Some(old) = found.column(&column.name) else { continue };
+    // Names that differ only in case.
+    for column in &desired.columns {
+        let Some(old) = actual.column(&column.name) else { continue };
         let is_renamed = |rename: &Rename| rename.from == old.name || rename.to == column.name;
         if old.name != column.name && !pending.iter().any(is_renamed) {
             pending.push(Rename { from: old.name.clone(), to: column.name.clone() });
@@ -52,17 +51,17 @@ pub(super) fn of_columns(
     Ok((pending, done))
 }
 
-/// The renames of tables that are still to be done.
-pub(super) fn of_tables(wanted: &[Table], found: &[Table]) -> Vec<Rename> {
-    let there = |name: &str| found.iter().any(|table| table.name == name);
-    let mut asked = Vec::new();
-    for table in wanted {
+/// Returns the pending table renames, in execution order.
+pub(super) fn of_tables(desired: &[Table], actual: &[Table]) -> Vec<Rename> {
+    let there = |name: &str| actual.iter().any(|table| table.name == name);
+    let mut requested = Vec::new();
+    for table in desired {
         let old = table.renamed_from.as_ref().filter(|name| there(name));
-        asked.extend(old.map(|old| Rename { from: old.clone(), to: table.name.clone() }));
+        requested.extend(old.map(|old| Rename { from: old.clone(), to: table.name.clone() }));
     }
-    // Who gives a name away goes first.
+    // A rename that frees a name runs before the one that takes it.
     let mut ordered = Vec::new();
-    let mut waiting = free(&asked, there);
+    let mut waiting = free(&requested, there);
     while !waiting.is_empty() {
         let taken = |rename: &Rename| waiting.iter().any(|other| other.from == rename.to);
         let Some(next) = waiting.iter().position(|rename| !taken(rename)) else { break };
@@ -71,12 +70,12 @@ pub(super) fn of_tables(wanted: &[Table], found: &[Table]) -> Vec<Rename> {
     ordered
 }
 
-/// Those whose new name is free, or becomes free by another of them.
-fn free(asked: &[Rename], there: impl Fn(&str) -> bool) -> Vec<Rename> {
+/// Returns the renames whose new name is unused or freed by another of them.
+fn free(requested: &[Rename], there: impl Fn(&str) -> bool) -> Vec<Rename> {
     let mut pending: Vec<Rename> = Vec::new();
     loop {
         let gives_way = |name: &str| pending.iter().any(|other| same_name(&other.from, name));
-        let next = asked.iter().find(|rename| {
+        let next = requested.iter().find(|rename| {
             !pending.contains(rename) && (!there(&rename.to) || gives_way(&rename.to))
         });
         match next.cloned() {
@@ -86,52 +85,52 @@ fn free(asked: &[Rename], there: impl Fn(&str) -> bool) -> Vec<Rename> {
     }
 }
 
-/// Takes renames out that trade their names in a ring.
-fn take_ring(rest: &mut Vec<Rename>) -> Option<Vec<Rename>> {
+/// Removes and returns one cycle of renames.
+fn take_cycle(rest: &mut Vec<Rename>) -> Option<Vec<Rename>> {
     for start in 0..rest.len() {
-        let mut ring = vec![start];
+        let mut cycle = vec![start];
         let mut at = start;
         while let Some(next) = rest.iter().position(|other| same_name(&other.from, &rest[at].to)) {
             if next == start {
-                let members: Vec<Rename> = ring.iter().map(|at| rest[*at].clone()).collect();
+                let members: Vec<Rename> = cycle.iter().map(|at| rest[*at].clone()).collect();
                 rest.retain(|rename| !members.contains(rename));
                 return Some(members);
             }
-            if ring.contains(&next) {
+            if cycle.contains(&next) {
                 break;
             }
-            ring.push(next);
+            cycle.push(next);
             at = next;
         }
     }
     None
 }
 
-/// Whether the table is closer to what is wanted once the columns of the ring have traded names.
-fn is_to_be_turned(wanted: &Table, found: &Table, ring: &[Rename]) -> Result<bool, Conflict> {
-    let turned = renamed(found.clone(), ring);
-    let (as_is, after) = (distance(wanted, found, ring), distance(wanted, &turned, ring));
+/// Whether applying the cycle brings the table closer to the desired one.
+fn is_swap_pending(desired: &Table, actual: &Table, cycle: &[Rename]) -> Result<bool, Conflict> {
+    let swapped = renamed(actual.clone(), cycle);
+    let (as_is, after) = (distance(desired, actual, cycle), distance(desired, &swapped, cycle));
     if as_is != after {
         return Ok(after < as_is);
     }
     Err(Conflict {
-        table: wanted.name.clone(),
+        table: desired.name.clone(),
         message: format!(
             "can't tell whether {} have traded names already: let each field stand where the \
              column that it is renamed from stands now",
-            names(ring)
+            names(cycle)
         ),
     })
 }
 
-fn names(ring: &[Rename]) -> String {
-    let names: Vec<_> = ring.iter().map(|rename| format!("`{}`", rename.to)).collect();
+fn names(cycle: &[Rename]) -> String {
+    let names: Vec<_> = cycle.iter().map(|rename| format!("`{}`", rename.to)).collect();
     names.join(" and ")
 }
 
-/// In how many ways the columns of a ring differ from what is wanted, their order included.
-fn distance(wanted: &Table, found: &Table, ring: &[Rename]) -> usize {
-    let differs = |rename: &&Rename| match (wanted.column(&rename.to), found.column(&rename.to)) {
+/// Counts the columns of the cycle that differ from the desired ones, plus 1 if the order differs.
+fn distance(desired: &Table, actual: &Table, cycle: &[Rename]) -> usize {
+    let differs = |rename: &&Rename| match (desired.column(&rename.to), actual.column(&rename.to)) {
         (Some(new), Some(old)) => {
             let mut old = old.clone();
             old.renamed_from.clone_from(&new.renamed_from);
@@ -139,11 +138,11 @@ fn distance(wanted: &Table, found: &Table, ring: &[Rename]) -> usize {
         }
         _ => true,
     };
-    let (order, was) = (sequence(wanted, found), sequence(found, wanted));
-    ring.iter().filter(differs).count() + usize::from(order != was)
+    let (order, was) = (sequence(desired, actual), sequence(actual, desired));
+    cycle.iter().filter(differs).count() + usize::from(order != was)
 }
 
-/// The table as it is once these columns are renamed.
+/// Returns the table with the column renames applied.
 pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
     if renames.is_empty() {
         return table;
@@ -181,7 +180,7 @@ pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
     table
 }
 
-/// An expression in its canonical form, where every column stands in backticks.
+/// Applies renames to a canonical expression.
 fn rename_in_sql<'a>(sql: &'a str, renames: &[Rename]) -> Cow<'a, str> {
     if !sql.contains('`') {
         return Cow::Borrowed(sql);
@@ -219,9 +218,9 @@ mod tests {
         Table { columns: columns.iter().map(column).collect(), ..Table::default() }
     }
 
-    fn pending(wanted: &[(&str, Option<&str>)], found: &[&str]) -> Vec<(String, String)> {
-        let found: Vec<_> = found.iter().map(|name| (*name, None)).collect();
-        let (renames, _) = of_columns(&table(wanted), &table(&found)).unwrap();
+    fn pending(desired: &[(&str, Option<&str>)], actual: &[&str]) -> Vec<(String, String)> {
+        let actual: Vec<_> = actual.iter().map(|name| (*name, None)).collect();
+        let (renames, _) = of_columns(&table(desired), &table(&actual)).unwrap();
         renames.into_iter().map(|rename| (rename.from, rename.to)).collect()
     }
 
@@ -238,20 +237,20 @@ mod tests {
 
     #[test]
     fn a_chain_is_renamed_at_once_and_once() {
-        let wanted = [("b", Some("a")), ("c", Some("b"))];
-        assert_eq!(pending(&wanted, &["a", "b"]), [pair("b", "c"), pair("a", "b")]);
-        assert_eq!(pending(&wanted, &["b", "c"]), []);
+        let desired = [("b", Some("a")), ("c", Some("b"))];
+        assert_eq!(pending(&desired, &["a", "b"]), [pair("b", "c"), pair("a", "b")]);
+        assert_eq!(pending(&desired, &["b", "c"]), []);
     }
 
     #[test]
     fn two_that_trade_names_are_told_by_their_order() {
-        let wanted = [("b", Some("a")), ("a", Some("b"))];
-        assert_eq!(pending(&wanted, &["a", "b"]).len(), 2);
-        assert_eq!(pending(&wanted, &["b", "a"]), []);
+        let desired = [("b", Some("a")), ("a", Some("b"))];
+        assert_eq!(pending(&desired, &["a", "b"]).len(), 2);
+        assert_eq!(pending(&desired, &["b", "a"]), []);
         assert_eq!(pending(&[("a", Some("b")), ("b", Some("a"))], &["a", "b"]), []);
         let unclear = table(&[("a", Some("b")), ("c", None), ("b", Some("a"))]);
-        let found = table(&[("c", None), ("a", None), ("b", None)]);
-        assert!(of_columns(&unclear, &found).is_err());
+        let actual = table(&[("c", None), ("a", None), ("b", None)]);
+        assert!(of_columns(&unclear, &actual).is_err());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! One table on both sides, and the clauses of the `ALTER TABLE` between them.
+//! Compares two versions of a table and builds its `ALTER TABLE` clauses.
 
 use super::columns::{self, own_check, sequence};
 use super::keys;
@@ -9,22 +9,22 @@ use crate::model::{Column, ColumnType, Server, Table, TableOptions, same_name};
 use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
 use crate::sql::{self, identifier, string};
 
-/// A table that both sides have.
+/// A table that is both declared and present in the database.
 pub(super) struct Pair<'a> {
-    /// As the struct says it: what statements are written from.
-    pub(super) said: &'a Table,
-    /// The same in its canonical form: what is compared.
-    pub(super) wanted: Table,
-    /// The database's, canonical, under the names that it is to have.
-    pub(super) found: Table,
-    /// The database's, canonical, under the names that it has: what is counted.
-    pub(super) before: &'a Table,
+    /// The table as its struct spells it. Used to write statements.
+    pub(super) declared: &'a Table,
+    /// The declared table in canonical form. Used for comparison.
+    pub(super) desired: Table,
+    /// The database's table in canonical form, with pending renames applied.
+    pub(super) actual: Table,
+    /// The database's table in canonical form, with its current names. Used to count rows.
+    pub(super) original: &'a Table,
     /// The columns that are to be renamed.
     pub(super) renames: Vec<Rename>,
     pub(super) server: &'a Server,
 }
 
-/// Where a clause stands in its statement: what goes makes room for what comes.
+/// The position of a clause in its statement. Drops come first, to free names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Group {
     DropForeignKey,
@@ -34,7 +34,7 @@ pub(super) enum Group {
     Column,
     AddIndex,
     AddFulltext,
-    /// As `AddFulltext`, where one of this name has to be gone before.
+    /// Like `AddFulltext`, but an earlier statement must drop the index of the same name.
     AddFulltextAgain,
     AddCheck,
     AddForeignKey,
@@ -48,7 +48,7 @@ pub(super) struct Clause {
     /// Empty when another clause does the work.
     pub(super) sql: String,
     pub(super) changes: Vec<Change>,
-    /// Whether a server may do it without touching a row.
+    /// Whether the clause may be metadata-only.
     pub(super) instant: bool,
 }
 
@@ -58,7 +58,7 @@ impl Clause {
         Self { group, sql: sql.into(), changes: Vec::new(), instant }
     }
 
-    /// A change that other clauses make.
+    /// Creates a clause without SQL that only reports a change.
     pub(super) fn of(change: Change) -> Self {
         Self { changes: vec![change], ..Self::new(Group::Option, "").quick() }
     }
@@ -74,22 +74,22 @@ impl Clause {
 }
 
 impl Change {
-    /// A change that can do no harm.
+    /// Creates a change without risk.
     pub(super) fn safe(sign: Sign, object: String, reason: String) -> Self {
         Self { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None }
     }
 }
 
 impl Pair<'_> {
-    /// The name that a column of `found` has in the database.
+    /// Returns the current database name of a column of `actual`.
     pub(super) fn old_name<'n>(&'n self, name: &'n str) -> &'n str {
         let rename = self.renames.iter().find(|rename| same_name(&rename.to, name));
         rename.map_or(name, |rename| &rename.from)
     }
 
-    /// How many such rows there are.
+    /// Builds the query that counts `rows`.
     pub(super) fn count(&self, rows: &Rows) -> AtStake {
-        let table = identifier(&self.before.name);
+        let table = identifier(&self.original.name);
         let query = format!("SELECT COUNT(*) FROM {table} WHERE {}", rows.condition);
         AtStake { query, what: rows.what.clone(), rows: None }
     }
@@ -102,12 +102,12 @@ impl Pair<'_> {
         (known && self.renames.is_empty()).then(|| keys::violating(expression))
     }
 
-    /// Whether an expression of `found` names a column that is to be renamed.
+    /// Whether an expression of `actual` uses a column with a pending rename.
     pub(super) fn names_renamed(&self, expression: &str) -> bool {
         self.renames.iter().any(|rename| expression.contains(&identifier(&rename.to)))
     }
 
-    /// Whether the server renames an index without making it anew.
+    /// Whether the server supports `RENAME INDEX`.
     pub(super) fn renames_indexes(&self) -> bool {
         !self.server.is_mariadb() || self.server.mariadb(10, 5, 2)
     }
@@ -116,66 +116,66 @@ impl Pair<'_> {
         self.server.mysql(8, 0, 0) || self.server.mariadb(10, 5, 2)
     }
 
-    fn said_column<'s>(&'s self, wanted: &'s Column) -> &'s Column {
-        self.said.column(&wanted.name).unwrap_or(wanted)
+    fn declared_column<'s>(&'s self, desired: &'s Column) -> &'s Column {
+        self.declared.column(&desired.name).unwrap_or(desired)
     }
 
-    fn definition(&self, wanted: &Column) -> String {
-        let check = own_check(&self.wanted, &wanted.name);
-        sql::column(self.said_column(wanted), check, self.server)
+    fn definition(&self, desired: &Column) -> String {
+        let check = own_check(&self.desired, &desired.name);
+        sql::column(self.declared_column(desired), check, self.server)
     }
 }
 
-/// What becomes of one table, its foreign keys aside.
+/// The changes to one table, excluding foreign keys.
 #[derive(Debug, Default)]
 pub(super) struct Delta {
     pub(super) clauses: Vec<Clause>,
-    /// Statements of their own, after the one that the clauses make.
+    /// Statements that run after the main `ALTER TABLE`.
     pub(super) after: Vec<Statement>,
-    /// The columns that no foreign key may rest on meanwhile, in lower case.
+    /// Lower-case names of the columns whose foreign keys must be dropped during the change.
     pub(super) touched: Vec<String>,
-    /// What differs and is left alone.
+    /// Differences that are left unchanged.
     pub(super) kept: Option<String>,
 }
 
-/// Compares the two sides of a table, their foreign keys aside.
+/// Compares the two versions of a table, excluding foreign keys.
 pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
     let mut delta = Delta::default();
-    // As most tables are, most of the time.
-    if pair.renames.is_empty() && pair.wanted == pair.found {
+    // Fast path: most tables are unchanged.
+    if pair.renames.is_empty() && pair.desired == pair.actual {
         return delta;
     }
-    let mut anew = Vec::new();
-    for found in &pair.found.columns {
-        if pair.wanted.column(&found.name).is_none() {
-            let sql = format!("DROP COLUMN {}", identifier(pair.old_name(&found.name)));
-            let change = columns::dropped(pair, found);
+    let mut recreated = Vec::new();
+    for actual in &pair.actual.columns {
+        if pair.desired.column(&actual.name).is_none() {
+            let sql = format!("DROP COLUMN {}", identifier(pair.old_name(&actual.name)));
+            let change = columns::dropped(pair, actual);
             delta.clauses.push(Clause::new(Group::DropColumn, sql).with(change));
-            delta.touched.push(found.name.to_lowercase());
+            delta.touched.push(actual.name.to_lowercase());
         }
     }
     let moved = match ignore_order {
         true => Vec::new(),
-        false => columns::moved(&pair.wanted, &pair.found),
+        false => columns::moved(&pair.desired, &pair.actual),
     };
     let mut previous: Option<&Column> = None;
-    for wanted in &pair.wanted.columns {
+    for desired in &pair.desired.columns {
         let place = match previous {
             None => " FIRST".to_owned(),
             Some(column) => format!(" AFTER {}", identifier(&column.name)),
         };
-        match pair.found.column(&wanted.name) {
-            Some(found) => {
-                let is_moved = moved.contains(&wanted.name.to_lowercase());
+        match pair.actual.column(&desired.name) {
+            Some(actual) => {
+                let is_moved = moved.contains(&desired.name.to_lowercase());
                 let place = is_moved.then_some((&*place, previous));
-                existing(pair, wanted, found, place, &mut delta, &mut anew);
+                existing(pair, desired, actual, place, &mut delta, &mut recreated);
             }
-            None => added(pair, wanted, if ignore_order { "" } else { &place }, &mut delta),
+            None => added(pair, desired, if ignore_order { "" } else { &place }, &mut delta),
         }
-        previous = Some(wanted);
+        previous = Some(desired);
     }
-    delta.clauses.extend(keys::indexes(pair, &anew));
-    delta.clauses.extend(keys::checks(pair, &anew));
+    delta.clauses.extend(keys::indexes(pair, &recreated));
+    delta.clauses.extend(keys::checks(pair, &recreated));
     delta.clauses.extend(options(pair));
     split_fulltext(pair, &mut delta);
     match partitions::change(pair) {
@@ -185,40 +185,40 @@ pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
     delta
 }
 
-fn added(pair: &Pair<'_>, wanted: &Column, place: &str, delta: &mut Delta) {
-    let last = pair.wanted.columns.last().is_some_and(|last| last.name == wanted.name);
-    // Where everything else stays, the end needs no telling.
-    let in_order = sequence(&pair.wanted, &pair.found) == sequence(&pair.found, &pair.wanted);
+fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
+    let last = pair.desired.columns.last().is_some_and(|last| last.name == desired.name);
+    // A last column needs no position unless other columns move.
+    let in_order = sequence(&pair.desired, &pair.actual) == sequence(&pair.actual, &pair.desired);
     let place = if last && in_order { "" } else { place };
-    let sql = format!("ADD COLUMN {}{place}", pair.definition(wanted));
-    let object = format!("column `{}`", wanted.name);
-    let mut change = Change::safe(Sign::Add, object, wanted.ty.to_string());
-    let needs_one = match wanted.ty {
+    let sql = format!("ADD COLUMN {}{place}", pair.definition(desired));
+    let object = format!("column `{}`", desired.name);
+    let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
+    let needs_one = match desired.ty {
         ColumnType::Geometry(_) => !pair.server.is_mariadb(),
         ColumnType::Json => pair.server.is_mariadb(),
         _ => false,
     };
-    if needs_one && !wanted.nullable && wanted.default.is_none() && wanted.generated.is_none() {
+    if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
         let what = "rows, for which the new column has no value".to_owned();
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
     }
     let clause = Clause::new(Group::Column, sql).with(change);
-    delta.clauses.push(Clause { instant: !wanted.auto_increment, ..clause });
+    delta.clauses.push(Clause { instant: !desired.auto_increment, ..clause });
 }
 
 fn existing(
     pair: &Pair<'_>,
-    wanted: &Column,
-    found: &Column,
+    desired: &Column,
+    actual: &Column,
     place: Option<(&str, Option<&Column>)>,
     delta: &mut Delta,
-    anew: &mut Vec<String>,
+    recreated: &mut Vec<String>,
 ) {
-    let difference = columns::difference(pair, wanted, found);
-    let object = || format!("column `{}`", wanted.name);
-    let old_name = pair.old_name(&found.name);
-    let renamed = old_name != wanted.name;
+    let difference = columns::difference(pair, desired, actual);
+    let object = || format!("column `{}`", desired.name);
+    let old_name = pair.old_name(&actual.name);
+    let renamed = old_name != desired.name;
     let mut changes = difference.changes;
     if renamed {
         let reason = format!("renamed from `{old_name}`");
@@ -233,37 +233,37 @@ fn existing(
             .push(Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object(), reason) });
     }
     if difference.touches_keys {
-        delta.touched.push(found.name.to_lowercase());
+        delta.touched.push(actual.name.to_lowercase());
     }
-    // MySQL renames no column that the expression of another names, unless that one is said again.
-    let said_again = !pair.server.is_mariadb()
-        && found.generated.as_ref().is_some_and(|made| pair.names_renamed(&made.expression));
-    if changes.is_empty() && !said_again {
+    // MySQL renames a column only if the generated columns that use it are redefined too.
+    let redefined = !pair.server.is_mariadb()
+        && actual.generated.as_ref().is_some_and(|made| pair.names_renamed(&made.expression));
+    if changes.is_empty() && !redefined {
         return;
     }
     let only_renamed = renamed && changes.len() == 1 && pair.renames_columns();
-    let definition = pair.definition(wanted);
+    let definition = pair.definition(desired);
     let position = place.map_or("", |(place, _)| place);
-    let was_virtual = found.generated.as_ref().is_some_and(|made| !made.stored);
+    let was_virtual = actual.generated.as_ref().is_some_and(|made| !made.stored);
     let instant = changes
         .iter()
         .all(|change| change.risk == Risk::Safe || change.reason.starts_with("moved "));
-    if wanted.generated.is_none() && was_virtual {
-        store_then_free(pair, wanted, position, changes, delta);
-        anew.push(found.name.clone());
+    if desired.generated.is_none() && was_virtual {
+        materialise(pair, desired, position, changes, delta);
+        recreated.push(actual.name.clone());
         return;
     }
-    if difference.anew {
+    if difference.recreated {
         let drop = Clause::new(Group::DropColumn, format!("DROP COLUMN {}", identifier(old_name)));
         delta.clauses.push(drop);
-        let place = where_it_stands(pair, wanted);
+        let place = position_clause(pair, desired);
         let clause = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
         delta.clauses.push(Clause { changes, instant: false, ..clause });
-        anew.push(found.name.clone());
+        recreated.push(actual.name.clone());
         return;
     }
     let sql = if only_renamed {
-        format!("RENAME COLUMN {} TO {}", identifier(old_name), identifier(&wanted.name))
+        format!("RENAME COLUMN {} TO {}", identifier(old_name), identifier(&desired.name))
     } else if renamed {
         format!("CHANGE COLUMN {} {definition}{position}", identifier(old_name))
     } else {
@@ -272,9 +272,9 @@ fn existing(
     delta.clauses.push(Clause { changes, instant, ..Clause::new(Group::Column, sql) });
 }
 
-/// `FIRST`, or behind the column that stands before this one.
-fn where_it_stands(pair: &Pair<'_>, column: &Column) -> String {
-    let columns = &pair.wanted.columns;
+/// Returns the column's `FIRST` or `AFTER` clause.
+fn position_clause(pair: &Pair<'_>, column: &Column) -> String {
+    let columns = &pair.desired.columns;
     let at = columns.iter().position(|other| other.name == column.name).unwrap_or(0);
     match at.checked_sub(1).and_then(|before| columns.get(before)) {
         None => " FIRST".to_owned(),
@@ -282,35 +282,35 @@ fn where_it_stands(pair: &Pair<'_>, column: &Column) -> String {
     }
 }
 
-/// A virtual column becomes a plain one by way of a stored one, so that its values stay.
-fn store_then_free(
+/// Converts a virtual column to an ordinary one through a stored column, to keep its values.
+fn materialise(
     pair: &Pair<'_>,
-    wanted: &Column,
+    desired: &Column,
     position: &str,
     changes: Vec<Change>,
     delta: &mut Delta,
 ) {
-    let Some(found) = pair.found.column(&wanted.name) else { return };
-    let mut stored = wanted.clone();
-    stored.generated.clone_from(&found.generated);
+    let Some(actual) = pair.actual.column(&desired.name) else { return };
+    let mut stored = desired.clone();
+    stored.generated.clone_from(&actual.generated);
     if let Some(made) = &mut stored.generated {
         made.stored = true;
     }
     (stored.default, stored.on_update, stored.auto_increment) = (None, None, false);
     stored.nullable |= pair.server.is_mariadb();
-    let name = identifier(pair.old_name(&found.name));
+    let name = identifier(pair.old_name(&actual.name));
     let definition = sql::column(&stored, None, pair.server);
     let place =
-        if position.is_empty() { where_it_stands(pair, wanted) } else { position.to_owned() };
+        if position.is_empty() { position_clause(pair, desired) } else { position.to_owned() };
     delta.clauses.push(Clause::new(Group::DropColumn, format!("DROP COLUMN {name}")));
     let add = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
     delta.clauses.push(Clause { changes: changes.clone(), instant: false, ..add });
-    let sql = format!("MODIFY COLUMN {}", pair.definition(wanted));
+    let sql = format!("MODIFY COLUMN {}", pair.definition(desired));
     let free = Clause { changes, ..Clause::new(Group::Column, sql) };
-    delta.after.extend(alter(&pair.wanted.name, vec![free]));
+    delta.after.extend(alter(&pair.desired.name, vec![free]));
 }
 
-/// InnoDB builds one full-text index at a time.
+/// Moves additional full-text indexes to separate statements: InnoDB builds one at a time.
 fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
     let mut first = true;
     let (stay, later): (Vec<_>, Vec<_>) =
@@ -324,13 +324,13 @@ fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
         let object = clause.sql.trim_start_matches("ADD ").to_owned();
         let change = Change::safe(Sign::Add, "index".to_owned(), object);
         clause.changes.push(Change { risk: Risk::Rebuild, ..change });
-        delta.after.extend(alter(&pair.wanted.name, vec![clause]));
+        delta.after.extend(alter(&pair.desired.name, vec![clause]));
     }
 }
 
 /// The options behind the closing bracket.
 fn options(pair: &Pair<'_>) -> Vec<Clause> {
-    let (new, old) = (&pair.wanted.options, &pair.found.options);
+    let (new, old) = (&pair.desired.options, &pair.actual.options);
     let mut clauses = Vec::new();
     let mut push = |sql: String, quick: bool, change: Change| {
         let clause = Clause::new(Group::Option, sql).with(change);
@@ -389,7 +389,7 @@ fn changed_options(new: &TableOptions, old: &TableOptions) -> Vec<(String, Strin
     changed
 }
 
-/// One `ALTER TABLE` from clauses; `None` when they do nothing.
+/// Joins clauses into one `ALTER TABLE`. Returns `None` if they contain no SQL.
 pub(super) fn alter(table: &str, mut clauses: Vec<Clause>) -> Option<Statement> {
     clauses.sort_by_key(|clause| clause.group);
     let texts: Vec<&str> =

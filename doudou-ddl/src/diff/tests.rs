@@ -12,10 +12,10 @@ fn schema(tables: &[&str]) -> Schema {
 }
 
 fn plan_on(server: &Server, before: &[&str], after: &[&str]) -> Plan {
-    let (found, wanted) = (schema(before), schema(after));
+    let (actual, desired) = (schema(before), schema(after));
     let options = Options { prune: true, ..Options::default() };
-    let plan = diff(&wanted, &found, server, &options).unwrap();
-    assert_eq!(diff(&wanted, &wanted, server, &options), Ok(Plan::default()));
+    let plan = diff(&desired, &actual, server, &options).unwrap();
+    assert_eq!(diff(&desired, &desired, server, &options), Ok(Plan::default()));
     plan
 }
 
@@ -59,15 +59,15 @@ fn joined_columns_widen_together() {
 
 #[test]
 fn a_ring_of_tables_is_made_and_dropped() {
-    let ring = [
+    let cycle = [
         "CREATE TABLE `a` (`id` int NOT NULL, `b` int, PRIMARY KEY (`id`), KEY `fa` (`b`), CONSTRAINT `fa` FOREIGN KEY (`b`) REFERENCES `b` (`id`))",
         "CREATE TABLE `b` (`id` int NOT NULL, `a` int, PRIMARY KEY (`id`), KEY `fb` (`a`), CONSTRAINT `fb` FOREIGN KEY (`a`) REFERENCES `a` (`id`))",
     ];
-    let made = statements(&[], &ring);
+    let made = statements(&[], &cycle);
     assert_eq!(made.len(), 3);
     assert!(made[2].starts_with("ALTER TABLE `b` ADD CONSTRAINT `fb`"), "{made:?}");
     let dropped = ["ALTER TABLE `b` DROP FOREIGN KEY `fb`", "DROP TABLE `a`", "DROP TABLE `b`"];
-    assert_eq!(statements(&ring, &[]), dropped);
+    assert_eq!(statements(&cycle, &[]), dropped);
 }
 
 #[test]

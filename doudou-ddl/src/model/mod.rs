@@ -1,7 +1,7 @@
-//! What a schema is: plain data, the same whether it was parsed from structs or read from a server.
+//! The schema model, shared by tables parsed from structs and tables read from a server.
 //!
-//! A model says what was said: an engine, a charset or a name that nobody gave is `None`. What the
-//! server makes of that is the normaliser's to fill in.
+//! The model holds only explicit settings: an unspecified engine, charset or name is `None`.
+//! [`normalise`](crate::normalise) fills in the server's defaults.
 
 mod server;
 mod types;
@@ -13,14 +13,14 @@ pub use types::{ColumnType, IntegerKind, Size};
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Schema {
-    /// The tables, each name once.
+    /// The tables. Names are unique.
     pub tables: Vec<Table>,
-    /// The names of views: no struct may claim one. Structs declare none.
+    /// The names of views, which no table may use. Empty for a schema parsed from structs.
     pub views: Vec<String>,
 }
 
 impl Schema {
-    /// The table of this name.
+    /// Returns the table with exactly this name.
     #[must_use]
     pub fn table(&self, name: &str) -> Option<&Table> {
         self.tables.iter().find(|table| table.name == name)
@@ -31,9 +31,9 @@ impl Schema {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Table {
-    /// Its name, prefix included.
+    /// The name, including the prefix.
     pub name: String,
-    /// The name, prefix included, that it had before: only structs say so.
+    /// The previous name from `rename_from`, including the prefix.
     pub renamed_from: Option<String>,
     /// The columns, in order.
     pub columns: Vec<Column>,
@@ -43,39 +43,38 @@ pub struct Table {
     pub indexes: Vec<Index>,
     /// The foreign keys.
     pub foreign_keys: Vec<ForeignKey>,
-    /// The checks, those written behind a column too.
+    /// The check constraints, including column-level ones.
     pub checks: Vec<Check>,
-    /// What stands behind the closing bracket.
+    /// The table options.
     pub options: TableOptions,
-    /// The clause that begins with `PARTITION BY`, as SQL. A struct that says nothing leaves the
-    /// partitions of its table alone.
+    /// The `PARTITION BY` clause, as SQL. In a declared table, `None` keeps existing partitions and
+    /// an empty string removes them.
     pub partitioning: Option<String>,
-    /// The names of its triggers: only a server knows them.
+    /// The names of the triggers. Set only for tables read from a server.
     pub triggers: Vec<String>,
 }
 
 impl Table {
-    /// The column of this name; MySQL doesn't tell capitals in it.
+    /// Returns the column with this name, ignoring case.
     #[must_use]
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|column| same_name(&column.name, name))
     }
 
-    /// The index of this name, the primary key excepted.
+    /// Returns the secondary index with this name, ignoring case.
     #[must_use]
     pub fn index(&self, name: &str) -> Option<&Index> {
         self.indexes.iter().find(|index| same_name(&index.name, name))
     }
 
-    /// The foreign key of this name.
+    /// Returns the foreign key with this name, ignoring case.
     #[must_use]
     pub fn foreign_key(&self, name: &str) -> Option<&ForeignKey> {
         self.foreign_keys.iter().find(|key| same_name(&key.name, name))
     }
 }
 
-/// Whether two names of columns, indexes or constraints are one to MySQL, which doesn't tell
-/// capitals in them.
+/// Compares column, index or constraint names as MySQL does, ignoring case.
 #[must_use]
 pub fn same_name(one: &str, other: &str) -> bool {
     if one.is_ascii() && other.is_ascii() {
@@ -84,22 +83,22 @@ pub fn same_name(one: &str, other: &str) -> bool {
     one.to_lowercase() == other.to_lowercase()
 }
 
-/// What is said of a table as a whole.
+/// The options that follow the column list in `CREATE TABLE`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct TableOptions {
-    /// `InnoDB` and its like; the server's default when `None`.
+    /// The storage engine, such as `InnoDB`. `None` means the server's default.
     pub engine: Option<String>,
-    /// The charset of columns that say nothing else; the database's default when `None`.
+    /// The default charset of the columns. `None` means the database's default.
     pub charset: Option<String>,
-    /// The collation of columns that say nothing else.
+    /// The default collation of the columns.
     pub collation: Option<String>,
     /// The comment, unescaped; empty when there is none.
     pub comment: String,
-    /// `DYNAMIC` and its like, in capitals.
+    /// The row format in upper case, such as `DYNAMIC`.
     pub row_format: Option<String>,
-    /// Every other option, its name in capitals and its value as SQL, in the server's order:
-    /// `("KEY_BLOCK_SIZE", "8")`. `AUTO_INCREMENT` is never among them.
+    /// All other options except `AUTO_INCREMENT`, as upper-case name and SQL value, in the server's
+    /// order: `("KEY_BLOCK_SIZE", "8")`.
     pub more: Vec<(String, String)>,
 }
 
@@ -107,26 +106,25 @@ pub struct TableOptions {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Column {
-    /// Its name.
+    /// The column name.
     pub name: String,
-    /// The name that it had before: only structs say so.
+    /// The previous name from `rename_from`.
     pub renamed_from: Option<String>,
-    /// Its type.
+    /// The data type.
     pub ty: ColumnType,
-    /// Its charset, when one was given.
+    /// The charset, if specified.
     pub charset: Option<String>,
-    /// Its collation, when one was given.
+    /// The collation, if specified.
     pub collation: Option<String>,
-    /// Whether it takes `NULL`.
+    /// Whether the column accepts `NULL`.
     pub nullable: bool,
-    /// The value of rows that give none; `None` is `NULL`, or nothing at all for a column that
-    /// takes no `NULL`.
+    /// The default value. `None` means `NULL` for a nullable column and no default otherwise.
     pub default: Option<DefaultValue>,
-    /// `ON UPDATE CURRENT_TIMESTAMP(n)`: the digits behind the second.
+    /// The precision `n` of `ON UPDATE CURRENT_TIMESTAMP(n)`.
     pub on_update: Option<u8>,
     /// `AUTO_INCREMENT`.
     pub auto_increment: bool,
-    /// How its value is computed, when it is.
+    /// The generation expression, for a generated column.
     pub generated: Option<Generated>,
     /// The comment, unescaped; empty when there is none.
     pub comment: String,
@@ -137,7 +135,7 @@ pub struct Column {
 }
 
 impl Column {
-    /// A column that takes no `NULL` and says nothing beyond its type.
+    /// Creates a `NOT NULL` column without further attributes.
     #[must_use]
     pub fn new(name: impl Into<String>, ty: ColumnType) -> Self {
         Self {
@@ -158,56 +156,56 @@ impl Column {
     }
 }
 
-/// What stands behind `DEFAULT`.
+/// The `DEFAULT` value of a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub enum DefaultValue {
     /// A value, unquoted and unescaped: `it's`, `0`, `2024-01-31`. `TRUE` is `1`.
     Literal(String),
-    /// `b'101'`: its number.
+    /// A bit literal such as `b'101'`.
     Bits(u64),
-    /// `x'6162'`, `0x6162`: its bytes.
+    /// A hexadecimal literal such as `x'6162'` or `0x6162`.
     Bytes(Vec<u8>),
-    /// `CURRENT_TIMESTAMP(n)` in any of its spellings: the digits behind the second.
+    /// `CURRENT_TIMESTAMP(n)` or a synonym, with its precision `n`.
     CurrentTimestamp(u8),
-    /// Anything else, as SQL, without the brackets around it.
+    /// Any other SQL expression, without enclosing parentheses.
     Expression(String),
 }
 
-/// How the value of a column is computed.
+/// The definition of a generated column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Generated {
-    /// The expression, as SQL, without the brackets around it.
+    /// The SQL expression, without enclosing parentheses.
     pub expression: String,
     /// Whether it is stored with the row, or computed at each read.
     pub stored: bool,
 }
 
-/// An index, the primary key among them.
+/// An index or a primary key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Index {
-    /// Its name.
+    /// The index name.
     pub name: String,
-    /// What it is for.
+    /// The kind of index.
     pub kind: IndexKind,
-    /// What it covers, in order; never empty.
+    /// The key parts, in order. Never empty.
     pub parts: Vec<IndexPart>,
-    /// `BTREE` or `HASH`, in capitals, when one was given.
+    /// `BTREE` or `HASH`, in upper case, if specified.
     pub method: Option<String>,
     /// The full-text parser, when one was given.
     pub parser: Option<String>,
-    /// `KEY_BLOCK_SIZE`, in bytes or KiB as the engine has it.
+    /// `KEY_BLOCK_SIZE`, in bytes or KiB depending on the engine.
     pub key_block_size: Option<u32>,
     /// The comment, unescaped; empty when there is none.
     pub comment: String,
-    /// Whether the optimiser passes it over: `INVISIBLE`, on MariaDB `IGNORED`.
+    /// Whether the optimiser ignores the index: `INVISIBLE`, or `IGNORED` on MariaDB.
     pub invisible: bool,
 }
 
 impl Index {
-    /// An index over whole columns that says nothing more.
+    /// Creates an ascending index on whole columns, without options.
     #[must_use]
     pub fn new<'a>(
         name: impl Into<String>,
@@ -226,7 +224,7 @@ impl Index {
         }
     }
 
-    /// The columns that it covers, those inside of expressions excepted.
+    /// Returns the indexed columns, skipping expression parts.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match &part.key {
             IndexKey::Column(name) => Some(&**name),
@@ -235,15 +233,15 @@ impl Index {
     }
 }
 
-/// What an index is for.
+/// The kind of an index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum IndexKind {
     /// The primary key.
     Primary,
-    /// Each value once.
+    /// A `UNIQUE` index.
     Unique,
-    /// Finding rows.
+    /// A non-unique index.
     Plain,
     /// `FULLTEXT`.
     Fulltext,
@@ -255,9 +253,9 @@ pub enum IndexKind {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct IndexPart {
-    /// What is indexed.
+    /// The indexed column or expression.
     pub key: IndexKey,
-    /// How many characters, or bytes of a binary column, are indexed; all when `None`.
+    /// The prefix length in characters (bytes for binary columns). `None` indexes the whole value.
     pub prefix: Option<u32>,
     /// Whether the order is descending.
     pub descending: bool,
@@ -271,13 +269,13 @@ impl IndexPart {
     }
 }
 
-/// What a part of an index is made from.
+/// The column or expression of a key part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum IndexKey {
     /// A column, by name.
     Column(String),
-    /// An expression, as SQL, without the brackets around it.
+    /// An SQL expression, without enclosing parentheses.
     Expression(String),
 }
 
@@ -285,31 +283,31 @@ pub enum IndexKey {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct ForeignKey {
-    /// Its name, unique in the database.
+    /// The constraint name, unique within the database.
     pub name: String,
-    /// The columns that refer, in order.
+    /// The referencing columns, in order.
     pub columns: Vec<String>,
-    /// The database of the table referred to, when it is another.
+    /// The database of the referenced table, if it is not the current one.
     pub database: Option<String>,
-    /// The table referred to, prefix included.
+    /// The referenced table, including the prefix.
     pub table: String,
-    /// The columns referred to, in order.
+    /// The referenced columns, in order.
     pub references: Vec<String>,
-    /// What happens to a row when the one it refers to goes.
+    /// The `ON DELETE` action.
     pub on_delete: Option<Action>,
-    /// What happens to a row when the key it refers to changes.
+    /// The `ON UPDATE` action.
     pub on_update: Option<Action>,
 }
 
-/// What a foreign key does.
+/// The referential action of a foreign key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
 pub enum Action {
     /// The change is refused.
     Restrict,
-    /// To MySQL the same as `Restrict`.
+    /// Equivalent to `Restrict` in MySQL.
     NoAction,
-    /// The row goes, or changes, too.
+    /// The referencing row is deleted or updated too.
     Cascade,
     /// The referring columns become `NULL`.
     SetNull,
@@ -318,7 +316,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// As SQL.
+    /// Returns the SQL keywords.
     #[must_use]
     pub fn as_sql(self) -> &'static str {
         match self {
@@ -331,17 +329,17 @@ impl Action {
     }
 }
 
-/// A condition that every row meets.
+/// A check constraint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Check {
-    /// Its name; the server finds one when `None`.
+    /// The constraint name. The server generates one if `None`.
     pub name: Option<String>,
-    /// The condition, as SQL, without the brackets around it.
+    /// The SQL condition, without enclosing parentheses.
     pub expression: String,
     /// Whether the server enforces it.
     pub enforced: bool,
-    /// The column that it is written behind. MariaDB keeps it there; MySQL makes a check of the
-    /// table from it.
+    /// The column of a column-level check. MariaDB keeps the check with the column; MySQL turns it
+    /// into a table-level check.
     pub column: Option<String>,
 }

@@ -1,36 +1,36 @@
-//! Who is spoken to: the server, its version, and what it takes for granted.
+//! The server's flavor, version and defaults.
 
 use std::collections::BTreeMap;
 
-/// Whose server it is.
+/// The server product.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum Flavor {
-    /// Oracle's, and what derives from it.
+    /// MySQL and compatible servers other than MariaDB.
     MySql,
     /// MariaDB.
     MariaDb,
 }
 
-/// A server, as far as it decides what a definition means.
+/// The server properties that affect the meaning of a table definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Server {
-    /// Whose it is.
+    /// MySQL or MariaDB.
     pub flavor: Flavor,
-    /// Its version: `(8, 0, 46)`.
+    /// The version: `(8, 0, 46)`.
     pub version: (u16, u16, u16),
-    /// The charset of tables that name none: the database's.
+    /// The database's default charset.
     pub charset: String,
-    /// The collation of tables that name none: the database's.
+    /// The database's default collation.
     pub collation: String,
-    /// The engine of tables that name none.
+    /// The default storage engine.
     pub engine: String,
-    /// Whether a `TIMESTAMP` gets no default of its own (`explicit_defaults_for_timestamp`).
+    /// Whether `TIMESTAMP` columns get no implicit default (`explicit_defaults_for_timestamp`).
     pub explicit_timestamps: bool,
-    /// Whether names of tables are kept in lower case (`lower_case_table_names` isn't 0).
+    /// Whether table names are case-insensitive (`lower_case_table_names` is 1 or 2).
     pub lower_case_tables: bool,
-    /// The charsets that it knows.
+    /// The supported charsets.
     #[cfg_attr(feature = "serde", serde(skip))]
     pub charsets: Charsets,
 }
@@ -60,8 +60,9 @@ impl Server {
 pub struct Charsets {
     /// Charset → its default collation.
     pub defaults: BTreeMap<String, String>,
-    /// Collation → its charset.
+    /// Collation → its charset. `utf8_general_ci` maps to `utf8mb4` on a server where `utf8` is an
+    /// alias of that charset.
     pub collations: BTreeMap<String, String>,
-    /// Charset → the most bytes of a character.
+    /// Charset → maximum bytes per character.
     pub widths: BTreeMap<String, u32>,
 }

@@ -9,7 +9,7 @@
 pub enum ColumnType {
     /// `TINYINT` to `BIGINT`. `BOOL` is `TINYINT(1)`.
     Integer {
-        /// How many bytes.
+        /// The storage size.
         kind: IntegerKind,
         /// The display width, when one was given.
         width: Option<u8>,
@@ -20,9 +20,9 @@ pub enum ColumnType {
     },
     /// `DECIMAL(precision, scale)`.
     Decimal {
-        /// Digits in all; 10 when none were given.
+        /// Total number of digits. Default: 10.
         precision: u8,
-        /// Digits behind the point; 0 when none were given.
+        /// Digits after the decimal point. Default: 0.
         scale: u8,
         /// `UNSIGNED`.
         unsigned: bool,
@@ -33,7 +33,7 @@ pub enum ColumnType {
     Float {
         /// Whether it is `DOUBLE`.
         double: bool,
-        /// `(digits in all, digits behind the point)`.
+        /// `(precision, scale)`, if specified.
         digits: Option<(u8, u8)>,
         /// `UNSIGNED`.
         unsigned: bool,
@@ -56,11 +56,11 @@ pub enum ColumnType {
     Blob(Size),
     /// `DATE`.
     Date,
-    /// `TIME(n)`: the digits behind the second.
+    /// `TIME(n)`, with `n` fractional digits.
     Time(u8),
-    /// `DATETIME(n)`: the digits behind the second.
+    /// `DATETIME(n)`, with `n` fractional digits.
     DateTime(u8),
-    /// `TIMESTAMP(n)`: the digits behind the second.
+    /// `TIMESTAMP(n)`, with `n` fractional digits.
     Timestamp(u8),
     /// `YEAR`.
     Year,
@@ -68,15 +68,15 @@ pub enum ColumnType {
     Enum(Vec<String>),
     /// `SET`: its members, unescaped.
     Set(Vec<String>),
-    /// `JSON`. On MariaDB it is a `LONGTEXT` with a check; the reader folds it back.
+    /// `JSON`. MariaDB stores it as `LONGTEXT` with a check, which is read back as `Json`.
     Json,
-    /// `POINT`, `GEOMETRY` and their like, in lower case.
+    /// A spatial type in lower case, such as `point` or `geometry`.
     Geometry(String),
-    /// A type of one server alone, in lower case: `uuid`, `inet6`, `vector(3)`.
+    /// A server-specific type in lower case: `uuid`, `inet6`, `vector(3)`.
     Other(String),
 }
 
-/// How many bytes an integer has.
+/// The storage size of an integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum IntegerKind {
@@ -93,7 +93,7 @@ pub enum IntegerKind {
 }
 
 impl IntegerKind {
-    /// How many bits.
+    /// Returns the size in bits.
     #[must_use]
     pub fn bits(self) -> u32 {
         match self {
@@ -105,7 +105,7 @@ impl IntegerKind {
         }
     }
 
-    /// The least and the greatest value.
+    /// Returns the minimum and maximum value.
     #[must_use]
     pub fn range(self, unsigned: bool) -> (i128, i128) {
         let bits = self.bits();
@@ -116,22 +116,22 @@ impl IntegerKind {
     }
 }
 
-/// How long a text or a blob may be.
+/// The size class of a `TEXT` or `BLOB`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
 pub enum Size {
-    /// To 255 bytes.
+    /// Up to 255 bytes.
     Tiny,
-    /// To 64 KiB.
+    /// Up to 64 KiB.
     Normal,
-    /// To 16 MiB.
+    /// Up to 16 MiB.
     Medium,
-    /// To 4 GiB.
+    /// Up to 4 GiB.
     Long,
 }
 
 impl Size {
-    /// The most bytes.
+    /// Returns the maximum length in bytes.
     #[must_use]
     pub fn max_bytes(self) -> u64 {
         match self {
@@ -148,7 +148,7 @@ impl ColumnType {
     pub const BOOL: Self =
         Self::Integer { kind: IntegerKind::Tiny, width: Some(1), unsigned: false, zerofill: false };
 
-    /// An integer that says nothing beyond its range.
+    /// Creates an integer type without display width or `ZEROFILL`.
     #[must_use]
     pub fn integer(kind: IntegerKind, unsigned: bool) -> Self {
         Self::Integer { kind, width: None, unsigned, zerofill: false }

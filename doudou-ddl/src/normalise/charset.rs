@@ -1,4 +1,4 @@
-//! Names of charsets and collations, and which of them a column has.
+//! Resolves charsets, collations and their aliases.
 
 use crate::model::{Server, TableOptions};
 
@@ -10,7 +10,7 @@ pub(super) struct Text<'a> {
 }
 
 impl<'a> Text<'a> {
-    /// What columns that say nothing have.
+    /// Returns the defaults that the table's columns inherit.
     pub(super) fn of_table(options: &'a TableOptions, server: &'a Server) -> Self {
         Self {
             charset: options.charset.as_deref().unwrap_or(&server.charset),
@@ -21,7 +21,7 @@ impl<'a> Text<'a> {
 
 /// Fills in whichever of the two was left out: the charset's default collation, the collation's
 /// charset, or both as inherited.
-pub(super) fn settle(
+pub(super) fn normalise(
     charset: &mut Option<String>,
     collation: &mut Option<String>,
     inherited: Text<'_>,
@@ -44,7 +44,7 @@ pub(super) fn settle(
     }
 }
 
-/// Writes `utf8` and `utf8mb3` as this server does.
+/// Resolves `utf8` and `utf8mb3` to the name that this server uses.
 pub(super) fn rename_charset(name: &mut String, server: &Server) {
     name.make_ascii_lowercase();
     if matches!(&**name, "utf8" | "utf8mb3") {
@@ -52,8 +52,8 @@ pub(super) fn rename_charset(name: &mut String, server: &Server) {
     }
 }
 
-/// Writes a collation of `utf8mb3` as this server does, and completes `uca1400_ai_ci`, which says
-/// nothing of its charset.
+/// Resolves `utf8_*` and `utf8mb3_*` to the name that this server uses, and prepends the charset to
+/// `uca1400_*`.
 pub(super) fn rename_collation(name: &mut String, charset: &str, server: &Server) {
     name.make_ascii_lowercase();
     if name.starts_with("uca1400_") {
@@ -65,7 +65,7 @@ pub(super) fn rename_collation(name: &mut String, charset: &str, server: &Server
     *name = format!("{}_{rest}", utf8mb3(server, known));
 }
 
-/// Which of the two names of that charset the server uses: the one that it knows.
+/// Returns the server's name for the three-byte UTF-8 charset.
 fn utf8mb3(server: &Server, known: impl Fn(&str) -> bool) -> &'static str {
     let new = server.mysql(8, 0, 30) || server.mariadb(10, 6, 0);
     match (known("utf8mb3"), known("utf8")) {
@@ -76,7 +76,7 @@ fn utf8mb3(server: &Server, known: impl Fn(&str) -> bool) -> &'static str {
     }
 }
 
-/// The collation of a charset that names none.
+/// Returns the default collation of a charset.
 fn default_collation(charset: &str, server: &Server) -> Option<String> {
     let mut collation = server.charsets.defaults.get(charset).cloned().or_else(|| {
         let own = charset == server.charset;
@@ -86,7 +86,8 @@ fn default_collation(charset: &str, server: &Server) -> Option<String> {
     Some(collation)
 }
 
-/// The charset of a collation: what stands before its first `_`, where the server doesn't know.
+/// Returns the charset of a collation. For an unknown collation, this is the part before the first
+/// `_`.
 fn charset_of(collation: &str, server: &Server) -> String {
     let known = server.charsets.collations.get(collation);
     let prefix = collation.split('_').next().unwrap_or(collation);

@@ -1,26 +1,26 @@
-//! A column by itself, and what its table makes of it.
+//! The canonical form of a column.
 
 use super::charset::{self, Text};
 use super::{default, types};
 use crate::model::{Column, ColumnType, DefaultValue, IndexKey, Server, Size, Table, same_name};
 use crate::sql::canonical_expression;
 
-/// Writes type, charset, default and expression in the one way.
-pub(super) fn settle(column: &mut Column, inherited: Text<'_>, server: &Server) {
+/// Normalises the type, charset, default and generation expression.
+pub(super) fn normalise(column: &mut Column, inherited: Text<'_>, server: &Server) {
     if column.ty == ColumnType::Json && server.is_mariadb() && !server.mariadb(10, 4, 3) {
         as_text(column);
     }
     if column.ty.has_charset() {
-        charset::settle(&mut column.charset, &mut column.collation, inherited, server);
+        charset::normalise(&mut column.charset, &mut column.collation, inherited, server);
         types::without_text(&mut column.ty, column.charset.as_deref());
     }
     if !column.ty.has_charset() {
         column.charset = None;
         column.collation = None;
     }
-    types::settle(&mut column.ty, server);
+    types::normalise(&mut column.ty, server);
     if let Some(value) = column.default.take() {
-        column.default = default::settle(value, &column.ty, server);
+        column.default = default::normalise(value, &column.ty, server);
     }
     column.on_update = column.on_update.map(|digits| default::clock(digits, &column.ty, server));
     if let Some(generated) = &mut column.generated {
@@ -35,15 +35,15 @@ pub(super) fn settle(column: &mut Column, inherited: Text<'_>, server: &Server) 
     }
 }
 
-/// Makes a JSON column the text that it is on MariaDB where nothing checks it.
+/// Converts a JSON column to the `LONGTEXT` that MariaDB stores.
 pub(super) fn as_text(column: &mut Column) {
     column.ty = ColumnType::Text(Size::Long);
     column.charset = Some("utf8mb4".to_owned());
     column.collation = Some("utf8mb4_bin".to_owned());
 }
 
-/// Columns of the primary key take no `NULL`.
-pub(super) fn require_values(table: &mut Table) {
+/// Makes the primary key columns `NOT NULL`.
+pub(super) fn make_primary_key_not_null(table: &mut Table) {
     let Some(key) = &table.primary_key else { return };
     for part in &key.parts {
         let IndexKey::Column(name) = &part.key else { continue };
@@ -54,10 +54,10 @@ pub(super) fn require_values(table: &mut Table) {
     }
 }
 
-/// A `TIMESTAMP` that takes no `NULL` and has no default gets one: the current time if it is the
-/// table's first and says nothing else, the zero time otherwise. With
-/// `explicit_defaults_for_timestamp`, only one with `ON UPDATE` does, on MariaDB.
-pub(super) fn settle_timestamps(columns: &mut [Column], server: &Server) {
+/// Adds the implicit default of `NOT NULL` timestamps: the current time for the table's first one
+/// unless it has `ON UPDATE`, otherwise zero. With `explicit_defaults_for_timestamp` this applies
+/// only on MariaDB, to columns with `ON UPDATE`.
+pub(super) fn add_timestamp_defaults(columns: &mut [Column], server: &Server) {
     let timestamps = columns.iter_mut().filter_map(|column| match column.ty {
         ColumnType::Timestamp(digits) => Some((column, digits)),
         _ => None,
@@ -65,8 +65,8 @@ pub(super) fn settle_timestamps(columns: &mut [Column], server: &Server) {
     for (place, (column, digits)) in timestamps.enumerate() {
         let updated = column.on_update.is_some();
         let explicit = server.explicit_timestamps && !(updated && server.is_mariadb());
-        let said = column.nullable || column.default.is_some() || column.generated.is_some();
-        if explicit || said {
+        let specified = column.nullable || column.default.is_some() || column.generated.is_some();
+        if explicit || specified {
             continue;
         }
         if place == 0 && !updated {
@@ -75,6 +75,6 @@ pub(super) fn settle_timestamps(columns: &mut [Column], server: &Server) {
             continue;
         }
         let zero = DefaultValue::Literal("0".to_owned());
-        column.default = default::settle(zero, &column.ty, server);
+        column.default = default::normalise(zero, &column.ty, server);
     }
 }

@@ -1,20 +1,20 @@
-//! The one way to write a default, by the type that it is for.
+//! The canonical form of default values, by column type.
 
 use std::net::Ipv6Addr;
 
-use super::{moment, number};
+use super::{temporal, number};
 use crate::model::{ColumnType, DefaultValue, Server};
 use crate::sql::{canonical_expression, default_value};
 
-/// The default as the server keeps it; `None` when it is `NULL`. What isn't understood is left as
-/// it is.
-pub(super) fn settle(
+/// Returns the default as the server stores it, or `None` for `NULL`. Unrecognised values are
+/// returned unchanged.
+pub(super) fn normalise(
     value: DefaultValue,
     ty: &ColumnType,
     server: &Server,
 ) -> Option<DefaultValue> {
     let DefaultValue::Expression(text) = value else { return Some(literal(value, ty, server)) };
-    // `('x')` is the value itself: MariaDB shows it so.
+    // MariaDB shows `('x')` as a plain literal.
     match default_value(&text) {
         Ok(None) => None,
         Ok(Some(DefaultValue::Expression(_))) | Err(_) => {
@@ -33,7 +33,7 @@ fn literal(value: DefaultValue, ty: &ColumnType, server: &Server) -> DefaultValu
     }
 }
 
-/// The digits of `CURRENT_TIMESTAMP`: MariaDB gives it as many as the column has.
+/// Returns the effective precision of `CURRENT_TIMESTAMP`. MariaDB uses the column's.
 pub(super) fn clock(digits: u8, ty: &ColumnType, server: &Server) -> u8 {
     match ty {
         ColumnType::DateTime(own) | ColumnType::Timestamp(own) if server.is_mariadb() => *own,
@@ -52,7 +52,7 @@ fn by_type(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<Def
         | ColumnType::Enum(_)
         | ColumnType::Set(_)
         | ColumnType::Json => DefaultValue::Literal(in_text(&text(value)?, ty)),
-        _ => DefaultValue::Literal(in_number_or_moment(value, ty, server)?),
+        _ => DefaultValue::Literal(in_number_or_time(value, ty, server)?),
     })
 }
 
@@ -65,20 +65,20 @@ fn in_text(text: &str, ty: &ColumnType) -> String {
     }
 }
 
-fn in_number_or_moment(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<String> {
+fn in_number_or_time(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<String> {
     let text = match value {
         DefaultValue::Literal(text) => text.trim(),
-        value => return in_number_or_moment(&plain_number(value)?, ty, server),
+        value => return in_number_or_time(&plain_number(value)?, ty, server),
     };
     match ty {
         ColumnType::Integer { .. } => number::decimal(text, 0),
         ColumnType::Decimal { scale, .. } => number::decimal(text, *scale),
         ColumnType::Float { double, digits, .. } => number::float(text, *double, *digits),
-        ColumnType::Year => moment::year(text),
-        ColumnType::Date => moment::date(text),
-        ColumnType::Time(digits) => moment::time(text, *digits, server),
+        ColumnType::Year => temporal::year(text),
+        ColumnType::Date => temporal::date(text),
+        ColumnType::Time(digits) => temporal::time(text, *digits, server),
         ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) => {
-            moment::datetime(text, *digits, server)
+            temporal::datetime(text, *digits, server)
         }
         ColumnType::Other(name) if name == "uuid" => Some(text.to_ascii_lowercase()),
         ColumnType::Other(name) if name == "inet6" => {
@@ -88,7 +88,7 @@ fn in_number_or_moment(value: &DefaultValue, ty: &ColumnType, server: &Server) -
     }
 }
 
-/// `b'101'` and `0x05` where a number is wanted.
+/// Converts `b'101'` or `0x05` to a decimal literal.
 fn plain_number(value: &DefaultValue) -> Option<DefaultValue> {
     bits(value).map(|bits| DefaultValue::Literal(bits.to_string()))
 }
@@ -133,7 +133,7 @@ fn padded(mut bytes: Vec<u8>, length: u32) -> Vec<u8> {
     bytes
 }
 
-/// The member that the text names; MySQL doesn't tell capitals in most collations.
+/// Finds an enum member, falling back to a case-insensitive match as most collations do.
 fn member<'a>(text: &str, members: &'a [String]) -> Option<&'a str> {
     let text = text.trim_end_matches(' ');
     let exact = members.iter().find(|member| *member == text);
@@ -142,7 +142,7 @@ fn member<'a>(text: &str, members: &'a [String]) -> Option<&'a str> {
     member.map(String::as_str)
 }
 
-/// The members that the text names, in the order of the set.
+/// Sorts the members of a set value into definition order.
 fn set(text: &str, members: &[String]) -> Option<String> {
     if text.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! Indexes, the primary key among them, and foreign keys.
+//! The canonical form of indexes and foreign keys.
 
 use crate::model::{
     Action, Column, ColumnType, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Server, Table,
@@ -6,24 +6,24 @@ use crate::model::{
 };
 use crate::sql::canonical_expression;
 
-/// Settles every key, and adds the indexes that foreign keys make.
-pub(super) fn settle(table: &mut Table, server: &Server) {
+/// Normalises all keys and adds the implicit indexes of foreign keys.
+pub(super) fn normalise(table: &mut Table, server: &Server) {
     let engine = table.options.engine.as_deref().unwrap_or_default();
     let block_size = table.options.more.iter().find(|(name, _)| name == "KEY_BLOCK_SIZE");
     let block_size = block_size.and_then(|(_, value)| value.parse().ok());
-    let place = Place { columns: &table.columns, engine, block_size, server };
+    let context = IndexContext { columns: &table.columns, engine, block_size, server };
     for index in table.primary_key.iter_mut().chain(&mut table.indexes) {
-        place.settle(index);
+        context.normalise(index);
     }
-    let forgotten = |action: &mut Action| match action {
+    let is_default = |action: &mut Action| match action {
         Action::Restrict | Action::NoAction => true,
         // MariaDB's InnoDB restricts instead.
         Action::SetDefault => server.is_mariadb(),
         Action::Cascade | Action::SetNull => false,
     };
     for key in &mut table.foreign_keys {
-        key.on_delete.take_if(forgotten);
-        key.on_update.take_if(forgotten);
+        key.on_delete.take_if(is_default);
+        key.on_update.take_if(is_default);
         for name in &mut key.columns {
             respell(name, &table.columns);
         }
@@ -34,26 +34,26 @@ pub(super) fn settle(table: &mut Table, server: &Server) {
     }
 }
 
-/// Whether the engine reads foreign keys and forgets them.
+/// Whether the engine silently ignores foreign keys.
 pub(super) fn ignores_foreign_keys(engine: &str) -> bool {
-    let forgetful =
+    let engines =
         ["ARCHIVE", "Aria", "BLACKHOLE", "CSV", "FEDERATED", "MEMORY", "MRG_MyISAM", "MyISAM"];
-    forgetful.contains(&engine)
+    engines.contains(&engine)
 }
 
-/// Where an index stands.
-struct Place<'a> {
+/// The table and server properties that affect an index.
+struct IndexContext<'a> {
     columns: &'a [Column],
     engine: &'a str,
     block_size: Option<u32>,
     server: &'a Server,
 }
 
-impl Place<'_> {
-    fn settle(&self, index: &mut Index) {
+impl IndexContext<'_> {
+    fn normalise(&self, index: &mut Index) {
         let tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
         for part in &mut index.parts {
-            self.settle_part(part, tree);
+            self.normalise_part(part, tree);
         }
         if let Some(method) = &mut index.method {
             method.make_ascii_uppercase();
@@ -61,7 +61,7 @@ impl Place<'_> {
         if !tree {
             index.method = None;
         }
-        self.settle_block_size(index);
+        self.normalise_block_size(index);
         if index.method.is_none() && self.is_hashed(index) {
             index.method = Some("HASH".to_owned());
         }
@@ -69,7 +69,7 @@ impl Place<'_> {
         index.method.take_if(|method| method == default);
     }
 
-    fn settle_part(&self, part: &mut IndexPart, tree: bool) {
+    fn normalise_part(&self, part: &mut IndexPart, tree: bool) {
         let column = match &mut part.key {
             IndexKey::Expression(text) => {
                 *text = canonical_expression(text);
@@ -83,20 +83,21 @@ impl Place<'_> {
         }
     }
 
-    /// Whether descending parts stay so.
+    /// Whether descending key parts are supported.
     fn keeps_order(&self) -> bool {
         let known = self.server.mysql(8, 0, 0) || self.server.mariadb(10, 8, 0);
         known && self.engine != "MEMORY"
     }
 
-    /// InnoDB has no use for the size. MySQL forgets it, MariaDB shows the table's once the table
-    /// has another; nobody shows it while both are the same.
-    fn settle_block_size(&self, index: &mut Index) {
+    /// Removes a block size without effect: InnoDB ignores it, and servers omit one that equals the
+    /// table's.
+    fn normalise_block_size(&self, index: &mut Index) {
         let unused = self.engine == "InnoDB";
         index.key_block_size.take_if(|size| unused || *size == 0 || Some(*size) == self.block_size);
     }
 
-    /// What an index without `USING` is. MySQL makes a tree where its engines have no hash.
+    /// Returns the method that is equivalent to omitting `USING`. MySQL builds a B-tree if the
+    /// engine has no hash indexes.
     fn default_method(&self, index: &Index) -> &'static str {
         let hashes = matches!(self.engine, "MEMORY" | "ndbcluster");
         let asked = index.method.as_deref() == Some("HASH");
@@ -104,7 +105,7 @@ impl Place<'_> {
         if hashes || made_tree { "HASH" } else { "BTREE" }
     }
 
-    /// Whether MariaDB hashes the values of a unique index because no tree could hold them.
+    /// Whether MariaDB uses a hash because the unique key is too long for a B-tree.
     fn is_hashed(&self, index: &Index) -> bool {
         let longest = match self.engine {
             "InnoDB" => 3072,
@@ -118,7 +119,7 @@ impl Place<'_> {
         bytes.sum::<Option<u64>>().is_none_or(|bytes| bytes > longest)
     }
 
-    /// The most bytes of a part; `None` when there is no limit.
+    /// Returns the maximum size of a key part in bytes, or `None` if it is unlimited.
     fn bytes(&self, part: &IndexPart) -> Option<u64> {
         let IndexKey::Column(name) = &part.key else { return Some(0) };
         let Some(column) = find(name, self.columns) else { return Some(0) };
@@ -139,7 +140,7 @@ impl Place<'_> {
     }
 }
 
-/// Whether so long a prefix is the whole column.
+/// Whether the prefix covers the whole column.
 fn covers(prefix: Option<u32>, ty: &ColumnType) -> bool {
     prefix.zip(length(ty)).is_some_and(|(prefix, length)| prefix >= length)
 }
@@ -160,7 +161,7 @@ fn find<'a>(name: &str, columns: &'a [Column]) -> Option<&'a Column> {
     exact.or_else(|| columns.iter().find(|column| same_name(&column.name, name)))
 }
 
-/// Writes the name as its column does.
+/// Changes `name` to the case used in the column definition, and returns the column.
 fn respell<'a>(name: &mut String, columns: &'a [Column]) -> Option<&'a Column> {
     let column = find(name, columns)?;
     if *name != column.name {
@@ -169,7 +170,7 @@ fn respell<'a>(name: &mut String, columns: &'a [Column]) -> Option<&'a Column> {
     Some(column)
 }
 
-/// Adds the index that a foreign key makes for itself where none begins with its columns.
+/// Adds the implicit index of each foreign key that no index covers.
 fn add_implicit_indexes(table: &mut Table, server: &Server) {
     let made: Vec<Index> = table
         .foreign_keys
@@ -184,8 +185,8 @@ fn add_implicit_indexes(table: &mut Table, server: &Server) {
     table.indexes.extend(made);
 }
 
-/// Whether an index begins with the columns of this foreign key, or will: that of another foreign
-/// key with more columns, or of a later one with the same.
+/// Whether an index starts with the key's columns. The implicit index of a longer foreign key, or
+/// of a later one on the same columns, counts too.
 fn is_served(place: usize, key: &ForeignKey, table: &Table, server: &Server) -> bool {
     let mut indexes = table.primary_key.iter().chain(&table.indexes);
     indexes.any(|index| serves(index, key, server))
@@ -201,7 +202,7 @@ fn serves(index: &Index, key: &ForeignKey, server: &Server) -> bool {
         && index.method.as_deref() != Some("HASH");
     tree && index.parts.len() >= key.columns.len()
         && index.parts.iter().zip(&key.columns).all(|(part, column)| {
-            // Only MariaDB takes a descending one.
+            // Only MariaDB can use a descending index for a foreign key.
             let ordered = !part.descending || server.is_mariadb();
             let whole = part.prefix.is_none() && ordered;
             whole && matches!(&part.key, IndexKey::Column(name) if name == column)

@@ -1,14 +1,14 @@
-//! One form for what is said and what a server makes of it.
+//! Converts tables to a canonical form for comparison.
 //!
-//! A struct says `bool`, a server `tinyint(1)`; a person writes `DEFAULT 0`, MySQL shows
-//! `DEFAULT '0.00'`. [`canonical`] writes both in one way, so that two tables are equal exactly
-//! when they mean the same to that server. [`unsupported`] tells what it can't do at all.
+//! A struct may declare `bool` and `DEFAULT 0` where the server shows `tinyint(1)` and `DEFAULT
+//! '0'`. [`canonical`] maps equivalent definitions to the same value. [`unsupported`] lists the
+//! features that a server lacks.
 
 mod charset;
 mod column;
 mod default;
 mod keys;
-mod moment;
+mod temporal;
 mod number;
 mod options;
 mod table;

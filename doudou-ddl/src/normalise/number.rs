@@ -1,7 +1,7 @@
-//! Numbers behind `DEFAULT`.
+//! The canonical form of numeric literals.
 
-/// The number with `scale` digits behind the point, rounded half away from zero as the servers do;
-/// `None` when it isn't a number.
+/// Rounds to `scale` decimal places, half away from zero as the servers do. Returns `None` if
+/// `text` is not a number.
 pub(super) fn decimal(text: &str, scale: u8) -> Option<String> {
     if scale == 0
         && let Ok(number) = text.parse::<i128>()
@@ -15,7 +15,7 @@ pub(super) fn decimal(text: &str, scale: u8) -> Option<String> {
     let kept = usize::try_from(kept.max(0)).ok()?;
     let up = digits.get(kept).is_some_and(|&digit| digit >= b'5') && point >= -(scale as i64);
     digits.truncate(kept);
-    // A zero in front takes the carry, and stands before the point of `.5`.
+    // A leading zero absorbs the carry and turns `.5` into `0.5`.
     let missing = (scale + 1).saturating_sub(digits.len()).max(1);
     digits.splice(0..0, std::iter::repeat_n(b'0', missing));
     if up {
@@ -31,7 +31,7 @@ pub(super) fn decimal(text: &str, scale: u8) -> Option<String> {
     Some(format!("{sign}{whole}{point}{fraction}"))
 }
 
-/// Sign, digits, and how many of them stand before the point.
+/// Parses a number into its sign, its digits and the position of the decimal point.
 fn digits(text: &str) -> Option<(bool, Vec<u8>, i64)> {
     let negative = text.starts_with('-');
     let text = text.strip_prefix(['-', '+']).unwrap_or(text);
@@ -43,12 +43,12 @@ fn digits(text: &str) -> Option<(bool, Vec<u8>, i64)> {
     let digits: Vec<u8> = whole.bytes().chain(fraction.bytes()).collect();
     let number = !digits.is_empty() && digits.iter().all(u8::is_ascii_digit);
     // No type holds more digits than this.
-    let sane = exponent.unsigned_abs() <= 400 && digits.len() <= 1000;
+    let in_range = exponent.unsigned_abs() <= 400 && digits.len() <= 1000;
     let point = i64::try_from(whole.len()).ok()? + i64::from(exponent);
-    (number && sane).then_some((negative, digits, point))
+    (number && in_range).then_some((negative, digits, point))
 }
 
-/// The digits, with zeros behind them until there are `length`.
+/// Pads the digits with trailing zeros to `length`.
 fn at_least(digits: &[u8], length: i64) -> Vec<u8> {
     let mut digits = digits.to_vec();
     let length = usize::try_from(length).unwrap_or(0);
@@ -68,7 +68,8 @@ fn carry(digits: &mut [u8]) {
     }
 }
 
-/// A float by its value: six digits of a `FLOAT`, all of a `DOUBLE`, `FLOAT(7,3)` to its scale.
+/// Normalises a float: six significant digits for `FLOAT`, all for `DOUBLE`, and the given scale
+/// for `FLOAT(7,3)`.
 pub(super) fn float(text: &str, double: bool, digits: Option<(u8, u8)>) -> Option<String> {
     let mut number: f64 = text.parse().ok().filter(|number: &f64| number.is_finite())?;
     if let Some((_, scale)) = digits {

@@ -1,11 +1,11 @@
-//! What stands behind the closing bracket.
+//! The canonical form of table options.
 
 use super::charset::{self, Text};
 use crate::model::{Server, TableOptions};
 use crate::sql::identifier;
 
-/// Fills in engine, charset and collation, and drops what only repeats a default.
-pub(super) fn settle(options: &mut TableOptions, server: &Server) {
+/// Fills in engine, charset and collation, and removes options that have their default value.
+pub(super) fn normalise(options: &mut TableOptions, server: &Server) {
     let engine = options.engine.as_ref().unwrap_or(&server.engine);
     options.engine = Some(engine_name(engine).to_owned());
 
@@ -13,14 +13,14 @@ pub(super) fn settle(options: &mut TableOptions, server: &Server) {
     charset::rename_charset(&mut inherited.0, server);
     charset::rename_collation(&mut inherited.1, &inherited.0, server);
     let inherited = Text { charset: &inherited.0, collation: &inherited.1 };
-    charset::settle(&mut options.charset, &mut options.collation, inherited, server);
+    charset::normalise(&mut options.charset, &mut options.collation, inherited, server);
 
     if let Some(format) = &mut options.row_format {
         format.make_ascii_uppercase();
     }
     options.row_format.take_if(|format| format == "DEFAULT");
     for (name, value) in &mut options.more {
-        settle_option(name, value);
+        normalise_option(name, value);
     }
     let engine = options.engine.as_deref().unwrap_or_default();
     let ignored = |name: &str| server.is_mariadb() && matches!(name, "STORAGE" | "TABLESPACE");
@@ -48,7 +48,7 @@ const ENGINES: [&str; 16] = [
     "TokuDB",
 ];
 
-/// The name that the server shows, for any spelling of it.
+/// Resolves an engine's aliases and case.
 pub(super) fn engine_name(engine: &str) -> &str {
     let name = match &*engine.to_ascii_lowercase() {
         "heap" => "MEMORY",
@@ -65,7 +65,7 @@ pub(super) fn engine_name(engine: &str) -> &str {
 const ENGINE_DEFINED: [&str; 4] =
     ["ENCRYPTED", "ENCRYPTION_KEY_ID", "PAGE_COMPRESSED", "PAGE_COMPRESSION_LEVEL"];
 
-fn settle_option(name: &mut String, value: &mut String) {
+fn normalise_option(name: &mut String, value: &mut String) {
     name.make_ascii_uppercase();
     if name == "TABLE_CHECKSUM" {
         "CHECKSUM".clone_into(name);
@@ -87,7 +87,7 @@ fn settle_option(name: &mut String, value: &mut String) {
     }
 }
 
-/// Whether leaving it out means the same, so that the servers don't show it, or show it for all.
+/// Whether the value is equivalent to omitting the option.
 fn is_default(name: &str, value: &str, engine: &str) -> bool {
     let none = match name {
         "AUTO_INCREMENT" => return true,

@@ -1,8 +1,8 @@
-//! Servers as tests meet them, with their versions' defaults.
+//! Server fixtures for tests, with the defaults of each version.
 
 use crate::model::{Charsets, Flavor, Server};
 
-/// MySQL 5.7, in a database of `latin1`, as it comes.
+/// MySQL 5.7 with its default charset, `latin1`.
 pub(crate) fn mysql57() -> Server {
     server(Flavor::MySql, (5, 7, 44), "latin1", "latin1_swedish_ci")
 }
@@ -42,7 +42,7 @@ pub(crate) fn mariadb118() -> Server {
     server(Flavor::MariaDb, (11, 8, 6), "utf8mb4", "utf8mb4_uca1400_ai_ci")
 }
 
-/// Every one of them.
+/// Returns all fixtures.
 pub(crate) fn all() -> [Server; 8] {
     [
         mysql57(),
@@ -56,7 +56,7 @@ pub(crate) fn all() -> [Server; 8] {
     ]
 }
 
-/// The same server, speaking of a database of another charset.
+/// Returns the server with another database charset.
 pub(crate) fn in_database(mut server: Server, charset: &str, collation: &str) -> Server {
     charset.clone_into(&mut server.charset);
     collation.clone_into(&mut server.collation);

@@ -1,33 +1,32 @@
-//! A table as a whole.
+//! The canonical form of a table.
 
 use super::charset::Text;
 use super::{column, keys, options};
 use crate::model::{Check, ColumnType, Server, Size, Table, same_name};
 use crate::sql::canonical_expression;
 
-/// The table as this server means it: the same for every spelling of it, whether said by structs
-/// or shown by the server.
+/// Returns the canonical form of a table, which is equal for all equivalent definitions on this
+/// server.
 ///
-/// What nobody said is filled in: engine, charset and collation, the default that a type has, the
-/// index that a foreign key needs. What the server ignores is gone. The order of columns, indexes
-/// and constraints is kept, and a check without a name stays without one. A canonical table is its
-/// own canonical form.
+/// Implicit settings are filled in: engine, charset, collation, timestamp defaults and the indexes
+/// of foreign keys. Settings that the server ignores are removed. The order of columns, indexes and
+/// constraints is kept, and unnamed checks stay unnamed. The function is idempotent.
 #[must_use]
 pub fn canonical(table: &Table, server: &Server) -> Table {
     let mut table = table.clone();
     if server.lower_case_tables {
         lower_case_names(&mut table);
     }
-    options::settle(&mut table.options, server);
+    options::normalise(&mut table.options, server);
     fold_json(&mut table, server);
     let inherited = Text::of_table(&table.options, server);
     for column in &mut table.columns {
-        column::settle(column, inherited, server);
+        column::normalise(column, inherited, server);
     }
-    column::require_values(&mut table);
-    column::settle_timestamps(&mut table.columns, server);
-    settle_checks(&mut table.checks, server);
-    keys::settle(&mut table, server);
+    column::make_primary_key_not_null(&mut table);
+    column::add_timestamp_defaults(&mut table.columns, server);
+    normalise_checks(&mut table.checks, server);
+    keys::normalise(&mut table, server);
     if let Some(partitioning) = &mut table.partitioning {
         *partitioning = canonical_expression(partitioning);
     }
@@ -42,7 +41,8 @@ fn lower_case_names(table: &mut Table) {
     }
 }
 
-/// MariaDB's JSON is a `LONGTEXT` with a check. Another check behind the column takes its place.
+/// Recognises MariaDB's JSON: `LONGTEXT` with a `json_valid` check. Any other column-level check
+/// replaces that check.
 fn fold_json(table: &mut Table, server: &Server) {
     if !server.mariadb(10, 4, 3) {
         return;
@@ -71,7 +71,7 @@ fn is_json_valid(expression: &str, column: &str) -> bool {
         || canonical_expression(expression).eq_ignore_ascii_case(&wanted)
 }
 
-fn settle_checks(checks: &mut Vec<Check>, server: &Server) {
+fn normalise_checks(checks: &mut Vec<Check>, server: &Server) {
     if ignores_checks(server) {
         checks.clear();
     }
@@ -83,7 +83,7 @@ fn settle_checks(checks: &mut Vec<Check>, server: &Server) {
     }
 }
 
-/// Whether it reads checks and forgets them.
+/// Whether the server silently ignores check constraints.
 pub(super) fn ignores_checks(server: &Server) -> bool {
     !server.mysql(8, 0, 16) && !server.mariadb(10, 2, 1)
 }

@@ -1,8 +1,8 @@
-//! The one way to write a type.
+//! The canonical form of column types.
 
 use crate::model::{ColumnType, IntegerKind, Server};
 
-/// Text in the charset `binary` is bytes.
+/// Converts a text type with the charset `binary` to its binary type.
 pub(super) fn without_text(ty: &mut ColumnType, charset: Option<&str>) {
     if charset != Some("binary") {
         return;
@@ -15,8 +15,8 @@ pub(super) fn without_text(ty: &mut ColumnType, charset: Option<&str>) {
     };
 }
 
-/// Widths, what `ZEROFILL` implies, blanks behind members and the names of types.
-pub(super) fn settle(ty: &mut ColumnType, server: &Server) {
+/// Normalises display widths, `ZEROFILL`, trailing spaces of members and type names.
+pub(super) fn normalise(ty: &mut ColumnType, server: &Server) {
     match ty {
         ColumnType::Integer { kind, width, unsigned, zerofill } => {
             *unsigned |= *zerofill;
@@ -45,8 +45,8 @@ pub(super) fn settle(ty: &mut ColumnType, server: &Server) {
     }
 }
 
-/// MySQL forgot most widths in 8.0.19; elsewhere one that nobody gave is the widest that the type
-/// needs.
+/// Returns the display width that the server shows. MySQL 8.0.19+ omits most widths; other servers
+/// fill in the type's default.
 fn display_width(
     kind: IntegerKind,
     width: Option<u8>,

@@ -1,4 +1,4 @@
-//! What a server can't do.
+//! Detects declared features that a server does not support.
 
 use doudou_build::syntax::closest;
 
@@ -11,18 +11,17 @@ use crate::model::{
     IndexKind, Server, Table,
 };
 
-/// Something that a server can't do, or would ignore without a word.
+/// A feature that a server rejects or silently ignores.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Unsupported {
-    /// The table that asks for it.
+    /// The table that uses the feature.
     pub table: String,
-    /// What it asks for, and what to do instead: one sentence.
+    /// The feature and a suggested alternative.
     pub message: String,
 }
 
-/// What the table, as said, asks for that this server can't do, in the order of the table; empty
-/// when it can do everything.
+/// Lists the features of a declared table that this server does not support, in definition order.
 #[must_use]
 pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
     let engine = engine_name(table.options.engine.as_ref().unwrap_or(&server.engine));
@@ -44,7 +43,7 @@ pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
     found.into_iter().map(unsupported).collect()
 }
 
-/// `MySQL 5.7.44`.
+/// Formats the product and version: `MySQL 5.7.44`.
 fn name(server: &Server) -> String {
     let name = match server.flavor {
         Flavor::MySql => "MySQL",
@@ -58,26 +57,26 @@ fn of_column(column: &Column, server: &Server) -> Vec<String> {
     let what = format!("column `{}`", column.name);
     let mut found = text(&what, &column.charset, &column.collation, server);
     let name = name(server);
-    let mut say = |complaint: String| found.push(format!("{what} {complaint}"));
+    let mut report = |complaint: String| found.push(format!("{what} {complaint}"));
     if let ColumnType::Other(ty) = &column.ty
         && !has_type(ty, server)
     {
-        say(format!("is of type {ty}, which {name} doesn't have: give it another type"));
+        report(format!("is of type {ty}, which {name} doesn't have: give it another type"));
     }
     if column.invisible && !(server.mysql(8, 0, 23) || server.mariadb(10, 3, 3)) {
-        say(format!("is invisible, which {name} can't do: make it visible"));
+        report(format!("is invisible, which {name} can't do: make it visible"));
     }
     if column.srid.is_some() && !server.mysql(8, 0, 3) {
-        say(format!("has an SRID, to which {name} can't bind a column: leave it out"));
+        report(format!("has an SRID, to which {name} can't bind a column: leave it out"));
     }
     if computes_default(column) && !(server.mysql(8, 0, 13) || server.is_mariadb()) {
-        say(format!("has a default that {name} can't compute: make it a literal or leave it out"));
+        report(format!("has a default that {name} can't compute: make it a literal or leave it out"));
     }
     found
 }
 
-/// Whether the default needs the server to evaluate an expression. MySQL has no literals for
-/// texts, blobs and their like.
+/// Whether the default is an expression. MySQL has no literal defaults for text, blob, JSON and
+/// geometry columns.
 fn computes_default(column: &Column) -> bool {
     use ColumnType::{Blob, DateTime, Geometry, Json, Text, Timestamp};
     match &column.default {
@@ -92,8 +91,8 @@ fn is_long(ty: &ColumnType) -> bool {
     matches!(ty, ColumnType::Text(_) | ColumnType::Blob(_))
 }
 
-/// Whether the server has a type that not all have. One that nobody here knows is the server's to
-/// judge.
+/// Whether the server supports a server-specific type. Unknown types are left for the server to
+/// validate.
 fn has_type(ty: &str, server: &Server) -> bool {
     let ty = ty.split('(').next().unwrap_or(ty).trim();
     match &*ty.to_ascii_lowercase() {
@@ -178,7 +177,7 @@ fn of_check(check: &Check, server: &Server) -> Option<String> {
     loose.then(|| format!("{what} isn't enforced, which {name} can't do: enforce it"))
 }
 
-/// What is wrong with a charset and a collation.
+/// Reports an unknown charset or collation.
 fn text(
     what: &str,
     charset: &Option<String>,
@@ -187,7 +186,7 @@ fn text(
 ) -> Vec<String> {
     let known = &server.charsets;
     let mut found = Vec::new();
-    let mut say = |kind: &str, name: &str, meant: Option<&str>| {
+    let mut report = |kind: &str, name: &str, meant: Option<&str>| {
         let meant = meant.map_or_else(
             || format!("`SHOW {kind}` lists them"),
             |meant| format!("did you mean `{meant}`?"),
@@ -200,14 +199,14 @@ fn text(
         let mut own = name.clone();
         rename_charset(&mut own, server);
         if !known.defaults.is_empty() && !known.defaults.contains_key(&own) {
-            say("CHARACTER SET", name, closest(&own, known.defaults.keys().map(String::as_str)));
+            report("CHARACTER SET", name, closest(&own, known.defaults.keys().map(String::as_str)));
         }
     }
     if let Some(name) = collation {
         let mut own = name.clone();
         rename_collation(&mut own, charset.as_deref().unwrap_or(&server.charset), server);
         if !known.collations.is_empty() && !known.collations.contains_key(&own) {
-            say("COLLATION", name, closest(&own, known.collations.keys().map(String::as_str)));
+            report("COLLATION", name, closest(&own, known.collations.keys().map(String::as_str)));
         }
     }
     found

@@ -44,7 +44,7 @@ pub async fn ask(
         let (_dropped, created, shown) = (answers.next(), answers.next(), answers.next());
         match (created, shown) {
             (Some(Err(error)), _) if is_about_temporary(&error) => Ok(table.clone()),
-            (Some(Err(error)), _) | (_, Some(Err(error))) => Err(error::sentence(&error)),
+            (Some(Err(error)), _) | (_, Some(Err(error))) => Err(error::describe(&error)),
             (_, Some(Ok(rows))) => read_table(&rows).map(|read| merge(table, read, &server)),
             (_, None) => Err("the server gave no answer".to_owned()),
         }

@@ -1,21 +1,21 @@
-//! Dates and times behind `DEFAULT`, in the spellings that the servers take.
+//! The canonical form of date and time literals.
 
 use super::number;
 use crate::model::Server;
 
-/// `24`, `2024`, and `0`, which is the year zero.
+/// Normalises a year: `24`, `2024`, or `0` for the zero year.
 pub(super) fn year(text: &str) -> Option<String> {
     let year: u32 = text.parse().ok()?;
     let year = if year == 0 { 0 } else { full_year(year, text.len()) };
     Some(format!("{year:04}"))
 }
 
-/// `2024-1-5`, `20240105`, `24-01-05`; a time behind it is dropped.
+/// Normalises a date: `2024-1-5`, `20240105`, `24-01-05`. A trailing time is dropped.
 pub(super) fn date(text: &str) -> Option<String> {
     Some(split_datetime(text)?.0)
 }
 
-/// A date and, unless it is midnight, a time behind a blank or `T`; digits alone work too.
+/// Normalises a date with an optional time, separated by a space or `T`, or written as digits only.
 pub(super) fn datetime(text: &str, digits: u8, server: &Server) -> Option<String> {
     let (date, time) = split_datetime(text)?;
     let (time, fraction) = time.split_once('.').unwrap_or((&time, ""));
@@ -27,7 +27,7 @@ pub(super) fn datetime(text: &str, digits: u8, server: &Server) -> Option<String
     done.then(|| format!("{date} {hour:02}:{minute:02}:{second:02}{fraction}"))
 }
 
-/// `10:00`, `1 02:03:04.5`, `-10:00:00`, and the digits of `HHMMSS`.
+/// Normalises a time: `10:00`, `1 02:03:04.5`, `-10:00:00` or `HHMMSS`.
 pub(super) fn time(text: &str, digits: u8, server: &Server) -> Option<String> {
     let (sign, text) = text.strip_prefix('-').map_or(("", text), |text| ("-", text));
     let (text, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -48,7 +48,7 @@ pub(super) fn time(text: &str, digits: u8, server: &Server) -> Option<String> {
     Some(format!("{sign}{hour:02}:{minute:02}:{second:02}{fraction}"))
 }
 
-/// The date as `YYYY-MM-DD`, and what stands behind it as `HH:MM:SS.f`, as far as it is given.
+/// Splits a literal into `YYYY-MM-DD` and the given part of `HH:MM:SS.f`.
 fn split_datetime(text: &str) -> Option<(String, String)> {
     if text == "0" {
         return Some(("0000-00-00".to_owned(), String::new()));
@@ -76,7 +76,7 @@ fn ymd(year: &str, month: &str, day: &str) -> Option<String> {
     (month <= 12 && day <= 31).then(|| format!("{year:04}-{month:02}-{day:02}"))
 }
 
-/// A year of two digits is of 1970 to 2069.
+/// Maps a two-digit year to 1970–2069.
 fn full_year(year: u32, digits: usize) -> u32 {
     match year {
         0..70 if digits <= 2 => year + 2000,
@@ -90,8 +90,8 @@ fn whole(text: &str) -> Option<u32> {
     digits.then(|| text.parse().ok()).flatten()
 }
 
-/// The digits behind the second, with their point. MariaDB cuts those that are too many, MySQL
-/// rounds; a rounding that changes the second isn't done here.
+/// Formats fractional seconds with the decimal point. MariaDB truncates extra digits and MySQL
+/// rounds. Returns `None` if rounding carries into the seconds.
 fn padded(fraction: &str, digits: u8, server: &Server) -> Option<String> {
     let kept = fraction.get(..usize::from(digits)).filter(|_| server.is_mariadb());
     let number = number::decimal(&format!("0.{}", kept.unwrap_or(fraction)), digits)?;

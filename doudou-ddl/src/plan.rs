@@ -85,14 +85,31 @@ impl Change {
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
-        let rows = self.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0);
+        let blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
         match self.risk {
             Risk::Safe | Risk::Rebuild => false,
-            Risk::MayFail => rows > 0 && !permitted,
+            Risk::MayFail => blocked && !permitted,
             Risk::LosesData => !permitted,
         }
     }
+
+    /// Returns advice for a refused change that no permission overrides.
+    #[must_use]
+    pub fn advice(&self) -> &'static str {
+        match &self.at_stake {
+            Some(stake) if stake.rows.is_none() => {
+                "the rows must be counted first; fix the cause and run again"
+            }
+            Some(stake) if stake.what.contains(NEW_COLUMN) => {
+                "add the column as an `Option` without a default first, fill it, then add the rest"
+            }
+            _ => "fix the rows first",
+        }
+    }
 }
+
+/// Precedes the column name in [`AtStake::what`] when a column that doesn't exist yet is the cause.
+pub(crate) const NEW_COLUMN: &str = " after adding column ";
 
 /// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

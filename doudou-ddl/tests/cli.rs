@@ -16,12 +16,20 @@ fn executable() -> &'static Path {
 }
 
 impl Run {
-    /// The words of an error, which is all that was said.
+    /// Asserts that the run failed without other output, and returns the message.
     #[track_caller]
     fn error(&self) -> &str {
         assert_eq!((self.code, &*self.out), (Some(2), ""), "{self:?}");
         self.err.strip_prefix("error: ").unwrap_or(&self.err).trim_end()
     }
+}
+
+/// Reserves a port on which nothing listens.
+fn closed_port() -> (tokio::net::TcpSocket, String) {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let address = socket.local_addr().unwrap().to_string();
+    (socket, address)
 }
 
 fn run(arguments: &str) -> Run {
@@ -82,7 +90,7 @@ fn a_bare_prefix_needs_its_variable() {
 fn missing_settings_are_named() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
     let none = folder.run("sync", &[]);
-    assert!(none.error().contains("DATABASE_URL=mysql://root:secret@127.0.0.1:3306/shop, say"));
+    assert!(none.error().contains("DATABASE_URL=mysql://root:secret@127.0.0.1:3306/shop"));
     let some = folder.run("inspect", &[("DB_HOST", "h"), ("DB_USER", "u")]);
     assert!(some.error().starts_with("DB_SCHEMA is set neither in"), "{some:?}");
     let file = folder.run("--env nowhere sync", &[]);
@@ -108,27 +116,29 @@ fn wrong_structs_are_drawn_before_anybody_connects() {
     let text = error.error();
     assert!(text.contains("src/domain/mod.rs:2:"), "{text}");
     assert!(text.contains("autto") && text.contains("Vec<i8>"), "{text}");
-    assert!(text.ends_with("can't be read as tables; nothing was changed"), "{text}");
+    assert!(text.ends_with("have errors; nothing was changed"), "{text}");
     assert_eq!(server.accept().unwrap_err().kind(), io::ErrorKind::WouldBlock);
 }
 
 #[test]
 fn no_password_is_shown() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
-    // Nothing listens on port 1.
+    let (_socket, address) = closed_port();
     for arguments in [
         "--url mysql://jo:hunter2@127.0.0.1:1/s -v sync",
         "--url mysql://jo:hunter2@127.0.0.1:1 sync",
         "--url mysql://jo:hunter2/@127.0.0.1:1/s sync",
         "--url jo:hunter2@127.0.0.1:1/s sync",
         "--url mysql://jo:hunter2@127.0.0.1:x/s sync",
-        "--url mysql://jo:hunter2@127.0.0.1/s?a=b sync",
+        "--url mysql://jo:hunter2@127.0.0.1:1/s?a=b sync",
+        "--url mysql://127.0.0.1:1/hunter2@127.0.0.1:1/s -v sync",
+        "--url mysql://127.0.0.1:1?hunter2@127.0.0.1:1/s -v sync",
         "mysql://jo:hunter2@127.0.0.1:1/s",
         "sync --uri=mysql://jo:hunter2@127.0.0.1:1/s",
         "sync mysql://jo:hunter2@127.0.0.1:1/s",
         "--tls mysql://jo:hunter2@127.0.0.1:1/s sync",
     ] {
-        let error = folder.run(arguments, &[]);
+        let error = folder.run(&arguments.replace("127.0.0.1:1", &address), &[]);
         assert!(!error.error().contains("hunter2"), "{arguments}: {error:?}");
     }
     let folder = folder.with(".env", "DB_PASSWD hunter2\n");
@@ -140,12 +150,10 @@ fn no_password_is_shown() {
 #[test]
 fn a_server_that_isnt_there_is_one_sentence() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
-    let error = folder.run("check", &[("DATABASE_URL", "mysql://jo:x@127.0.0.1:1/shop")]);
-    assert_eq!(
-        error.error(),
-        "can't connect to jo@127.0.0.1:1/shop: nothing listens there; is the server running, are \
-         host and port right"
-    );
+    let (_socket, address) = closed_port();
+    let error = folder.run("check", &[("DATABASE_URL", &format!("mysql://jo:x@{address}/shop"))]);
+    let cause = "nothing listens there; check the host, the port and the server";
+    assert_eq!(error.error(), format!("can't connect to jo@{address}/shop: {cause}"));
 }
 
 #[test]

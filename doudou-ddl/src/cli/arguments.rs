@@ -1,5 +1,5 @@
 //! Command-line arguments and help texts.
-#![allow(clippy::doc_markdown, reason = "what is said here is shown on terminals")]
+#![allow(clippy::doc_markdown, reason = "these comments are help texts")]
 
 use std::ffi::OsString;
 use std::marker;
@@ -25,16 +25,16 @@ Exit codes:
 macro_rules! environment {
     () => {
         "\
-Environment variables; DATABASE_URL and DB_… are also read from `.env`, unless they are set:
+Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DATABASE_URL  mysql://user:password@host:port/database, or mariadb://…
-  DB_HOST       the server, where no URL is set
-  DB_PORT       its port; 3306 unless set
+  DB_HOST       the host, if DATABASE_URL is not set
+  DB_PORT       the port (default: 3306)
   DB_USER       the account
   DB_PASSWD     its password
   DB_SCHEMA     the database
-  DB_CHARSET    the charset of the connection; utf8mb4 unless set
+  DB_CHARSET    the connection charset (default: utf8mb4)
   DB_PREFIX     the prefix of the tables, for `--pre` without a value
-  NO_COLOR      when set, no colours; `CLICOLOR_FORCE=1`: colours everywhere"
+  NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
     };
 }
 
@@ -79,7 +79,7 @@ pub(crate) struct Arguments {
 
 /// Options shared by all commands.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Options of every command")]
+#[command(next_help_heading = "Global options")]
 pub(crate) struct Common {
     /// Table name prefix; without a value, DB_PREFIX is used.
     ///
@@ -149,10 +149,10 @@ pub(crate) enum Command {
     /// lock. The run stops at the first failing statement; the next run continues from the current
     /// state.
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ sync --dry-run           what would happen
-  doudou-ddl --pre biz_ sync                     ask, then do it; without a terminal nobody is asked
-  doudou-ddl --pre biz_ sync --allow-drop        columns that no struct has may go, with their values
-  doudou-ddl --pre biz_ sync --allow-drop --prune   tables that no struct declares, too
-  doudou-ddl --pre biz_ sync --algorithm inplace --lock none   or fail rather than block writers
+  doudou-ddl --pre biz_ sync                     apply; asks first on a terminal
+  doudou-ddl --pre biz_ sync --allow-drop        also drop undeclared columns
+  doudou-ddl --pre biz_ sync --allow-drop --prune   also drop undeclared tables
+  doudou-ddl --pre biz_ sync --algorithm inplace --lock none   fail instead of blocking writes
   doudou-ddl --pre biz_ sync --reverse --dry-run   how the structs would be edited
   doudou-ddl --pre biz_ sync --reverse           tables → structs"))]
     Sync(Sync),
@@ -195,20 +195,23 @@ pub(crate) struct Sync {
     /// ALGORITHM of every ALTER TABLE (default: try `instant`, then let the server choose).
     #[arg(
         long,
-        value_name = "WAY",
+        value_name = "ALGORITHM",
         value_parser = words::<Algorithm>(&["default", "instant", "nocopy", "inplace", "copy"]),
     )]
     pub(crate) algorithm: Option<Algorithm>,
     /// LOCK level of every ALTER TABLE (default: the server chooses).
     #[arg(
         long,
-        value_name = "STRENGTH",
+        value_name = "LEVEL",
         value_parser = words::<Lock>(&["default", "none", "shared", "exclusive"]),
     )]
     pub(crate) lock: Option<Lock>,
     /// Maximum wait for another `sync` on this database (default: 30).
     #[arg(long, value_name = "SECONDS")]
     pub(crate) wait: Option<u32>,
+    /// Run without the advisory lock, for servers without GET_LOCK. Start only one `sync` at a time.
+    #[arg(long, conflicts_with_all = ["wait", "reverse"])]
+    pub(crate) no_advisory_lock: bool,
     /// Maximum wait for a table that another session uses (default: 10; at least 1 on MySQL).
     #[arg(long, value_name = "SECONDS")]
     pub(crate) lock_wait_timeout: Option<u32>,

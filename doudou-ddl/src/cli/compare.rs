@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use doudou_ddl::database::{self, ConnectOptions, Connection, Error};
-use doudou_ddl::{Kept, Options, Parsed, Plan};
+use doudou_ddl::{Allow, Kept, Options, Parsed, Plan, Server};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};
@@ -18,6 +18,18 @@ pub(crate) struct Compared {
     pub(crate) connection: Connection,
     pub(crate) options: Options,
     pub(crate) plan: Plan,
+}
+
+impl Compared {
+    /// Returns the line that names the plan's database.
+    fn heading(&self) -> String {
+        output::tame(&format!("database: {}", self.connection.options())).replace('\n', " ")
+    }
+
+    /// Formats the plan under its heading, without the summary.
+    pub(crate) fn text(&self, allowed: &[Allow]) -> String {
+        format!("{}\n\n{}", self.heading(), text::plan(&self.plan, allowed))
+    }
 }
 
 /// Compares the database with the structs.
@@ -34,32 +46,39 @@ pub(crate) async fn compare(
     options.ignore_order = compare.ignore_order;
     options.prune = compare.prune;
     let planned = database::plan(&mut connection, &declared.schema, &options).await;
+    output::warn(connection.take_warnings());
     let planned = planned.map_err(|error| failure(&error, &declared.places))?;
     let mut plan = planned.plan;
-    plan.kept.extend(ours(planned.inexpressible, &session.prefix));
+    plan.kept.extend(managed(planned.inexpressible, &session.prefix, connection.server()));
     Ok(Compared { declared, connection, options, plan })
 }
 
 /// Keeps the entries whose table name has the prefix.
-pub(crate) fn ours(kept: Vec<Kept>, prefix: &str) -> impl Iterator<Item = Kept> {
-    kept.into_iter().filter(move |kept| kept.table.starts_with(prefix))
+pub(crate) fn managed(mut kept: Vec<Kept>, prefix: &str, server: &Server) -> Vec<Kept> {
+    kept.retain(|kept| server.has_prefix(&kept.table, prefix));
+    kept
 }
 
 /// Formats a planning error with the source locations of the structs.
 pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failure {
     let (what, tables): (&str, Vec<(&str, &str)>) = match error {
         Error::Unreadable(kept) => (
-            "structs claim tables that can't be compared",
+            "structs map to unsupported or unreadable tables",
             kept.iter().map(|kept| (&*kept.table, &*kept.reason)).collect(),
         ),
         Error::Conflicts(conflicts) => (
-            "the structs can't become tables",
+            "the structs can't be applied to this database",
             conflicts.iter().map(|it| (&*it.table, &*it.message)).collect(),
         ),
         Error::Definitions(refusals) => (
-            "the server refuses what the structs declare",
+            "the server rejects the declared tables",
             refusals.iter().map(|it| (&*it.table, &*it.message)).collect(),
         ),
+        Error::LockUnavailable(_) => {
+            return Failure::new(format!(
+                "{error}; pass --no-advisory-lock and make sure that only one sync runs at a time"
+            ));
+        }
         other => return Failure::new(other.to_string()),
     };
     let lines = tables.into_iter().map(|(table, message)| {
@@ -77,10 +96,14 @@ pub(crate) async fn show(
     let compared = compare(session, &arguments.compare, None).await?;
     let plan = &compared.plan;
     let shown = match arguments.format {
-        PlanFormat::Text => format!("{}{}\n", text::plan(plan, &[]), text::summary(plan)),
-        PlanFormat::Sql => script::plan(plan),
-        PlanFormat::Json => document::plan(plan, compared.connection.server())
-            .map_err(|error| Failure::new(format!("the plan can't become JSON: {error}")))?,
+        PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
+        PlanFormat::Sql => format!("-- {}\n{}", compared.heading(), script::plan(plan)),
+        PlanFormat::Json => document::plan(
+            plan,
+            &compared.connection.options().to_string(),
+            compared.connection.server(),
+        )
+        .map_err(|error| Failure::new(format!("the plan can't be serialised as JSON: {error}")))?,
     };
     let Some(file) = &arguments.out else {
         match arguments.format {
@@ -101,16 +124,17 @@ pub(crate) async fn show(
 
 /// Runs `check`.
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
-    let Compared { declared, plan, .. } = compare(session, side, None).await?;
+    let compared = compare(session, side, None).await?;
+    let Compared { declared, plan, .. } = &compared;
     if plan.is_empty() {
         if !session.common.quiet {
-            output::print(&format!("{}{}\n", text::kept(&plan.kept), nothing_to_do(&declared)))?;
+            output::print(&format!("{}{}\n", text::kept(&plan.kept), nothing_to_do(declared)))?;
         }
         return Ok(Outcome::Done);
     }
     if !session.common.quiet {
-        output::print(&text::plan(&plan, &[]))?;
-        output::print(&format!("drift: {}\n", text::summary(&plan)))?;
+        output::print(&compared.text(&[]))?;
+        output::print(&format!("drift: {}\n", text::summary(plan)))?;
     }
     Ok(Outcome::Drift)
 }
@@ -118,7 +142,7 @@ pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outco
 /// Returns the message for an empty plan.
 pub(crate) fn nothing_to_do(declared: &Parsed) -> String {
     match declared.schema.tables.len() {
-        1 => "nothing to do: the table is as its struct says".to_owned(),
-        tables => format!("nothing to do: {tables} tables are as the structs say"),
+        1 => "nothing to do: the table matches its struct".to_owned(),
+        tables => format!("nothing to do: {tables} tables match their structs"),
     }
 }

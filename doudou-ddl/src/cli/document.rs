@@ -9,6 +9,8 @@ const VERSION: u32 = 1;
 #[derive(Serialize)]
 struct Document<'a, T> {
     version: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    database: Option<&'a str>,
     server: &'a Server,
     #[serde(flatten)]
     content: &'a T,
@@ -16,9 +18,15 @@ struct Document<'a, T> {
     inexpressible: &'a [Kept],
 }
 
-/// Serialises a plan.
-pub(crate) fn plan(plan: &Plan, server: &Server) -> serde_json::Result<String> {
-    write(&Document { version: VERSION, server, content: plan, inexpressible: &[] })
+/// Serialises the plan for `database`.
+pub(crate) fn plan(plan: &Plan, database: &str, server: &Server) -> serde_json::Result<String> {
+    write(&Document {
+        version: VERSION,
+        database: Some(database),
+        server,
+        content: plan,
+        inexpressible: &[],
+    })
 }
 
 /// Serialises a schema and its unsupported tables.
@@ -27,7 +35,7 @@ pub(crate) fn schema(
     inexpressible: &[Kept],
     server: &Server,
 ) -> serde_json::Result<String> {
-    write(&Document { version: VERSION, server, content: schema, inexpressible })
+    write(&Document { version: VERSION, database: None, server, content: schema, inexpressible })
 }
 
 fn write(document: &impl Serialize) -> serde_json::Result<String> {

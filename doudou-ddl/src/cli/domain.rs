@@ -30,7 +30,7 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
         }
     }
     if diagnostics.has_errors() {
-        return Err(Failure::new("the structs can't be read as tables; nothing was changed"));
+        return Err(Failure::new("the structs have errors; nothing was changed"));
     }
     Ok(parsed)
 }
@@ -41,8 +41,8 @@ fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
         Some(named) => Ok(named.to_owned()),
         None => usual().ok_or_else(|| {
             Failure::new(
-                "there is neither src/domain nor domain here: name the folder of the structs by \
-                 --domain, or make structs from tables by `sync --reverse`",
+                "there is neither src/domain nor domain here: give the structs' directory with \
+                 --domain, or generate structs with `sync --reverse`",
             )
         }),
     }

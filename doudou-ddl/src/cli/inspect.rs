@@ -1,10 +1,10 @@
 //! The `inspect` and `lock-status` commands.
 
 use doudou_ddl::database;
-use doudou_ddl::{Schema, emit};
+use doudou_ddl::{Schema, Server, emit};
 
 use super::arguments::{Inspect, SchemaFormat};
-use super::compare::ours;
+use super::compare::managed;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{document, output, script, text};
@@ -17,14 +17,18 @@ pub(crate) async fn inspect(
     let mut connection = session.connect(session.target()?, None).await?;
     let inspected = database::inspect(&mut connection).await;
     let inspected = inspected.map_err(|error| Failure::new(error.to_string()))?;
+    output::warn(connection.take_warnings());
     let server = connection.server();
     let prefix = &*session.prefix;
-    let schema = with_prefix(inspected.schema, prefix);
-    let inexpressible: Vec<_> = ours(inspected.inexpressible, prefix).collect();
+    let schema = with_prefix(inspected.schema, prefix, server);
+    let inexpressible = managed(inspected.inexpressible, prefix, server);
     let shown = match arguments.format {
         SchemaFormat::Sql => script::schema(&schema, server),
-        SchemaFormat::Json => document::schema(&schema, &inexpressible, server)
-            .map_err(|error| Failure::new(format!("the schema can't become JSON: {error}")))?,
+        SchemaFormat::Json => {
+            document::schema(&schema, &inexpressible, server).map_err(|error| {
+                Failure::new(format!("the schema can't be serialised as JSON: {error}"))
+            })?
+        }
         SchemaFormat::Rust => emit(prefix, &schema, server)
             .iter()
             .map(|file| format!("// {}\n\n{}\n", file.name, file.text))
@@ -38,9 +42,9 @@ pub(crate) async fn inspect(
 }
 
 /// The tables and views that begin with the prefix.
-pub(crate) fn with_prefix(mut schema: Schema, prefix: &str) -> Schema {
-    schema.tables.retain(|table| table.name.starts_with(prefix));
-    schema.views.retain(|view| view.starts_with(prefix));
+pub(crate) fn with_prefix(mut schema: Schema, prefix: &str, server: &Server) -> Schema {
+    schema.tables.retain(|table| server.has_prefix(&table.name, prefix));
+    schema.views.retain(|view| server.has_prefix(view, prefix));
     schema
 }
 
@@ -52,7 +56,7 @@ pub(crate) async fn lock_status(session: &Session<'_>) -> Result<Outcome, Failur
     let database = connection.database();
     output::print(&match holder {
         Some(holder) => format!("`{database}` is being changed by {holder}\n"),
-        None => format!("nobody is changing `{database}`\n"),
+        None => format!("no sync is running on `{database}`\n"),
     })?;
     Ok(Outcome::Done)
 }

@@ -77,7 +77,7 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Failure::new(format!("the system gives us no event loop: {error}")))?;
+        .map_err(|error| Failure::new(format!("can't start the async runtime: {error}")))?;
     let session = Session::begin(common)?;
     runtime.block_on(async {
         match command {

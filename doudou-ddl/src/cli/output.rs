@@ -61,6 +61,13 @@ pub(crate) fn confirm(question: &str) -> io::Result<bool> {
     Ok(matches!(&*answer.trim().to_lowercase(), "y" | "yes"))
 }
 
+/// Prints warnings to stderr, even with `--quiet`.
+pub(crate) fn warn(warnings: impl IntoIterator<Item = String>) {
+    for warning in warnings {
+        tell(&format!("{YELLOW}warning{YELLOW:#}: {}", tame(&warning)));
+    }
+}
+
 /// Prints an error message to stderr.
 pub(crate) fn tell_error(message: &str) {
     tell(&format!("{RED}error{RED:#}: {}", tame(message)));
@@ -82,7 +89,7 @@ pub(crate) fn tame(text: &str) -> String {
 /// everything up to the last `@` of the line is removed.
 pub(crate) fn without_accounts(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
-    for piece in text.split_inclusive(char::is_whitespace) {
+    for piece in text.split_inclusive('\n') {
         match (piece.split_once("://"), piece.rfind('@')) {
             (Some((scheme, _)), Some(at)) if at > scheme.len() => {
                 shown.push_str(scheme);
@@ -107,8 +114,8 @@ mod tests {
     #[test]
     fn urls_lose_their_accounts() {
         assert_eq!(
-            without_accounts("unknown 'mysql://jo:p@ss@h/s' and http://h/@"),
-            "unknown 'mysql://…@h/s' and http://…@"
+            without_accounts("unknown 'mysql://jo:p@ s/s@h/s'\nhttp://h/@"),
+            "unknown 'mysql://…@h/s'\nhttp://…@"
         );
         assert_eq!(without_accounts("jo@h: mysql://h/s"), "jo@h: mysql://h/s");
     }

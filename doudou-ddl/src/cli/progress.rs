@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use doudou_ddl::database::Progress;
+use doudou_ddl::database::{Progress, Stage};
 use doudou_ddl::{Plan, Statement};
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 
-use super::output::{DIM, tell};
+use super::output::{DIM, tame, tell};
 use super::text;
+
+/// Minimum time between progress lines when stderr is not a terminal.
+const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The state of the Ctrl-C handler.
 #[derive(Debug, Default)]
@@ -36,7 +39,7 @@ impl Interrupt {
             tell("stopped: nothing was changed");
         } else if self.asked.swap(true, Ordering::Relaxed) {
             tell(
-                "ended: the server may go on with its statement; the next run sees what came of it",
+                "aborted: the server may still finish the statement; the next plan shows the result",
             );
         } else {
             tell("stopping before the next statement; Ctrl-C again ends at once");
@@ -53,11 +56,13 @@ pub(crate) struct Watch {
     quiet: bool,
     total: usize,
     spinner: Option<ProgressBar>,
+    /// The time of the current statement's last progress line.
+    logged: Option<Instant>,
 }
 
 impl Watch {
     pub(crate) fn new(interrupt: Arc<Interrupt>, quiet: bool) -> Self {
-        Self { interrupt, quiet, total: 0, spinner: None }
+        Self { interrupt, quiet, total: 0, spinner: None, logged: None }
     }
 
     fn line(&self, number: usize, statement: &Statement) -> String {
@@ -92,6 +97,31 @@ impl Progress for Watch {
         spinner.set_message(anstream::adapter::strip_str(&line).to_string());
         spinner.enable_steady_tick(Duration::from_millis(100));
         self.spinner = Some(spinner);
+        self.logged = None;
+    }
+
+    fn poll_interval(&self) -> Option<Duration> {
+        (!self.quiet).then_some(Duration::from_secs(1))
+    }
+
+    fn advanced(&mut self, number: usize, statement: &Statement, stage: &Stage) {
+        let share = stage.fraction.map(|fraction| format!("{:.0}%", (fraction * 100.0).floor()));
+        let left = stage.remaining.map(|time| format!("about {} left", HumanDuration(time)));
+        let parts: Vec<_> = [Some(tame(&stage.name)), share, left].into_iter().flatten().collect();
+        let line = format!("{} ({})", self.line(number, statement), parts.join(", "));
+        let Some(spinner) = &self.spinner else { return };
+        if !spinner.is_hidden() {
+            return spinner.set_message(anstream::adapter::strip_str(&line).to_string());
+        }
+        // In a log, the first line comes with the first estimate.
+        let is_due = match self.logged {
+            Some(logged) => logged.elapsed() >= LOG_INTERVAL,
+            None => stage.remaining.is_some() || spinner.elapsed() >= LOG_INTERVAL,
+        };
+        if is_due {
+            tell(&line);
+            self.logged = Some(Instant::now());
+        }
     }
 
     fn done(&mut self, number: usize, statement: &Statement, took: Duration) {

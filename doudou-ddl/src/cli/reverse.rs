@@ -1,17 +1,17 @@
-//! Tables → structs.
+//! The `sync --reverse` command: tables → structs.
 
-use doudou_ddl::database::{Connection, ask, inspect};
+use doudou_ddl::database::{inspect_for_structs, server_spelling};
 use doudou_ddl::emit::{EmitError, FileEdit, update_understood, write};
 use doudou_ddl::model::Table;
-use doudou_ddl::{Parsed, Schema, Server};
+use doudou_ddl::{Parsed, Server};
 
 use super::arguments::Sync;
-use super::compare::ours;
+use super::compare::managed;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{domain, edits, output, text};
 
-/// `sync --reverse`.
+/// Runs `sync --reverse`.
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
     let declared = match folder.exists() {
@@ -19,7 +19,8 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         false => Parsed::default(),
     };
     let mut connection = session.connect(session.target()?, None).await?;
-    let inspected = inspect(&mut connection).await;
+    let inspected = inspect_for_structs(&mut connection, &declared.schema, &session.prefix).await;
+    output::warn(connection.take_warnings());
     let inspected = inspected.map_err(|error| Failure::new(error.to_string()))?;
     let actual = inspected.schema;
     let prefix = &*session.prefix;
@@ -29,38 +30,31 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     };
     let mut edits = update(&[], connection.server())?;
     if !edits.is_empty() {
-        // The server may read what differs in the same way.
-        let understood = understood(&mut connection, &declared.schema, &actual).await?;
-        edits = update(&understood, connection.server())?;
+        // The differences may be in spelling only.
+        let respelled = server_spelling(&mut connection, &declared.schema, &actual).await;
+        let respelled = respelled.map_err(|error| Failure::new(error.to_string()))?;
+        edits = update(&respelled, connection.server())?;
     }
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {
         write(&edits).map_err(|error| failed(&error))?;
     }
+    let kept = managed(inspected.inexpressible, prefix, connection.server());
     if !session.common.quiet || arguments.dry_run {
-        let kept: Vec<_> = ours(inspected.inexpressible, prefix).collect();
-        let told = edits::edits(&edits, arguments.dry_run);
-        output::print(&format!("{told}{}{}\n", text::kept(&kept), summary(&edits)))?;
+        let changes = edits::edits(&edits, arguments.dry_run);
+        output::print(&format!("{changes}{}{}\n", text::kept(&kept), summary(&edits)))?;
+    } else {
+        output::warn(
+            kept.iter().map(|kept| format!("`{}` is skipped: {}", kept.table, kept.reason)),
+        );
     }
     if is_new {
-        session
-            .note(&format!("{} is new: it wants a `mod` in the file above it", folder.display()));
+        session.note(&format!(
+            "{} is new: declare it with `mod` in its parent module",
+            folder.display()
+        ));
     }
     Ok(Outcome::Done)
-}
-
-/// How the server reads the declared tables that it has. One that it refuses is compared as it is
-/// written.
-async fn understood(
-    connection: &mut Connection,
-    declared: &Schema,
-    actual: &Schema,
-) -> Result<Vec<Table>, Failure> {
-    let there = declared.tables.iter().filter(|table| actual.table(&table.name).is_some());
-    let there: Vec<Table> = there.cloned().collect();
-    let answers = ask(connection, &there).await;
-    let answers = answers.map_err(|error| Failure::new(error.to_string()))?;
-    Ok(answers.into_iter().flatten().collect())
 }
 
 fn failed(error: &EmitError) -> Failure {
@@ -71,7 +65,7 @@ fn summary(edits: &[FileEdit]) -> String {
     let new = edits.iter().filter(|edit| edit.before.is_none()).count();
     let changed = |edit: &&FileEdit| edit.before.as_ref().is_some_and(|it| *it != edit.after);
     match (new, edits.iter().filter(changed).count()) {
-        (0, 0) => "nothing to do: the structs are as the tables say".to_owned(),
+        (0, 0) => "nothing to do: the structs match the tables".to_owned(),
         (new, changed) => format!("{new} to create, {changed} to change"),
     }
 }

@@ -63,7 +63,7 @@ CREATE TABLE `biz_dept` (
 -- biz_user: column `age`: int(11) (loses data; rows that hold a value: 12)
 -- biz_user: column `name`: varchar(80) → varchar(40) (loses data; rows longer than 40 characters: 1,234,567)
 -- biz_user: column `name`: behind `id` (may lock or rebuild the table)
--- biz_user: unique index `no_idx`: (`no`, `name`) (may fail on the rows; rows that hold the value of another: 2)
+-- biz_user: unique index `no_idx`: (`no`, `name`) (may fail on existing rows; rows with a duplicate value: 2)
 ALTER TABLE `biz_user`
   DROP COLUMN `age`,
   MODIFY COLUMN `name` varchar(40) NOT NULL DEFAULT 'a,b',

@@ -7,7 +7,7 @@ use doudou_ddl::model::Flavor;
 
 use super::arguments::Common;
 use super::outcome::Failure;
-use super::output::{DIM, tame, tell};
+use super::output::{DIM, tame, tell, warn};
 use super::settings::{self, Variables};
 
 /// The global options, table prefix and variables of a run.
@@ -47,8 +47,12 @@ impl<'a> Session<'a> {
             target.lock_wait_timeout = Duration::from_secs(seconds.into());
         }
         let connection = Connection::open(&target).await;
-        let connection = connection.map_err(|error| Failure::new(error.to_string()))?;
+        let mut connection = connection.map_err(|error| Failure::new(error.to_string()))?;
+        warn(connection.take_warnings());
         let server = connection.server();
+        if target.lock_wait_timeout.is_zero() && !server.is_mariadb() {
+            return Err(Failure::new("MySQL has no lock wait timeout of 0: use a value from 1 on"));
+        }
         let name = match server.flavor {
             Flavor::MySql => "MySQL",
             Flavor::MariaDb => "MariaDB",

@@ -1,14 +1,15 @@
 //! Resolves settings from arguments, the environment and `.env`.
 
-use std::collections::HashMap;
-use std::ffi::OsString;
+use std::collections::{HashMap, HashSet};
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use doudou_ddl::database::ConnectOptions;
+use doudou_ddl::database::{ConnectOptions, Tls};
 
 use super::arguments::Common;
 use super::outcome::Failure;
+use super::output;
 
 /// The variables of the process and of the `.env` file.
 #[derive(Debug, Default)]
@@ -16,6 +17,8 @@ pub(crate) struct Variables {
     process: HashMap<OsString, OsString>,
     file: HashMap<String, String>,
     path: PathBuf,
+    /// Variables of the file that lost text because a `$` expanded to nothing, with the line number.
+    truncated: HashMap<String, usize>,
 }
 
 /// A non-empty variable.
@@ -40,11 +43,17 @@ impl Variables {
                 return Err(Failure::new(format!("{} can't be read: {error}", path.display())));
             }
         };
-        Ok(Self {
-            process: env::vars_os().collect(),
-            file: parse(path, &text)?,
-            path: path.to_owned(),
-        })
+        Self::new(env::vars_os().collect(), path, &text)
+    }
+
+    fn new(process: HashMap<OsString, OsString>, path: &Path, text: &str) -> Result<Self, Failure> {
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let truncated = find_truncated(text, &process);
+        Ok(Self { process, file: parse(path, text)?, path: path.to_owned(), truncated })
+    }
+
+    fn in_environment(&self, name: &str) -> bool {
+        self.process.get(OsStr::new(name)).is_some_and(|value| !value.is_empty())
     }
 
     /// Returns a variable, preferring the environment to the file. Empty values count as unset.
@@ -53,6 +62,13 @@ impl Variables {
             let value = value.clone().into_string();
             let value = value.map_err(|_| Failure::new(format!("{name} isn't UTF-8")))?;
             return Ok(Some(Variable { value, origin: name.to_owned() }));
+        }
+        if let Some(line) = self.truncated.get(name) {
+            return Err(Failure::new(format!(
+                "{}:{line}: a `$` in {name} starts the name of a variable that is not set; put the \
+                 value in single quotes to keep the `$`, or write ${{NAME}} for a variable",
+                self.path.display()
+            )));
         }
         let value = self.file.get(name).filter(|value| !value.is_empty());
         let origin = || format!("{name} in {}", self.path.display());
@@ -67,7 +83,6 @@ impl Variables {
 /// Parses a `.env` file. The first assignment to a name wins. Errors never quote a line, which may
 /// contain a password.
 fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut variables = HashMap::new();
     for item in dotenvy::from_read_iter(text.as_bytes()) {
         let (name, value) = item.map_err(|error| match error {
@@ -75,7 +90,7 @@ fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
                 let before = text.find(&wrong).and_then(|at| text.get(..at)).unwrap_or_default();
                 let line = before.matches('\n').count() + 1;
                 Failure::new(format!(
-                    "{}:{line}: not of the form NAME=value; quote values that hold blanks, `#` \
+                    "{}:{line}: not of the form NAME=value; single-quote values with spaces, `#` \
                      or `$`: NAME='a b'",
                     path.display()
                 ))
@@ -85,6 +100,56 @@ fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
         variables.entry(name).or_insert(value);
     }
     Ok(variables)
+}
+
+/// Finds the assignments that expand an unset variable, directly or through another assignment.
+/// dotenvy silently expands it to nothing, which turns the password `pa$word` into `pa`.
+fn find_truncated(text: &str, process: &HashMap<OsString, OsString>) -> HashMap<String, usize> {
+    let (mut assigned, mut truncated) = (HashSet::new(), HashMap::new());
+    for (number, line) in (1..).zip(text.lines()) {
+        let Some((name, value)) = line.split_once('=') else { continue };
+        let name = name.trim().trim_start_matches("export ").trim();
+        let cause = expanded_names(value.trim())
+            .into_iter()
+            .filter(|it| !process.contains_key(OsStr::new(it)))
+            .find_map(|it| {
+                if assigned.contains(it) { truncated.get(it).copied() } else { Some(number) }
+            });
+        // `A=${B}` forwards a variable, which may be unset on purpose.
+        let inner =
+            value.trim().trim_matches('"').strip_prefix("${").and_then(|it| it.strip_suffix('}'));
+        let forwards = inner.is_some_and(|it| !it.contains('}') && !assigned.contains(it));
+        if assigned.insert(name)
+            && !forwards
+            && let Some(line) = cause
+        {
+            truncated.insert(name.to_owned(), line);
+        }
+    }
+    truncated
+}
+
+/// Returns the names that dotenvy expands in a raw value.
+fn expanded_names(value: &str) -> Vec<&str> {
+    let (mut names, mut quote) = (Vec::new(), None);
+    let mut chars = value.chars();
+    while let Some(c) = chars.next() {
+        match (quote, c) {
+            (Some(open), _) if open == c => quote = None,
+            (Some('\''), _) => {}
+            (None, '\'' | '"') => quote = Some(c),
+            (None, ' ' | '\t') => break,
+            (_, '\\') => {
+                chars.next();
+            }
+            (_, '$') => names.extend(match chars.as_str().strip_prefix('{') {
+                Some(rest) => rest.split('}').next(),
+                None => chars.as_str().split(|c: char| !c.is_alphanumeric()).next(),
+            }),
+            _ => {}
+        }
+    }
+    names
 }
 
 /// Returns the table prefix and an optional note on its source.
@@ -107,7 +172,7 @@ pub(crate) fn prefix(
         },
         None => {
             let note = variable()?.map(|Variable { value, origin }| {
-                format!("no prefix: {origin} is `{value}`, which `--pre` alone would take")
+                format!("no prefix: {origin} is `{value}`, but it applies only with `--pre`")
             });
             Ok((String::new(), note))
         }
@@ -121,13 +186,18 @@ pub(crate) fn connection(
 ) -> Result<(ConnectOptions, String), Failure> {
     let (mut options, origin) = match &common.url {
         Some(url) => (read_url(url, "--url")?, "--url".to_owned()),
-        None => match variables.get("DATABASE_URL")? {
-            Some(Variable { value, origin }) => (read_url(&value, &origin)?, origin),
-            None => (from_parts(variables)?, "DB_HOST and its like".to_owned()),
-        },
+        None => from_variables(variables)?,
     };
     if let Some(tls) = common.tls {
         options.tls = tls;
+    }
+    match options.tls {
+        _ if common.tls_ca.is_none() => {}
+        Tls::Disabled => {
+            return Err(Failure::new("--tls-ca needs TLS, which is disabled: use --tls verify_ca"));
+        }
+        Tls::VerifyIdentity => {}
+        _ => options.tls = Tls::VerifyCa,
     }
     for (path, given) in [
         (&mut options.tls_ca, &common.tls_ca),
@@ -141,21 +211,58 @@ pub(crate) fn connection(
     Ok((options, origin))
 }
 
-fn read_url(url: &str, origin: &str) -> Result<ConnectOptions, Failure> {
-    url.parse().map_err(|error| Failure::new(format!("{origin}: {error}")))
+/// Chooses between `DATABASE_URL` and the `DB_*` variables. The URL wins, unless it comes from the
+/// file and they come from the environment.
+fn from_variables(variables: &Variables) -> Result<(ConnectOptions, String), Failure> {
+    let parts = || Ok((from_parts(variables)?, "the DB_* variables".to_owned()));
+    let Some(Variable { value, origin }) = variables.get("DATABASE_URL")? else { return parts() };
+    let mut options = read_url(&value, &origin)?;
+    let overrides =
+        |name: &str| variables.in_environment(name) && !variables.in_environment("DATABASE_URL");
+    let port = options.port.to_string();
+    for (name, in_url) in
+        [("DB_HOST", &options.host), ("DB_PORT", &port), ("DB_SCHEMA", &options.schema)]
+    {
+        if !overrides(name) || variables.value(name)?.as_ref() == Some(in_url) {
+            continue;
+        }
+        if REQUIRED.into_iter().all(overrides) {
+            return parts();
+        }
+        return Err(Failure::new(format!(
+            "two databases are configured: {origin} is {options}, but {name} in the environment \
+             differs; unset {name}, or set DATABASE_URL in the environment"
+        )));
+    }
+    if overrides("DB_USER") {
+        options.user = variables.value("DB_USER")?.unwrap_or_default();
+    }
+    if overrides("DB_PASSWD") {
+        options.password = variables.value("DB_PASSWD")?;
+    }
+    Ok((options, origin))
 }
 
+fn read_url(url: &str, origin: &str) -> Result<ConnectOptions, Failure> {
+    let (options, unknown) = ConnectOptions::parse_url(url)
+        .map_err(|error| Failure::new(format!("{origin}: {error}")))?;
+    output::warn(unknown.iter().map(|name| format!("{origin}: ignoring the parameter `{name}`")));
+    Ok(options)
+}
+
+/// The variables that are needed without a URL.
+const REQUIRED: [&str; 3] = ["DB_HOST", "DB_USER", "DB_SCHEMA"];
+
 fn from_parts(variables: &Variables) -> Result<ConnectOptions, Failure> {
-    let needed = ["DB_HOST", "DB_USER", "DB_SCHEMA"];
-    let [host, user, schema] = needed.map(|name| variables.value(name));
+    let [host, user, schema] = REQUIRED.map(|name| variables.value(name));
     let found = [host?, user?, schema?];
     let [Some(host), Some(user), Some(schema)] = found else {
-        return Err(missing(&needed, &found));
+        return Err(missing(&REQUIRED, &found));
     };
     let port = match variables.get("DB_PORT")? {
         None => ConnectOptions::default().port,
         Some(Variable { value, origin }) => value.parse().map_err(|_| {
-            Failure::new(format!("{origin} is `{value}`, which is no port: 3306, say"))
+            Failure::new(format!("{origin} is `{value}`, which is not a port number"))
         })?,
     };
     Ok(ConnectOptions {
@@ -176,12 +283,12 @@ fn missing(names: &[&str], found: &[Option<String>]) -> Failure {
     if missing.len() == names.len() {
         return Failure::new(format!(
             "no database is named: set DATABASE_URL, or DB_HOST, DB_USER, DB_PASSWD and DB_SCHEMA, \
-             in the environment or in .env, or give --url; {example}, say"
+             in the environment or in .env, or pass --url; example: {example}"
         ));
     }
     let verb = if missing.len() == 1 { "is" } else { "are" };
     Failure::new(format!(
-        "{} {verb} set neither in the environment nor in .env; {example} would say all at once",
+        "{} {verb} set neither in the environment nor in .env; alternatively, set {example}",
         missing.join(" and ")
     ))
 }
@@ -194,11 +301,8 @@ mod tests {
     use super::*;
 
     fn variables(process: &[(&str, &str)], file: &str) -> Variables {
-        Variables {
-            process: process.iter().map(|(name, value)| (name.into(), value.into())).collect(),
-            file: parse(Path::new(".env"), file).unwrap(),
-            path: ".env".into(),
-        }
+        let process = process.iter().map(|(name, value)| (name.into(), value.into())).collect();
+        Variables::new(process, Path::new(".env"), file).unwrap()
     }
 
     fn connect(arguments: &str, variables: &Variables) -> Result<ConnectOptions, String> {
@@ -222,6 +326,43 @@ mod tests {
     }
 
     #[test]
+    fn the_environment_wins_over_a_url_in_the_file() {
+        let run = |process: &[_]| {
+            connect("", &variables(process, "DATABASE_URL=mysql://u:p@h/s?tls=required"))
+        };
+        let other = run(&[("DB_HOST", "x"), ("DB_USER", "y"), ("DB_SCHEMA", "z")]).unwrap();
+        assert_eq!((other.to_string(), other.password), ("y@x:3306/z".to_owned(), None));
+        for part in [("DB_HOST", "x"), ("DB_PORT", "1"), ("DB_SCHEMA", "z")] {
+            let error = run(&[part]).unwrap_err();
+            assert!(error.starts_with("two databases") && error.contains(part.0), "{error}");
+        }
+        let same = run(&[("DB_HOST", "h"), ("DB_USER", "y"), ("DB_PASSWD", "q")]).unwrap();
+        assert_eq!(
+            (&*same.user, same.password.as_deref(), same.tls),
+            ("y", Some("q"), Tls::Required)
+        );
+    }
+
+    #[test]
+    fn a_dollar_never_shortens_a_value_silently() {
+        for file in [
+            "A=pa$word",
+            "export A = $word",
+            "A=pa$",
+            "\u{feff}A=\"a$word!\"\r\n",
+            "A=a${word}",
+            "B=pa$word\nA=${B}",
+        ] {
+            let error = variables(&[], file).get("A").unwrap_err().to_string();
+            assert!(error.starts_with(".env:1: a `$` in A") && !error.contains("word"), "{error}");
+        }
+        for file in ["A='a$b'", "A=a\\$b # $c", "B='$b'\nA=a${B}", "B=$c\nA='a$b'"] {
+            assert_eq!(variables(&[], file).value("A").unwrap().unwrap(), "a$b", "{file}");
+        }
+        assert_eq!(variables(&[], "A=${DOUDOU_UNSET}").get("A").unwrap(), None);
+    }
+
+    #[test]
     fn go_doudous_variables_are_read() {
         let file = "DB_HOST=localhost\nDB_PORT=3307\nDB_USER=root\nDB_PASSWD='1 2#3$4'\n\
                     DB_SCHEMA=test\nDB_CHARSET=utf8mb4\n";
@@ -230,7 +371,7 @@ mod tests {
         assert_eq!(options.password.as_deref(), Some("1 2#3$4"));
         assert_eq!(options.charset.as_deref(), Some("utf8mb4"));
         let wrong = variables(&[("DB_PORT", "x")], file);
-        assert_eq!(connect("", &wrong).unwrap_err(), "DB_PORT is `x`, which is no port: 3306, say");
+        assert_eq!(connect("", &wrong).unwrap_err(), "DB_PORT is `x`, which is not a port number");
     }
 
     #[test]
@@ -245,7 +386,7 @@ mod tests {
     fn tls_is_asked_for_beside_any_url() {
         let url = variables(&[("DATABASE_URL", "mysql://u@h/s?tls=disabled")], "");
         let options = connect("--tls verify_identity --tls-ca ca.pem", &url).unwrap();
-        assert_eq!(options.tls, doudou_ddl::database::Tls::VerifyIdentity);
+        assert_eq!(options.tls, Tls::VerifyIdentity);
         assert_eq!(options.tls_ca, Some("ca.pem".into()));
     }
 

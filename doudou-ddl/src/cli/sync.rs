@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
+use doudou_ddl::Statement;
 use doudou_ddl::database::{self, ApplyOptions, Error, RefusedChange, Report};
-use doudou_ddl::{Allow, Plan, Statement};
 
 use super::arguments::Sync;
 use super::compare::{Compared, compare, failure, nothing_to_do};
@@ -27,8 +27,10 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         }
         return Ok(Outcome::Done);
     }
+    let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
+    let shown = format!("{}{}\n", compared.text(&allow), text::summary(&compared.plan));
     if !quiet || arguments.dry_run {
-        show(&compared.plan, &allow)?;
+        output::print(&shown)?;
     }
     let refusals = text::refusals(&compared.plan, &allow);
     if !refusals.is_empty() {
@@ -37,7 +39,11 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     if arguments.dry_run {
         return Ok(Outcome::Done);
     }
-    let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
+
+    if asks && (quiet || !io::stdout().is_terminal()) {
+        // The question must follow the plan on the same terminal.
+        tell(shown.trim_end());
+    }
     if asks && !output::confirm("apply?")? {
         tell("nothing was changed");
         return Ok(Outcome::Refused);
@@ -49,11 +55,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     if let Some(seconds) = arguments.wait {
         options.wait = Duration::from_secs(seconds.into());
     }
-    apply(compared, &options, quiet).await
-}
-
-fn show(plan: &Plan, allow: &[Allow]) -> io::Result<()> {
-    output::print(&format!("{}{}\n", text::plan(plan, allow), text::summary(plan)))
+    apply(compared, &options, !arguments.no_advisory_lock, quiet).await
 }
 
 fn refused(refusals: &[String]) -> Outcome {
@@ -64,23 +66,24 @@ fn refused(refusals: &[String]) -> Outcome {
 async fn apply(
     mut compared: Compared,
     options: &ApplyOptions,
+    lock: bool,
     quiet: bool,
 ) -> Result<Outcome, Failure> {
     let mut watch = Watch::new(Interrupt::listen(), quiet);
-    let applied = database::apply(
-        &mut compared.connection,
-        &compared.declared.schema,
-        &compared.options,
-        options,
-        &mut watch,
-    )
-    .await;
+    let Compared { connection, declared, options: diff, .. } = &mut compared;
+    let applied = match lock {
+        true => database::apply(connection, &declared.schema, diff, options, &mut watch).await,
+        false => {
+            database::apply_without_lock(connection, &declared.schema, diff, options, &mut watch)
+                .await
+        }
+    };
     drop(watch);
     match applied {
         Ok(report) => Ok(print_report(&report, quiet)),
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
         Err(Error::Graver(changes)) => {
-            tell("the database has changed since you were asked, and more is at risk:");
+            tell("the database has changed since the confirmation, and the plan is now riskier:");
             Ok(refused(&lines(&changes)))
         }
         Err(error) => Err(failure(&error, &compared.declared.places)),
@@ -104,12 +107,12 @@ fn print_report(report: &Report, quiet: bool) -> Outcome {
             indented(&wrap(&failed.statement.sql))
         ));
         tell(&format!("{statements} done before it{}", not_tried(&report.not_tried)));
-        tell("run again to go on");
+        tell("run again to continue");
         return Outcome::Failed;
     }
     if report.interrupted {
         tell(&format!("stopped: {statements} done{}", not_tried(&report.not_tried)));
-        tell("run again to go on");
+        tell("run again to continue");
         return Outcome::Interrupted;
     }
     if !quiet && done == 0 {

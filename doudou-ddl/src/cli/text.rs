@@ -37,7 +37,7 @@ pub(crate) fn kept(kept: &[Kept]) -> String {
 
 fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow]) {
     let Some(first) = group.first() else { return };
-    let (sign, style) = sign(fate(group));
+    let (sign, style) = sign(table_sign(group));
     let table = tame(&first.table);
     let size = group.iter().find_map(|statement| statement.estimate).map(size);
     let size = size.map(|size| format!(" {DIM}({size}){DIM:#}")).unwrap_or_default();
@@ -57,7 +57,7 @@ fn push_change(text: &mut String, change: &Change, allowed: &[Allow]) {
     let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&title(change)));
     let Some(risk) = risk(change) else { return };
     let (style, refusal) = match change.is_refused(allowed) {
-        true => (RED, format!("; refused {}", way_out(change))),
+        true => (RED, format!("; refused {}", remedy(change))),
         false if change.risk == Risk::Rebuild => (DIM, String::new()),
         false => (YELLOW, String::new()),
     };
@@ -77,7 +77,7 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
     let words = match change.risk {
         Risk::Safe => return None,
         Risk::Rebuild => "may lock or rebuild the table",
-        Risk::MayFail => "may fail on the rows",
+        Risk::MayFail => "may fail on existing rows",
         Risk::LosesData => "loses data",
     };
     let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
@@ -90,11 +90,11 @@ fn rows(stake: &AtStake) -> String {
 }
 
 /// Describes a refusal and how to resolve it.
-fn way_out(change: &Change) -> &'static str {
+fn remedy(change: &Change) -> String {
     match change.allow {
-        Some(Allow::Drop) => "without --allow-drop",
-        Some(Allow::DataLoss) => "without --allow-data-loss",
-        None => "whatever is allowed: mend the rows first",
+        Some(Allow::Drop) => "without --allow-drop".to_owned(),
+        Some(Allow::DataLoss) => "without --allow-data-loss".to_owned(),
+        None => format!("regardless of flags: {}", change.advice()),
     }
 }
 
@@ -111,21 +111,21 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
 pub(crate) fn refusal(table: &str, change: &Change) -> String {
     let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
     let stake = stake.unwrap_or_default();
-    let line = format!("{table}: {}{stake}; refused {}", title(change), way_out(change));
+    let line = format!("{table}: {}{stake}; refused {}", title(change), remedy(change));
     tame(&line)
 }
 
 /// Counts the tables to create, change and drop.
 pub(crate) fn summary(plan: &Plan) -> String {
-    let mut fates: BTreeMap<&str, Sign> = BTreeMap::new();
+    let mut signs: BTreeMap<&str, Sign> = BTreeMap::new();
     for statement in &plan.statements {
-        let fate = fate(std::slice::from_ref(statement));
-        let known = fates.entry(&statement.table).or_insert(fate);
+        let table_sign = table_sign(std::slice::from_ref(statement));
+        let known = signs.entry(&statement.table).or_insert(table_sign);
         if *known == Sign::Change {
-            *known = fate;
+            *known = table_sign;
         }
     }
-    let count = |sign: Sign| fates.values().filter(|fate| **fate == sign).count();
+    let count = |sign: Sign| signs.values().filter(|table_sign| **table_sign == sign).count();
     format!(
         "{} to create, {} to change, {} to drop",
         count(Sign::Add),
@@ -142,13 +142,13 @@ pub(crate) fn statement(statement: &Statement) -> String {
     let more = objects.len().saturating_sub(SHOWN);
     objects.truncate(SHOWN);
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-    let (sign, style) = sign(fate(std::slice::from_ref(statement)));
+    let (sign, style) = sign(table_sign(std::slice::from_ref(statement)));
     let words = tame(&format!("{}: {}{more}", statement.table, objects.join(", ")));
     format!("{style}{sign}{style:#} {words}")
 }
 
 /// Returns whether the statements create, change or drop their table.
-fn fate(statements: &[Statement]) -> Sign {
+fn table_sign(statements: &[Statement]) -> Sign {
     let mut changes = statements.iter().flat_map(|statement| &statement.changes);
     let whole = changes.find(|change| change.object == "table" && change.sign != Sign::Change);
     whole.map_or(Sign::Change, |change| change.sign)
@@ -221,7 +221,7 @@ pub(crate) mod tests {
             ..change(Sign::Change, "column `name`", "varchar(80) → varchar(40)", Risk::LosesData)
         };
         let no = Change {
-            at_stake: stake("rows that hold the value of another", 2),
+            at_stake: stake("rows with a duplicate value", 2),
             ..change(Sign::Add, "unique index `no_idx`", "(`no`, `name`)", Risk::MayFail)
         };
         let moved = change(Sign::Change, "column `name`", "behind `id`", Risk::Rebuild);
@@ -267,8 +267,7 @@ pub(crate) mod tests {
     ~ column `name`: behind `id`
         may lock or rebuild the table
     + unique index `no_idx`: (`no`, `name`)
-        may fail on the rows; rows that hold the value of another: 2; refused whatever is allowed: \
-mend the rows first
+        may fail on existing rows; rows with a duplicate value: 2; refused regardless of flags: fix the rows first
       ALTER TABLE `biz_user`
         DROP COLUMN `age`,
         MODIFY COLUMN `name` varchar(40) NOT NULL DEFAULT 'a,b',
@@ -303,8 +302,7 @@ kept as it is:
             [
                 "biz_user: column `age`: int(11); rows that hold a value: 12; refused without \
                  --allow-drop",
-                "biz_user: unique index `no_idx`: (`no`, `name`); rows that hold the value of \
-                 another: 2; refused whatever is allowed: mend the rows first",
+                "biz_user: unique index `no_idx`: (`no`, `name`); rows with a duplicate value: 2; refused regardless of flags: fix the rows first",
             ]
         );
     }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{Connection, Error, Planned, connection::STRICT, error, lock, plan};
+use super::{Connection, Error, Planned, STRICT, Stage, error, lock, monitor::Monitor, plan};
 use crate::{
     diff,
     model::Schema,
@@ -61,7 +61,7 @@ macro_rules! words {
             fn from_str(text: &str) -> Result<Self, Error> {
                 $(if text.eq_ignore_ascii_case($word) { return Ok(Self::$variant); })*
                 let words = [$($word),*].join(", ");
-                Err(Error::Options(format!("`{text}` is no {}: one of {words}", $what)))
+                Err(Error::Options(format!("`{text}` is not a valid {}: use one of {words}", $what)))
             }
         }
     };
@@ -101,6 +101,13 @@ pub trait Progress: Send {
     fn planned(&mut self, _plan: &Plan) {}
     /// Called before a statement runs. `number` counts from 0.
     fn started(&mut self, _number: usize, _statement: &Statement) {}
+    /// Returns the interval at which the server is polled for [`advanced`](Self::advanced), over a
+    /// second connection. Default: `None`, no polling.
+    fn poll_interval(&self) -> Option<Duration> {
+        None
+    }
+    /// Called with the progress of the running statement.
+    fn advanced(&mut self, _number: usize, _statement: &Statement, _stage: &Stage) {}
     /// Called after a statement has succeeded.
     fn done(&mut self, _number: usize, _statement: &Statement, _took: Duration) {}
     /// Whether to stop before the next statement.
@@ -173,12 +180,17 @@ pub async fn apply(
     progress: &mut dyn Progress,
 ) -> Result<Report, Error> {
     lock::lock(connection, apply.wait).await?;
-    let report = apply_locked(connection, desired, options, apply, progress).await;
+    let report = apply_without_lock(connection, desired, options, apply, progress).await;
     lock::unlock(connection).await;
     report
 }
 
-async fn apply_locked(
+/// Like [`apply()`], for servers without `GET_LOCK`, such as Galera clusters. The caller must
+/// ensure that no other run changes the database at the same time.
+///
+/// # Errors
+/// As [`apply()`], except for the lock.
+pub async fn apply_without_lock(
     connection: &mut Connection,
     desired: &Schema,
     options: &diff::Options,
@@ -198,6 +210,7 @@ async fn apply_locked(
     }
     progress.planned(&plan);
     let mut report = Report::default();
+    let mut monitor = Monitor::new(connection);
     let mut statements = plan.statements.into_iter().enumerate();
     for (number, statement) in statements.by_ref() {
         if progress.interrupted() {
@@ -207,7 +220,13 @@ async fn apply_locked(
         }
         progress.started(number, &statement);
         let start = Instant::now();
-        if let Err(error) = run(connection, &statement, apply).await {
+        let interval = progress.poll_interval();
+        let watch = monitor.watch(interval, |stage| progress.advanced(number, &statement, stage));
+        let result = tokio::select! {
+            result = run(connection, &statement, apply) => result,
+            never = watch => match never {},
+        };
+        if let Err(error) = result {
             report.failed = Some(Failed { statement, message: error::of_statement(&error) });
             break;
         }

@@ -39,10 +39,10 @@ pub enum Error {
         message: String,
     },
     /// Structs map to tables that are unreadable or use unsupported features.
-    #[error("structs claim tables that can't be compared: {}", list(.0, kept))]
+    #[error("structs map to unsupported or unreadable tables: {}", list(.0, kept))]
     Unreadable(Vec<Kept>),
     /// The structs conflict with each other or with the database.
-    #[error("the structs can't become tables: {}", list(.0, Conflict::to_string))]
+    #[error("the structs can't be applied to this database: {}", list(.0, Conflict::to_string))]
     Conflicts(Vec<Conflict>),
     /// The server rejects the declared definitions.
     #[error("the server refuses {}", list(.0, refusal))]
@@ -52,7 +52,7 @@ pub enum Error {
     Refused(Vec<RefusedChange>),
     /// The plan has become riskier since it was confirmed.
     #[error(
-        "the database has changed since the plan was confirmed, nothing was run; plan anew: {}",
+        "the database has changed since the plan was confirmed, nothing was run; plan again: {}",
         list(.0, refused)
     )]
     Graver(Vec<RefusedChange>),
@@ -67,6 +67,10 @@ pub enum Error {
         /// The time spent waiting.
         waited: Duration,
     },
+    /// The server does not support the advisory lock. See
+    /// [`apply_without_lock`](super::apply_without_lock).
+    #[error("can't take the advisory lock: {0}")]
+    LockUnavailable(String),
 }
 
 impl Error {
@@ -90,16 +94,16 @@ fn refusal(refusal: &Refusal) -> String {
 fn refused(refused: &RefusedChange) -> String {
     let change = &refused.change;
     let mut text = format!("`{}`: {}: {}", refused.table, change.object, change.reason);
-    if let Some(stake) = &change.at_stake
-        && let Some(rows) = stake.rows
-    {
+    if let Some(stake) = &change.at_stake {
+        let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());
         text += &format!(" ({rows} {})", stake.what);
     }
-    text + match change.allow {
-        Some(Allow::Drop) => ", unless drops are allowed",
-        Some(Allow::DataLoss) => ", unless data loss is allowed",
-        None => ", mend the rows first",
-    }
+    let advice = match change.allow {
+        Some(Allow::Drop) => "unless drops are allowed",
+        Some(Allow::DataLoss) => "unless data loss is allowed",
+        None => change.advice(),
+    };
+    format!("{text}, {advice}")
 }
 
 /// Returns the server's error code.
@@ -120,7 +124,7 @@ pub(super) fn is_lost(error: &sqlx::Error) -> bool {
 pub(super) fn of_statement(error: &sqlx::Error) -> String {
     let describe = describe(error);
     if is_lost(error) {
-        return format!("{describe}: nobody knows whether this was done, the next plan finds out");
+        return format!("{describe}: the statement may have completed; the next plan shows it");
     }
     describe
 }
@@ -132,11 +136,9 @@ pub(super) fn describe(error: &sqlx::Error) -> String {
     }
     match error {
         sqlx::Error::Io(error) => describe_io_error(error),
-        sqlx::Error::Tls(error) => format!("no TLS connection comes about: {error}"),
+        sqlx::Error::Tls(error) => format!("the TLS handshake failed: {error}"),
         sqlx::Error::Configuration(error) if error.to_string().contains("RSA") => {
-            "the account's password only travels encrypted: use TLS (`tls=required`) with a \
-             server that has it switched on"
-                .to_owned()
+            "the account requires an encrypted login: enable TLS and use `tls=required`".to_owned()
         }
         sqlx::Error::Configuration(error) => error.to_string(),
         sqlx::Error::Protocol(message) if message.contains("authentication plugin") => {
@@ -173,35 +175,33 @@ fn advice(code: u16) -> Option<&'static str> {
         1820 | 1862 => "the account's password has expired; set a new one",
         3118 | 4151 => "the account is locked",
         1040 | 1203 | 1226 => "too many connections; wait, or raise the limit",
-        1129 | 1130 => "the server doesn't talk to this host; allow it on the server",
+        1129 | 1130 => "the server blocks this host; allow it on the server",
         1290 | 1792 | 1836 => "the server is read-only; use the primary",
         1205 => {
             "another session uses the table (SHOW PROCESSLIST shows it); end it or wait longer, \
              and run again"
         }
         1213 => "another session changed the same rows; run again",
-        1317 | 3024 | 1969 => "the statement was ended from outside; run again",
+        1317 | 3024 | 1969 => "the statement was killed or timed out; run again",
         1053 | 1077..=1079 | 1927 | 2006 | 2013 | 3169 | 4031 => {
             "the connection was lost; run again"
         }
-        1062 | 1586 => "rows are equal in columns that must be unique; mend them and run again",
-        1048 | 1138 | 1364 => "rows hold NULL where the column takes none; mend them and run again",
+        1062 | 1586 => "rows have duplicate values in a unique key; fix them and run again",
+        1048 | 1138 | 1364 => "rows have NULL in a NOT NULL column; fix them and run again",
         1265 | 1366 | 1406 | 1264 | 1292 | 1367 => {
-            "rows hold values that the new type can't; mend them and run again"
+            "rows hold values that don't fit the new type; fix them and run again"
         }
-        3819 | 4025 => "rows don't meet the check; mend them and run again",
-        1451 | 1452 | 1216 | 1217 => {
-            "rows refer to rows that aren't there; mend them and run again"
-        }
-        1215 | 1005 | 3780 | 6125 => {
+        3819 | 4025 => "rows violate the check; fix them and run again",
+        1451 | 1452 | 1216 | 1217 => "rows reference missing parent rows; fix them and run again",
+        1215 | 1005 | 3780 => {
             "both sides of a foreign key need the same type, charset and collation, and the \
-             columns referred to an index"
+             referenced columns need an index"
         }
-        1822 | 1823 => "the columns referred to need a unique or primary key",
-        1832 | 1833 | 3730 => "a foreign key stands in the way",
+        1822 | 1823 | 6125 => "the referenced columns need a unique or primary key",
+        1832 | 1833 | 3730 => "a foreign key blocks the change",
         1553 => "a foreign key needs this index",
         1674 => {
-            "the server's binary log can't repeat this default; give the column no such default, \
+            "the server's binary log can't replicate this default; remove the default, \
              or run without the log"
         }
         1118 | 1117 | 139 => "the row is too wide; make columns shorter or use TEXT or BLOB",
@@ -209,12 +209,12 @@ fn advice(code: u16) -> Option<&'static str> {
         1115 | 1273 | 1253 => {
             "this server doesn't know the charset or collation, or they don't fit"
         }
-        1286 | 1283 => "this server lacks the storage engine",
+        1286 => "this server lacks the storage engine",
         1114 | 1021 | 3675 | 28 => "the disk is full; make room and run again",
         1845 | 1846 | 1800 | 1221 => {
-            "the server can't do it this way; choose another algorithm or lock, or none"
+            "this change doesn't support that ALGORITHM or LOCK; choose another algorithm or lock, or none"
         }
-        1102 | 1103 | 1059 => "the name is too long or holds a character that names can't",
+        1102 | 1103 | 1059 => "the name is too long or contains an invalid character",
         _ => return None,
     })
 }
@@ -223,17 +223,17 @@ fn describe_io_error(error: &io::Error) -> String {
     use io::ErrorKind as Kind;
     match error.kind() {
         Kind::ConnectionRefused => {
-            "nothing listens there; is the server running, are host and port right".to_owned()
+            "nothing listens there; check the host, the port and the server".to_owned()
         }
-        Kind::NotFound => "there is no such socket; is the server running".to_owned(),
-        Kind::PermissionDenied => "the system doesn't let us".to_owned(),
-        Kind::TimedOut => "no answer; are host and port right, is a firewall between".to_owned(),
+        Kind::NotFound => "there is no such socket; check the path and the server".to_owned(),
+        Kind::PermissionDenied => "permission denied".to_owned(),
+        Kind::TimedOut => "no answer; check the host, the port and firewalls".to_owned(),
         Kind::HostUnreachable | Kind::NetworkUnreachable => "the host can't be reached".to_owned(),
         Kind::UnexpectedEof
         | Kind::BrokenPipe
         | Kind::ConnectionReset
         | Kind::ConnectionAborted => "the connection was lost; run again".to_owned(),
-        Kind::InvalidData => format!("no TLS connection comes about: {error}"),
+        Kind::InvalidData => format!("the TLS handshake failed: {error}"),
         _ if error.to_string().contains("lookup") => {
             format!("the host's name can't be resolved: {error}")
         }

@@ -1,8 +1,6 @@
 //! Reads the schema of a database.
 
-use std::borrow::Cow;
-
-use super::{Connection, Error, connection::Row, error};
+use super::{Connection, Error, error, link::Row, unicode};
 use crate::{
     model::{Schema, Table},
     plan::Kept,
@@ -27,15 +25,32 @@ pub struct Inspected {
 /// # Errors
 /// Fails if a query fails, or if tables are dropped during each of three attempts.
 pub async fn inspect(connection: &mut Connection) -> Result<Inspected, Error> {
-    for _ in 0..2 {
-        if let Some(inspected) = inspect_once(connection).await? {
-            return Ok(inspected);
-        }
+    let mut inspected = read(connection, &Schema::default()).await?;
+    for table in &mut inspected.schema.tables {
+        table.remove_generated_key(connection.server());
     }
-    inspect_once(connection).await?.ok_or_else(|| Error::Server {
+    Ok(inspected)
+}
+
+/// Like [`inspect`], but keeps generated primary keys. `declared` supplies the characters that the
+/// server does not show to this account.
+pub(super) async fn read(
+    connection: &mut Connection,
+    declared: &Schema,
+) -> Result<Inspected, Error> {
+    let server = connection.server().clone();
+    let declaration = declared.matcher(&server);
+    for _ in 0..3 {
+        let Some(mut inspected) = inspect_once(connection).await? else { continue };
+        for table in &mut inspected.schema.tables {
+            unicode::recover(connection, table, declaration(table)).await?;
+        }
+        return Ok(inspected);
+    }
+    Err(Error::Server {
         doing: DOING.to_owned(),
         code: None,
-        message: "tables come and go while they are read; run again when that is over".to_owned(),
+        message: "another session keeps dropping tables; run again when it has finished".to_owned(),
     })
 }
 
@@ -59,10 +74,12 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
     }
     let show: Vec<String> =
         tables.iter().map(|name| format!("SHOW CREATE TABLE {}", sql::identifier(name))).collect();
-    let answers = connection.query_each(&show).await;
-    let answers = answers.map_err(|error| Error::server(DOING, &error))?;
+    let answers = connection.query_each(DOING, &show).await?;
     for (name, answer) in tables.into_iter().zip(answers) {
         let table = match answer {
+            Ok(rows) if unicode::masks_expressions(&rows, connection.server()) => {
+                read_table(&unicode::show_unconverted(connection, &name).await?.unwrap_or(rows))
+            }
             Ok(rows) => read_table(&rows),
             Err(error) if error::code(&error) == Some(NO_SUCH_TABLE) => return Ok(None),
             Err(error) => Err(format!("it can't be read: {}", error::describe(&error))),
@@ -96,38 +113,7 @@ pub(super) fn read_table(rows: &[Row]) -> Result<Table, String> {
         Some(rest) => format!("CREATE TABLE{rest}"),
         None => create,
     };
-    let create = with_whole_quotes(&create);
     sql::read_table(&create).map_err(|error| format!("its definition can't be read: {error}"))
-}
-
-/// MariaDB 11.8 doesn't double the backticks inside of the names of a foreign key and its columns.
-/// Where they aren't in pairs, they are doubled here.
-fn with_whole_quotes(create: &str) -> Cow<'_, str> {
-    if !create.contains(" FOREIGN KEY (`") {
-        return Cow::Borrowed(create);
-    }
-    let lines = create.split('\n').map(|line| foreign_key_line(line).unwrap_or(line.to_owned()));
-    Cow::Owned(lines.collect::<Vec<_>>().join("\n"))
-}
-
-fn foreign_key_line(line: &str) -> Option<String> {
-    let (name, rest) = line.strip_prefix("  CONSTRAINT `")?.split_once("` FOREIGN KEY (`")?;
-    let (columns, rest) = rest.split_once("`) REFERENCES ")?;
-    let (table, rest) = rest.split_once("` (`")?;
-    let (references, rest) = rest.rsplit_once("`)")?;
-    let each = |names: &str| names.split("`, `").map(doubled).collect::<Vec<_>>().join("`, `");
-    let (name, columns, references) = (doubled(name), each(columns), each(references));
-    Some(format!(
-        "  CONSTRAINT `{name}` FOREIGN KEY (`{columns}`) REFERENCES {table}` (`{references}`){rest}"
-    ))
-}
-
-/// A name with its backticks in pairs.
-fn doubled(name: &str) -> String {
-    match name.replace("``", "").contains('`') {
-        true => name.replace('`', "``"),
-        false => name.to_owned(),
-    }
 }
 
 /// Rewrites string literals that are not UTF-8 as `x'…'`. MariaDB before 11 prints the default of a
@@ -190,18 +176,6 @@ fn read_quoted(text: &[u8]) -> (Vec<u8>, usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn names_of_foreign_keys_get_their_quotes() {
-        let line = |name: &str, column: &str| {
-            format!(
-                "  CONSTRAINT `{name}` FOREIGN KEY (`a`, `{column}`) REFERENCES `t``x` (`{column}`, `b`) ON DELETE CASCADE,"
-            )
-        };
-        let whole = line("it``s", "````");
-        assert_eq!(with_whole_quotes(&whole), whole);
-        assert_eq!(with_whole_quotes(&line("it`s", "```")), line("it``s", "``````"));
-    }
 
     #[test]
     fn raw_bytes_become_hexadecimal_digits() {

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use super::{Connection, Error};
+use super::{Connection, Error, error};
 use crate::sql;
 
 /// The session that holds the advisory lock.
@@ -35,7 +35,7 @@ impl fmt::Display for Holder {
 /// # Errors
 /// Fails if the query fails.
 pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, Error> {
-    let doing = "asking who holds the lock";
+    let doing = "reading the lock status";
     let name = name(connection);
     let sets = connection
         .query(format!("SELECT IS_USED_LOCK({name}); SHOW PROCESSLIST"))
@@ -50,20 +50,25 @@ pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, 
 
 /// Takes the lock, or fails with its holder after `wait`.
 pub(super) async fn lock(connection: &mut Connection, wait: Duration) -> Result<(), Error> {
-    loop {
-        let name = name(connection);
-        let sets = connection
-            .query(format!("SELECT GET_LOCK({name}, {})", wait.as_secs()))
-            .await
-            .complete("taking the lock")?;
-        if sets.first().and_then(|rows| rows.first()?.number(0)) == Some(1) {
-            return Ok(());
+    let query = format!("SELECT GET_LOCK({}, {})", name(connection), wait.as_secs());
+    // The holder may release the lock between the timeout and the status query.
+    for _ in 0..3 {
+        let answer = connection.query(query.clone()).await;
+        match &answer.error {
+            Some(error) if error::is_lost(error) => {
+                return Err(Error::server("taking the lock", error));
+            }
+            Some(error) => return Err(Error::LockUnavailable(error::describe(error))),
+            None if answer.sets.iter().flatten().any(|row| row.number(0) == Some(1)) => {
+                return Ok(());
+            }
+            None => {}
         }
-        // It may have been released just now.
         if let Some(holder) = lock_status(connection).await? {
             return Err(Error::Locked { holder, waited: wait });
         }
     }
+    Err(Error::LockUnavailable("GET_LOCK fails although the lock is free".to_owned()))
 }
 
 /// Releases the lock. Errors are ignored: a lost connection releases it too.
@@ -75,7 +80,8 @@ pub(super) async fn unlock(connection: &mut Connection) {
 /// Returns the quoted lock name. The database name is hashed (FNV-1a) to fit MySQL's limit of 64
 /// characters. The hash must stay the same across versions.
 fn name(connection: &Connection) -> String {
-    let hash = connection.database().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+    let database = connection.server().table_key(connection.database());
+    let hash = database.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     });
     sql::string(&format!("doudou-ddl:{hash:016x}"))

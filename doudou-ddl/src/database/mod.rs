@@ -5,21 +5,32 @@
 //! of round trips low.
 
 mod apply;
-mod ask;
 mod connection;
 mod error;
+mod expressions;
 mod inspect;
+mod link;
 mod lock;
+mod monitor;
 mod options;
 mod plan;
+mod preflight;
+mod reverse;
+mod session;
+mod trial;
+mod unicode;
 
 pub use apply::{
     Algorithm, ApplyOptions, Done, Failed, Lock, Progress, RefusedChange, Report, apply,
+    apply_without_lock,
 };
-pub use ask::{Refusal, ask};
-pub use connection::{Connection, STRICT};
+pub use connection::Connection;
 pub use error::Error;
 pub use inspect::{Inspected, inspect};
 pub use lock::{Holder, lock_status};
+pub use monitor::Stage;
 pub use options::{ConnectOptions, Tls};
 pub use plan::{Planned, plan};
+pub use reverse::{inspect_for_structs, server_spelling};
+pub use session::STRICT;
+pub use trial::{Refusal, ask};

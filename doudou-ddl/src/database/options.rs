@@ -6,6 +6,8 @@ use percent_encoding::percent_decode_str;
 
 use super::Error;
 
+const ESCAPING: &str = "in a password, `/ ? # @` are written `%2F %3F %23 %40`";
+
 /// Connection options. Parse them from a URL, or start from [`Default`].
 ///
 /// ```
@@ -77,7 +79,7 @@ impl FromStr for Tls {
             "verify_ca" => Ok(Self::VerifyCa),
             "verify_identity" => Ok(Self::VerifyIdentity),
             _ => Err(Error::Options(format!(
-                "`{text}` is no TLS mode: one of disabled, preferred, required, verify_ca, \
+                "`{text}` is not a TLS mode: use one of disabled, preferred, required, verify_ca, \
                  verify_identity"
             ))),
         }
@@ -143,16 +145,37 @@ impl FromStr for ConnectOptions {
     /// `ssl-mode`, `sslca`, …), `connect-timeout` and `lock-wait-timeout` (seconds). As in sqlx,
     /// other parameters are ignored.
     fn from_str(url: &str) -> Result<Self, Error> {
-        let rest = url
-            .strip_prefix("mysql://")
-            .or_else(|| url.strip_prefix("mariadb://"))
-            .ok_or_else(|| invalid("it begins with neither mysql:// nor mariadb://"))?;
+        Self::parse_url(url).map(|(options, _)| options)
+    }
+}
+
+impl ConnectOptions {
+    /// Parses a URL as [`FromStr`] does. Also returns the names of the ignored parameters that
+    /// sqlx doesn't know either, which may be misspelled.
+    ///
+    /// # Errors
+    /// Fails if the URL is malformed, or ambiguous because of an unescaped password.
+    pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
+        let (_, rest) = url
+            .trim()
+            .split_once("://")
+            .filter(|(scheme, _)| {
+                ["mysql", "mariadb"].iter().any(|it| it.eq_ignore_ascii_case(scheme))
+            })
+            .ok_or_else(|| invalid("it must start with mysql:// or mariadb://"))?;
         let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
         let (rest, schema) = rest.split_once('/').unwrap_or((rest, ""));
+        // A later `@` suggests that the text before it is the rest of a password.
+        let is_ambiguous = |parameter: &str| {
+            parameter.contains('@') && (schema.is_empty() || !parameter.contains("=/"))
+        };
+        if schema.contains('@') || parameters.split('&').any(is_ambiguous) {
+            return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
+        }
         let mut options =
             Self { schema: decode(schema, "database")?.into_owned(), ..Self::default() };
 
-        let (account, place) = rest.rsplit_once('@').unwrap_or(("", rest));
+        let (account, address) = rest.rsplit_once('@').unwrap_or(("", rest));
         let (user, password) = account.split_once(':').unwrap_or((account, ""));
         if !user.is_empty() {
             options.user = decode(user, "user")?.into_owned();
@@ -160,22 +183,23 @@ impl FromStr for ConnectOptions {
         if !password.is_empty() {
             options.password = Some(decode(password, "password")?.into_owned());
         }
-        options.set_place(place)?;
+        options.set_address(address)?;
+        let mut unknown = Vec::new();
         for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
             let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-            options.set_parameter(name, &decode(value, name)?)?;
+            if !options.set_parameter(name, &decode(value, name)?)? {
+                unknown.push(name.to_owned());
+            }
         }
-        Ok(options)
+        Ok((options, unknown))
     }
-}
 
-impl ConnectOptions {
-    fn set_place(&mut self, place: &str) -> Result<(), Error> {
-        let (host, port) = match place.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+    fn set_address(&mut self, address: &str) -> Result<(), Error> {
+        let (host, port) = match address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             Some((host, port)) => (host, port.strip_prefix(':')),
-            None => match place.split_once(':') {
+            None => match address.split_once(':') {
                 Some((host, port)) => (host, Some(port)),
-                None => (place, None),
+                None => (address, None),
             },
         };
         if !host.is_empty() {
@@ -183,53 +207,54 @@ impl ConnectOptions {
         }
         if let Some(port) = port.filter(|port| !port.is_empty()) {
             // The text is not quoted in the error: it may be part of a password.
-            self.port = port.parse().map_err(|_| {
-                invalid(
-                    "what stands behind the host's colon is no port; `@`, `:` and `/` inside of \
-                     a password are written %40, %3A and %2F",
-                )
-            })?;
+            self.port = port
+                .parse()
+                .map_err(|_| invalid(&format!("the port is not a number; {ESCAPING}")))?;
         }
         Ok(())
     }
 
-    fn set_parameter(&mut self, name: &str, value: &str) -> Result<(), Error> {
+    /// Returns whether the parameter is known.
+    fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
         let path = || Some(PathBuf::from(value));
         let seconds = || {
             value
                 .parse()
                 .map(Duration::from_secs)
-                .map_err(|_| invalid(&format!("`{name}={value}` is no number of seconds")))
+                .map_err(|_| invalid(&format!("`{name}={value}` is not a number of seconds")))
         };
         match &*name.to_ascii_lowercase().replace('_', "-") {
             "socket" => self.socket = path(),
-            "charset" => self.charset = Some(value.to_owned()),
+            "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
+                self.charset = Some(value.to_owned())
+            }
+            // These configure the service's sessions; this session has fixed settings.
+            "charset" | "collation" | "statement-cache-capacity" | "timezone" | "time-zone" => {}
+            // The values of Go's MySQL driver.
+            "tls" if value == "true" => self.tls = Tls::VerifyIdentity,
+            "tls" if value == "skip-verify" => self.tls = Tls::Required,
+            "tls" if value == "false" => self.tls = Tls::Disabled,
             "tls" | "tls-mode" | "ssl-mode" | "sslmode" => self.tls = value.parse()?,
-            "tls-ca" | "ssl-ca" => self.tls_ca = path(),
-            "tls-cert" | "ssl-cert" => self.tls_cert = path(),
-            "tls-key" | "ssl-key" => self.tls_key = path(),
+            "tls-ca" | "ssl-ca" | "sslca" => self.tls_ca = path(),
+            "tls-cert" | "ssl-cert" | "sslcert" => self.tls_cert = path(),
+            "tls-key" | "ssl-key" | "sslkey" => self.tls_key = path(),
             "connect-timeout" => self.connect_timeout = seconds()?,
             "lock-wait-timeout" => self.lock_wait_timeout = seconds()?,
-            _ => {
-                return Err(invalid(&format!(
-                    "there is no parameter `{name}`: socket, charset, tls, tls-ca, tls-cert, \
-                     tls-key, connect-timeout and lock-wait-timeout are known"
-                )));
-            }
+            _ => return Ok(false),
         }
-        Ok(())
+        Ok(true)
     }
 }
 
 fn decode<'a>(text: &'a str, what: &str) -> Result<Cow<'a, str>, Error> {
-    percent_decode_str(text).decode_utf8().map_err(|_| {
-        invalid(&format!("its {what} isn't UTF-8 once the percent signs are resolved"))
-    })
+    percent_decode_str(text)
+        .decode_utf8()
+        .map_err(|_| invalid(&format!("its {what} is not UTF-8 after percent-decoding")))
 }
 
 /// Creates a URL error. It omits the URL, which contains the password.
 fn invalid(why: &str) -> Error {
-    Error::Options(format!("the database's URL can't be read: {why}"))
+    Error::Options(format!("invalid database URL: {why}"))
 }
 
 #[cfg(test)]
@@ -280,13 +305,44 @@ mod tests {
     }
 
     #[test]
+    fn an_unescaped_password_is_never_taken_for_another_part() {
+        for start in ["", "12", "hunter", "a@hunter", "a@hunter:12"] {
+            for middle in ["/", "?", "/a?", "?a=", "/a?b=", "?tls=", "#/", "?a&", "?socket=/"] {
+                let url = format!("mysql://jo:{start}{middle}hunter@h/s");
+                let error = read(&url).unwrap_err();
+                assert!(error.ends_with(ESCAPING) && !error.contains("hunter"), "{url}: {error}");
+            }
+        }
+        let options = read("mysql://jo:a#b@c@h/s?socket=/run/mysql@1.sock").unwrap();
+        assert_eq!(options.password.as_deref(), Some("a#b@c"));
+    }
+
+    #[test]
+    fn the_urls_of_other_drivers_are_accepted() {
+        let url = "MySQL://h/s?sslca=a&sslcert=b&sslkey=c&charset=latin1&collation=x&timezone=UTC\
+                   &time-zone=UTC&statement-cache-capacity=5&connection_limit=5";
+        let (options, unknown) = ConnectOptions::parse_url(url).unwrap();
+        assert_eq!(
+            [options.tls_ca, options.tls_cert, options.tls_key],
+            ["a", "b", "c"].map(|it| Some(it.into()))
+        );
+        assert_eq!((options.charset, unknown), (None, vec!["connection_limit".to_owned()]));
+        for (value, tls) in [
+            ("true", Tls::VerifyIdentity),
+            ("skip-verify", Tls::Required),
+            ("false", Tls::Disabled),
+        ] {
+            assert_eq!(read(&format!("mysql://h/s?tls={value}")).unwrap().tls, tls);
+        }
+    }
+
+    #[test]
     fn unknown_words_are_refused() {
         assert_eq!(
             read("mysql://h/s?tls=maybe").unwrap_err(),
-            "`maybe` is no TLS mode: one of disabled, preferred, required, verify_ca, \
+            "`maybe` is not a TLS mode: use one of disabled, preferred, required, verify_ca, \
              verify_identity"
         );
-        assert!(read("mysql://h/s?pool=3").unwrap_err().contains("no parameter `pool`"));
         assert!(read("mysql://h/s?connect-timeout=x").unwrap_err().contains("number of seconds"));
     }
 }

@@ -1,145 +1,156 @@
-//! From what the structs declare and what a database holds to what is to be done.
+//! Plans against a live database: compares, validates definitions and counts rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Connection, Error, ask, inspect};
+use super::{Connection, Error, error, inspect, preflight, trial};
 use crate::{
     diff::{self, diff_understood},
-    model::{Schema, Server, Table, same_name},
+    model::{Schema, Server, Table},
+    normalise::keep_former_collations,
     plan::{Estimate, Kept, Plan},
     sql,
 };
 
-/// A plan, and what stays outside of it.
+/// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Planned {
-    /// What is to be done, its rows at stake counted and its tables estimated.
+    /// The plan, with row counts and table size estimates.
     pub plan: Plan,
-    /// The tables of the database that the model can't say everything of, each with why. None of
-    /// them is touched.
+    /// Tables that are unreadable or use unsupported features. They are never changed.
     pub inexpressible: Vec<Kept>,
 }
 
-/// Compares the database with what is desired.
+/// Compares the database with `desired`.
 ///
-/// Where tables differ, the server is asked how it reads their definitions, so that a difference
-/// is one of meaning and what it would refuse is known before anything is touched. An empty plan
-/// takes two round trips, whatever the number of tables.
+/// New and differing tables are [tried on the server](super::ask), which removes differences in
+/// spelling and finds invalid definitions before anything changes. If nothing differs, planning
+/// takes two round trips regardless of the number of tables.
 ///
 /// # Errors
-/// A struct claims a table that can't be read; definitions contradict each other or the server;
-/// the server refuses a definition, or doesn't answer.
+/// Fails if a struct maps to an unreadable table, definitions conflict, the server rejects a
+/// definition, or a query fails.
 pub async fn plan(
     connection: &mut Connection,
     desired: &Schema,
     options: &diff::Options,
 ) -> Result<Planned, Error> {
-    let inspected = inspect(connection).await?;
+    let inspected = inspect::read(connection, desired).await?;
     let server = connection.server().clone();
-    let unreadable = claimed(&inspected.inexpressible, desired, &server);
+    let unreadable = declared_among(&inspected.inexpressible, desired, &server);
     if !unreadable.is_empty() {
         return Err(Error::Unreadable(unreadable));
     }
-    let compare = |understood: &[Table]| {
-        diff_understood(desired, understood, &inspected.schema, &server, options)
+    let compare = |respelled: &[Table]| {
+        diff_understood(desired, respelled, &inspected.schema, &server, options)
             .map_err(Error::Conflicts)
     };
     let mut plan = compare(&[])?;
-    let changed: Vec<Table> = changed(&plan, desired).cloned().collect();
-    if !changed.is_empty() {
-        plan = compare(&understood(connection, &changed).await?)?;
+    if plan.is_empty() {
+        return Ok(Planned { plan, inexpressible: inspected.inexpressible });
     }
-    weigh(connection, &mut plan).await?;
+
+    let existing = inspected.schema.matcher(&server);
+    let complete = |table: &Table| match existing(table) {
+        Some(actual) => keep_former_collations(table, actual, &server).into_owned(),
+        None => table.clone(),
+    };
+    let declared =
+        Schema { tables: desired.tables.iter().map(complete).collect(), views: Vec::new() };
+    let tables = changed(&plan, &declared, &server);
+    let (respelled, mut refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
+    plan = compare(&respelled)?;
+
+    let conflicts =
+        preflight::check(&plan, &declared, &inspected, &server, connection.session.policy);
+    if !conflicts.is_empty() {
+        return Err(Error::Conflicts(conflicts));
+    }
+    // A table that differed only in spelling needs no statement, so its rejection doesn't matter.
+    let tables = changed(&plan, &declared, &server);
+    refusals.retain(|refusal| tables.iter().any(|table| table.name == refusal.table));
+    if refusals.is_empty() {
+        refusals = trial::check_omitted_parts(connection, &tables).await?;
+    }
+    if !refusals.is_empty() {
+        return Err(Error::Definitions(refusals));
+    }
+    count_rows(connection, &mut plan).await?;
     Ok(Planned { plan, inexpressible: inspected.inexpressible })
 }
 
-const CREATE: &str = "CREATE TABLE";
-const DROP: &str = "DROP TABLE";
-
-fn claimed(inexpressible: &[Kept], desired: &Schema, server: &Server) -> Vec<Kept> {
-    let is_desired = |name: &str| {
-        desired.tables.iter().any(|table| {
-            [Some(&table.name), table.renamed_from.as_ref()].into_iter().flatten().any(|claimed| {
-                claimed == name || server.lower_case_tables && same_name(claimed, name)
-            })
-        })
-    };
-    inexpressible.iter().filter(|kept| is_desired(&kept.table)).cloned().collect()
-}
-
-/// The desired tables which are there already, and differ.
-fn changed<'a>(plan: &Plan, desired: &'a Schema) -> impl Iterator<Item = &'a Table> {
-    let changed: BTreeSet<String> = plan
-        .statements
+/// Returns the entries for which a struct exists.
+fn declared_among(inexpressible: &[Kept], desired: &Schema, server: &Server) -> Vec<Kept> {
+    let names =
+        desired.tables.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
+    let names: BTreeSet<_> = names.map(|name| server.table_key(name)).collect();
+    inexpressible
         .iter()
-        .filter(|statement| ![CREATE, DROP].iter().any(|word| statement.sql.starts_with(word)))
-        .map(|statement| statement.table.to_lowercase())
-        .collect();
-    let is_changed = move |name: &String| changed.contains(&name.to_lowercase());
-    desired.tables.iter().filter(move |table| {
-        is_changed(&table.name) || table.renamed_from.as_ref().is_some_and(&is_changed)
-    })
+        .filter(|kept| names.contains(&server.table_key(&kept.table)))
+        .cloned()
+        .collect()
 }
 
-/// The tables as the server reads them.
-async fn understood(connection: &mut Connection, said: &[Table]) -> Result<Vec<Table>, Error> {
-    let mut understood = Vec::with_capacity(said.len());
-    let mut refusals = Vec::new();
-    for answer in ask(connection, said).await? {
-        match answer {
-            Ok(table) => understood.push(table),
-            Err(refusal) => refusals.push(refusal),
-        }
-    }
-    if refusals.is_empty() { Ok(understood) } else { Err(Error::Definitions(refusals)) }
+/// Returns the declared tables that the plan creates or changes.
+fn changed(plan: &Plan, declared: &Schema, server: &Server) -> Vec<Table> {
+    let names: BTreeSet<_> = plan.statements.iter().map(|it| server.table_key(&it.table)).collect();
+    declared
+        .tables
+        .iter()
+        .filter(|table| names.contains(&server.table_key(&table.name)))
+        .cloned()
+        .collect()
 }
 
-/// Counts the rows at stake and asks how large the tables are, in one packet. What can't be
-/// counted, for want of a privilege say, stays unknown.
-async fn weigh(connection: &mut Connection, plan: &mut Plan) -> Result<(), Error> {
+/// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
+/// and its cause is appended to the description of the rows.
+async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), Error> {
     if plan.is_empty() {
         return Ok(());
     }
-    let mut questions: Vec<String> =
+    let mut queries: Vec<String> =
         plan.changes().filter_map(|change| Some(change.at_stake.as_ref()?.query.clone())).collect();
-    let counted = questions.len();
-    let there: BTreeSet<String> = plan
+    let counted = queries.len();
+    let existing: BTreeSet<String> = plan
         .statements
         .iter()
-        .filter(|statement| !statement.sql.starts_with(CREATE))
+        .filter(|statement| !statement.sql.starts_with("CREATE TABLE"))
         .map(|statement| sql::string(&statement.table))
         .collect();
-    if !there.is_empty() {
+    if !existing.is_empty() {
         if connection.server().mysql(8, 0, 0) {
-            // Else the sizes may be a day old.
-            questions.push("SET information_schema_stats_expiry = 0".to_owned());
+            // Otherwise the sizes may be a day old.
+            queries.push("SET information_schema_stats_expiry = 0".to_owned());
         }
-        let names = Vec::from_iter(there).join(", ");
-        questions.push(format!(
+        let names = Vec::from_iter(existing).join(", ");
+        queries.push(format!(
             "SELECT table_name, table_rows, data_length + index_length \
              FROM information_schema.tables \
              WHERE table_schema = DATABASE() AND table_name IN ({names})"
         ));
     }
-    let mut answers = connection
-        .query_each(&questions)
-        .await
-        .map_err(|error| Error::server("counting the rows at stake", &error))?;
+    let mut answers = connection.query_each("counting rows", &queries).await?;
     let sizes = answers.split_off(counted.min(answers.len())).pop();
     let sizes: BTreeMap<String, Estimate> = sizes
         .and_then(Result::ok)
         .unwrap_or_default()
         .iter()
         .filter_map(|row| {
-            Some((row.text(0), Estimate { rows: row.number(1)?, bytes: row.number(2)? }))
+            Some((
+                connection.server().table_key(&row.text(0)),
+                Estimate { rows: row.number(1)?, bytes: row.number(2)? },
+            ))
         })
         .collect();
-    let mut counts = answers.iter().map(|answer| answer.as_ref().ok()?.first()?.number(0));
+    let mut counts = answers.iter();
     for statement in &mut plan.statements {
         statement.estimate = sizes.get(&statement.table).copied();
         for stake in statement.changes.iter_mut().filter_map(|change| change.at_stake.as_mut()) {
-            stake.rows = counts.next().flatten();
+            match counts.next() {
+                Some(Ok(rows)) => stake.rows = rows.first().and_then(|row| row.number(0)),
+                Some(Err(error)) => stake.what += &format!(" ({})", error::describe(error)),
+                None => {}
+            }
         }
     }
     Ok(())

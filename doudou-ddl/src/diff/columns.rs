@@ -1,8 +1,9 @@
 //! Compares the columns of one table.
 
+use super::counts;
 use super::loss::{self, Effect, Rows};
 use super::table::Pair;
-use crate::model::{Check, Column, ColumnType, DefaultValue, Table, same_name};
+use crate::model::{Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name};
 use crate::plan::{Allow, AtStake, Change, Risk, Sign};
 use crate::sql::{identifier, string};
 
@@ -64,7 +65,8 @@ pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check>
 
 /// Compares the desired and the actual definition of a column.
 pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> Difference {
-    let mut collected = Changes { pair, object: format!("column `{}`", desired.name), changes: Vec::new() };
+    let mut collected =
+        Changes { pair, object: format!("column `{}`", desired.name), changes: Vec::new() };
     let c = identifier(pair.old_name(&actual.name));
     let (stored, was_stored) = (kind(desired), kind(actual));
     let computed = was_stored.is_some() && stored.is_some();
@@ -90,7 +92,8 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
         collected.effect(reason, loss::of_charset(&text, desired, &c, pair.server));
     }
     if recoded && actual.charset.is_some() && desired.charset.is_some() {
-        let reason = format!("charset {} → {}", or_none(&actual.charset), or_none(&desired.charset));
+        let reason =
+            format!("charset {} → {}", or_none(&actual.charset), or_none(&desired.charset));
         let effect = match computed {
             true => Effect::Fits,
             false => loss::of_charset(actual, desired, &c, pair.server),
@@ -229,11 +232,11 @@ impl Changes<'_> {
                 false
             }
             (None, Some(_)) => {
-                self.note("no longer computed, its values stay".to_owned(), Risk::Rebuild);
+                self.note("no longer generated; values are kept".to_owned(), Risk::Rebuild);
                 false
             }
             (Some(new), None) => {
-                let reason = format!("computed from now on: ({})", new.expression);
+                let reason = format!("now generated: ({})", new.expression);
                 let what = "rows whose value is replaced".to_owned();
                 let rows = Rows { condition: format!("{c} IS NOT NULL"), what };
                 self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
@@ -249,7 +252,7 @@ impl Changes<'_> {
         match desired {
             None => self.note("no CHECK".to_owned(), Risk::Safe),
             Some(check) => {
-                let rows = self.pair.violating(&check.expression);
+                let rows = counts::violating(self.pair, &check.expression);
                 self.push(format!("CHECK ({})", check.expression), Risk::MayFail, None, rows);
             }
         }
@@ -261,8 +264,12 @@ pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
     let object = format!("column `{}`", actual.name);
     let (sign, reason) = (Sign::Remove, actual.ty.to_string());
     if actual.generated.is_some() {
-        let reason = format!("{reason}, computed");
+        let reason = format!("{reason}, generated");
         return Change { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None };
+    }
+    if actual.name == GENERATED_KEY && pair.actual.has_generated_key(pair.server) {
+        let reason = "the invisible primary key that the server generated".to_owned();
+        return Change { risk: Risk::Rebuild, ..Change::safe(sign, object, reason) };
     }
     let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&actual.name)));
     let at_stake: AtStake = pair.count(&Rows { condition, what: "rows that hold a value".into() });

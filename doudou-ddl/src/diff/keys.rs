@@ -1,9 +1,9 @@
 //! The indexes, checks and foreign keys of one table.
 
-use super::loss::Rows;
+use super::counts::{self, duplicates};
 use super::table::{Clause, Group, Pair};
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, same_name};
-use crate::plan::{AtStake, Change, Risk, Sign};
+use crate::plan::{Change, Risk, Sign};
 use crate::sql::{self, identifier};
 
 /// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
@@ -40,12 +40,17 @@ pub(super) fn indexes(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
         clauses.push(add(pair, key));
     }
 
+    if let Some(key) = new.as_ref().filter(|_| same) {
+        clauses.extend(revalidated(pair, key, "primary key"));
+    }
+
     let mut gone: Vec<&Index> = pair.actual.indexes.iter().collect();
     gone.retain(|index| pair.desired.index(&index.name).is_none());
     for new in &pair.desired.indexes {
         let object = format!("index `{}`", new.name);
         match pair.actual.index(&new.name) {
             Some(old) if same_index(new, old) => {
+                clauses.extend(revalidated(pair, new, &object));
                 if remade(new) {
                     clauses.push(drop(old));
                     clauses.push(add(pair, new));
@@ -71,6 +76,7 @@ pub(super) fn indexes(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
                 });
                 if let Some(twin) = twin.filter(|_| pair.renames_indexes()) {
                     let old = gone.remove(twin);
+                    clauses.extend(revalidated(pair, new, &object));
                     let (from, to) = (identifier(&old.name), identifier(&new.name));
                     let sql = format!("RENAME INDEX {from} TO {to}");
                     let reason = format!("renamed from `{}`", old.name);
@@ -107,6 +113,14 @@ fn same_index(one: &Index, other: &Index) -> bool {
         && one.parser == other.parser
         && one.key_block_size == other.key_block_size
         && one.comment == other.comment
+}
+
+/// Reports an unchanged unique index whose values change, so that new duplicates are counted.
+fn revalidated(pair: &Pair<'_>, index: &Index, object: &str) -> Option<Clause> {
+    counts::affects_index(pair, index).then(|| {
+        let reason = format!("{}, on the converted values", parts(index));
+        Clause::of(index_change(pair, Sign::Change, Some(index), object.to_owned(), reason))
+    })
 }
 
 fn drop(index: &Index) -> Clause {
@@ -183,37 +197,6 @@ fn index_change(
     Change { risk: Risk::MayFail, at_stake, ..Change::safe(sign, object, reason) }
 }
 
-/// The rows too many for an index in which each value stands once; `None` when one of its columns
-/// isn't there yet.
-fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
-    let mut keys = Vec::with_capacity(index.parts.len());
-    for part in &index.parts {
-        let IndexKey::Column(name) = &part.key else { return None };
-        let old = pair.actual.column(name)?;
-        let c = identifier(pair.old_name(&old.name));
-        let key = part.prefix.map_or_else(|| c.clone(), |length| format!("LEFT({c}, {length})"));
-        let new = pair.desired.column(name)?;
-        keys.push(match &new.collation {
-            Some(collation) if new.charset == old.charset => format!("{key} COLLATE {collation}"),
-            _ => key,
-        });
-    }
-    let table = identifier(&pair.before.name);
-    let known = match index.kind {
-        IndexKind::Primary => String::new(),
-        _ => {
-            let known: Vec<_> = keys.iter().map(|key| format!("{key} IS NOT NULL")).collect();
-            format!(" WHERE {}", known.join(" AND "))
-        }
-    };
-    let keys = keys.join(", ");
-    let query = format!(
-        "SELECT COALESCE(SUM(n - 1), 0) FROM (SELECT COUNT(*) AS n FROM {table}{known} \
-         GROUP BY {keys} HAVING COUNT(*) > 1) AS doubled"
-    );
-    Some(AtStake { query, what: "rows that hold the value of another".to_owned(), rows: None })
-}
-
 /// Compares the table-level checks. Checks on `recreated` columns are recreated too.
 pub(super) fn checks(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
     let of_table = |checks: &[Check]| -> Vec<Check> {
@@ -222,6 +205,13 @@ pub(super) fn checks(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
     let mut old = of_table(&pair.actual.checks);
     let mut unmatched = Vec::new();
     let mut clauses = Vec::new();
+    for check in pair.desired.checks.iter().filter(|check| check.enforced) {
+        let exists =
+            pair.actual.checks.iter().any(|old| old.enforced && old.expression == check.expression);
+        if exists && counts::affects_check(pair, &check.expression) {
+            clauses.push(Clause::of(check_change(pair, Sign::Change, check)));
+        }
+    }
     for new in of_table(&pair.desired.checks) {
         let named = |check: &Check| match (&new.name, &check.name) {
             (Some(new), Some(old)) => same_name(new, old),
@@ -272,8 +262,9 @@ fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]
     vec![Clause::new(Group::AddCheck, sql).with(check_change(pair, Sign::Change, new))]
 }
 
-fn check_change(pair: &Pair<'_>, sign: Sign, check: &Check) -> Change {
-    let rows = pair.violating(&check.expression).filter(|_| check.enforced);
+/// Describes a check that the server validates against all rows.
+pub(super) fn check_change(pair: &Pair<'_>, sign: Sign, check: &Check) -> Change {
+    let rows = counts::violating(pair, &check.expression).filter(|_| check.enforced);
     let at_stake = rows.map(|rows| pair.count(&rows));
     let reason = format!("({})", check.expression);
     Change { risk: Risk::MayFail, at_stake, ..Change::safe(sign, object(check), reason) }
@@ -312,35 +303,4 @@ pub(super) fn describe(key: &ForeignKey) -> String {
         );
     }
     text
-}
-
-/// The rows that refer to nothing, when both tables are there with all the columns.
-pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> Option<AtStake> {
-    if key.database.is_some() || key.columns.len() != key.references.len() {
-        return None;
-    }
-    let mut joined = Vec::with_capacity(key.columns.len());
-    let mut known = Vec::with_capacity(key.columns.len());
-    let mut missing = String::new();
-    for (child, referred) in key.columns.iter().zip(&key.references) {
-        let child = identifier(pair.old_name(&pair.actual.column(child)?.name));
-        let referred = identifier(parent.old_name(&parent.actual.column(referred)?.name));
-        joined.push(format!("c.{child} = p.{referred}"));
-        known.push(format!("c.{child} IS NOT NULL"));
-        missing = format!("p.{referred} IS NULL");
-    }
-    let query = format!(
-        "SELECT COUNT(*) FROM {} AS c LEFT JOIN {} AS p ON {} WHERE {} AND {missing}",
-        identifier(&pair.before.name),
-        identifier(&parent.before.name),
-        joined.join(" AND "),
-        known.join(" AND "),
-    );
-    let what = format!("rows that refer to no row of `{}`", key.table);
-    Some(AtStake { query, what, rows: None })
-}
-
-/// The rows that a condition leaves out, as [`Pair::count`] takes them.
-pub(super) fn violating(expression: &str) -> Rows {
-    Rows { condition: format!("NOT ({expression})"), what: "rows that don't meet it".to_owned() }
 }

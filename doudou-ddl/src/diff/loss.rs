@@ -41,7 +41,7 @@ fn any_value(c: &str, what: impl Into<String>) -> Effect {
 }
 
 /// Whether no value of `old` can be converted to `new`.
-fn are_inconvertible(old: &ColumnType, new: &ColumnType) -> bool {
+pub(super) fn are_inconvertible(old: &ColumnType, new: &ColumnType) -> bool {
     use ColumnType as T;
     let is_vector = |ty: &T| matches!(ty, T::Other(name) if name.starts_with("vector"));
     match (old, new) {
@@ -72,18 +72,20 @@ pub(super) fn of_type(from: &Column, to: &Column, c: &str, server: &Server) -> E
         (T::Set(before), T::Set(after)) => of_members(before, after, c, true),
         (T::Json, _) if is_text(new) => of_text(u64::from(u32::MAX), to, c, server),
         (_, T::Json) if is_text(old) => {
-            Effect::Fails(rows(format!("NOT JSON_VALID({c})"), "rows that hold no JSON"))
+            Effect::Fails(rows(format!("NOT JSON_VALID({c})"), "rows with invalid JSON"))
         }
         (T::Enum(members) | T::Set(members), _) if is_text(new) => {
             of_text(longest(old, members), to, c, server)
         }
         (_, T::Enum(members)) if is_text(old) => {
-            loses(format!("{c} NOT IN ({})", list(members)), "rows that hold no member")
+            loses(format!("{c} NOT IN ({})", list(members)), "rows whose value is not a member")
         }
         _ if is_text(old) && is_text(new) => {
             let trims = matches!(new, T::Char(_)) && !matches!(old, T::Char(_));
             match of_text(characters(old), to, c, server) {
-                Effect::Fits if trims => loses(format!("{c} LIKE '% '"), "rows that end in a space"),
+                Effect::Fits if trims => {
+                    loses(format!("{c} LIKE '% '"), "rows that end in a space")
+                }
                 Effect::Fits if grows_in_place(from, to, server) => Effect::Unchanged,
                 effect => effect,
             }
@@ -114,7 +116,7 @@ pub(super) fn of_charset(from: &Column, to: &Column, c: &str, server: &Server) -
     }
     let wide = |name: &str| matches!(name, "utf8mb4" | "utf8mb3" | "utf8");
     let holds_all = old == "ascii"
-        || new == "utf8mb4"
+        || matches!(new, "utf8mb4" | "utf16" | "utf16le" | "utf32")
         || (wide(new) && !wide(old) && !matches!(old, "utf16" | "utf16le" | "utf32" | "gb18030"));
     if !holds_all {
         let there_and_back = format!("CONVERT(CONVERT({c} USING {new}) USING {old})");
@@ -235,7 +237,7 @@ fn of_members(before: &[String], after: &[String], c: &str, set: bool) -> Effect
     }
     let gone: Vec<_> = before.iter().filter(|member| !after.contains(member)).cloned().collect();
     if gone.is_empty() {
-        let stay = "rows, all of which keep their member, whose place in the order changes";
+        let stay = "rows that keep their value but may get another member number";
         return any_value(c, stay);
     }
     let condition = match set {
@@ -268,14 +270,14 @@ fn of_time(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
             fits_if(before <= after, || {
                 let unit = 10_u32.pow(6 - u32::from(after.min(6)));
                 let condition = format!("MICROSECOND({c}) % {unit} <> 0");
-                loses(condition, format!("rows with more than {after} digits behind the second"))
+                loses(condition, format!("rows with more than {after} fractional digits"))
             })
         }
         (T::DateTime(_) | T::Timestamp(_), T::Date) => {
-            loses(format!("TIME({c}) <> '00:00:00'"), "rows with a time of the day")
+            loses(format!("TIME({c}) <> '00:00:00'"), "rows with a time of day")
         }
         (T::DateTime(_), T::Timestamp(_)) | (T::Timestamp(_), T::DateTime(_)) => {
-            any_value(c, "rows, whose time is read as UTC")
+            any_value(c, "rows whose time is interpreted as UTC")
         }
         _ => any_value(c, "rows that hold a value"),
     }
@@ -287,7 +289,8 @@ fn whole_range(ty: &ColumnType) -> Option<(i128, i128)> {
         ColumnType::Integer { kind, unsigned, .. } => Some(kind.range(*unsigned)),
         ColumnType::Bit(bits) => Some((0, (1_i128 << (*bits).min(64)) - 1)),
         ColumnType::Decimal { precision, scale, unsigned, .. } => {
-            let most = 10_i128.checked_pow(u32::from(precision.saturating_sub(*scale)))? - 1;
+            // 38 digits fit an i128 and exceed the range of every integer type.
+            let most = 10_i128.pow(u32::from(precision.saturating_sub(*scale)).min(38)) - 1;
             Some((if *unsigned { 0 } else { -most }, most))
         }
         ColumnType::Year => Some((0, 2155)),
@@ -312,6 +315,19 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
         {
             Effect::Unchanged
         }
+        (
+            T::Decimal { precision: p, scale: s, unsigned: u, .. },
+            T::Decimal { precision, scale, unsigned, .. },
+        ) if s <= scale
+            && p.saturating_sub(*s) <= precision.saturating_sub(*scale)
+            && u >= unsigned =>
+        {
+            Effect::Fits
+        }
+        (
+            T::Float { double: d, digits: Some((p, s)), unsigned: u, .. },
+            T::Float { double, digits: Some((precision, scale)), unsigned, .. },
+        ) if d == double && s == scale && p <= precision && u >= unsigned => Effect::Fits,
         (_, T::Float { double, digits: None, unsigned, .. }) => match (old, whole_range(old)) {
             (T::Integer { .. } | T::Bit(_) | T::Year, Some(range)) => {
                 let most = 1_i128 << if *double { 53 } else { 24 };
@@ -328,11 +344,10 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
             _ => other(),
         },
         (T::Decimal { .. } | T::Integer { .. } | T::Bit(_), T::Decimal { scale, .. }) => {
-            let before = if let T::Decimal { scale, .. } = old { *scale } else { 0 };
             let (Some(had), Some(has)) = (whole_range(old), whole_range(new)) else {
                 return other();
             };
-            if before <= *scale && within(had, has) {
+            if !matches!(old, T::Decimal { .. }) && within(had, has) {
                 return Effect::Fits;
             }
             // The range covers integers; a value that exceeds it by a fraction still fits.
@@ -376,7 +391,7 @@ fn of_number(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
                 kind => string(&kind.to_uppercase()),
             };
             let condition = format!("ST_GeometryType({c}) NOT IN ({kinds})");
-            Effect::Fails(rows(condition, format!("rows that hold no {kind}")))
+            Effect::Fails(rows(condition, format!("rows that are not a {kind}")))
         }
         _ => match (whole_range(old), whole_range(new)) {
             (Some(had), Some(has)) => fits_if(within(had, has), || Effect::Loses(outside(c, has))),

@@ -4,8 +4,10 @@
 //! exists in the database.
 
 mod columns;
+mod counts;
 mod keys;
 mod loss;
+mod options;
 mod order;
 mod partitions;
 mod renames;
@@ -13,8 +15,10 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use crate::model::{Schema, Server, Table};
-use crate::normalise::{canonical, unsupported};
+use crate::normalise::{canonical, keep_former_collations, unsupported};
 use crate::plan::Plan;
 
 /// Options for comparing schemas.
@@ -68,17 +72,23 @@ pub fn diff_understood(
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
     let mut conflicts = conflicts(desired, actual, server);
-    let means = |declared: &Table| {
-        let told = understood.iter().find(|table| table.name == declared.name);
-        let mut table = canonical(told.unwrap_or(declared), server);
-        if told.is_some() {
-            keep_renames(&mut table, declared);
-        }
-        table
+    let existing = actual.matcher(server);
+    let complete = |table: &Table| match existing(table) {
+        Some(actual) => keep_former_collations(table, actual, server).into_owned(),
+        None => table.clone(),
     };
-    let desired: Vec<Table> = desired.tables.iter().map(means).collect();
+    let declared: Vec<Table> = desired.tables.iter().map(complete).collect();
+    let to_canonical = |declared: &Table| {
+        let Some(respelled) = understood.iter().find(|table| table.name == declared.name) else {
+            return canonical(declared, server);
+        };
+        let mut table = respelled.clone();
+        keep_renames(&mut table, declared);
+        canonical(&table, server)
+    };
+    let desired: Vec<Table> = declared.iter().map(to_canonical).collect();
     let actual: Vec<Table> = actual.tables.iter().map(|table| canonical(table, server)).collect();
-    let plan = order::plan(&desired.tables, desired, &actual, server, options, &mut conflicts);
+    let plan = order::plan(&declared, desired, &actual, server, options, &mut conflicts);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
 }
 
@@ -93,11 +103,17 @@ fn keep_renames(table: &mut Table, declared: &Table) {
 
 fn conflicts(desired: &Schema, actual: &Schema, server: &Server) -> Vec<Conflict> {
     let mut conflicts = Vec::new();
+    let mut names = BTreeMap::new();
     for table in &desired.tables {
-        let told = unsupported(table, server).into_iter();
-        conflicts.extend(told.map(|one| Conflict { table: one.table, message: one.message }));
-        if actual.views.contains(&table.name) {
-            let message = "a view of this name is there: drop it, or rename the struct";
+        let problems = unsupported(table, server).into_iter();
+        conflicts.extend(problems.map(|one| Conflict { table: one.table, message: one.message }));
+        let key = server.table_key(&table.name);
+        if let Some(other) = names.insert(key.clone(), &table.name) {
+            let message = format!("`{other}` is the same table on this server: rename one of them");
+            conflicts.push(Conflict { table: table.name.clone(), message });
+        }
+        if actual.views.iter().any(|view| server.table_key(view) == key) {
+            let message = "a view with this name exists: drop it, or rename the struct";
             conflicts.push(Conflict { table: table.name.clone(), message: message.to_owned() });
         }
     }

@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::keys::{describe, orphans, same_foreign_key};
+use super::counts::{Parent, orphans};
+use super::keys::{describe, same_foreign_key};
 use super::renames::{self, Rename};
 use super::table::{self, Clause, Delta, Group, Pair};
 use super::{Conflict, Options};
@@ -20,6 +21,13 @@ enum TablePlan<'a> {
 }
 
 impl TablePlan<'_> {
+    fn declared(&self) -> &Table {
+        match self {
+            Self::New(declared, _) => declared,
+            Self::Existing(pair, _) => pair.declared,
+        }
+    }
+
     fn desired(&self) -> &Table {
         match self {
             Self::New(_, desired) => desired,
@@ -56,10 +64,14 @@ pub(super) fn plan(
 
     let mut tables = Vec::with_capacity(desired.len());
     for (declared, desired) in declared.iter().zip(desired) {
-        let Some((current, original)) = actual.remove(&desired.name) else {
+        let Some((mut current, original)) = actual.remove(&desired.name) else {
             tables.push(TablePlan::New(declared, Box::new(desired)));
             continue;
         };
+        // A generated key stays unless the struct needs the primary key or the auto column.
+        if desired.primary_key.is_none() && !desired.columns.iter().any(|it| it.auto_increment) {
+            current.remove_generated_key(server);
+        }
         match renames::of_columns(&desired, &current) {
             Err(conflict) => conflicts.push(conflict),
             Ok((renames, done)) => {
@@ -77,7 +89,9 @@ pub(super) fn plan(
     // The remaining tables have no struct.
     let outside: Vec<&Table> = actual.values().map(|(current, _)| current).collect();
     let mut dropped = Vec::new();
-    for current in outside.iter().filter(|current| current.name.starts_with(&options.prefix)) {
+    for current in
+        outside.iter().filter(|current| server.has_prefix(&current.name, &options.prefix))
+    {
         if options.prune {
             dropped.push(*current);
         } else {
@@ -86,8 +100,7 @@ pub(super) fn plan(
         }
     }
     conflicts.extend(external_conflicts(&tables, &outside, &dropped));
-    let declared: BTreeMap<&str, &Table> = declared.iter().map(|table| (&*table.name, table)).collect();
-    let mut moves = key_moves(&tables, &declared);
+    let mut moves = key_moves(&tables);
 
     for entry in &tables {
         if let TablePlan::Existing(pair, delta) = entry
@@ -122,12 +135,13 @@ pub(super) fn plan(
                 plan.statements.push(create(declared, keys, server));
             }
             TablePlan::Existing(pair, delta) => {
+                plan.statements.extend(delta.before.clone());
                 let mut clauses = delta.clauses.clone();
                 clauses.extend(moves.inline);
                 clauses.extend(ready.into_iter().map(|(key, change)| add_key(&key, change)));
                 plan.statements.extend(table::alter(&name, clauses));
                 plan.statements.extend(delta.after.iter().cloned());
-                let kept = delta.kept.clone();
+                let kept = delta.kept.iter().cloned();
                 plan.kept
                     .extend(kept.map(|reason| Kept { table: pair.desired.name.clone(), reason }));
             }
@@ -181,7 +195,8 @@ fn under_new_names<'a>(
         };
         current.foreign_keys.iter_mut().for_each(|key| follow(&mut key.name, "_ibfk_"));
         if !server.is_mariadb() {
-            current.checks
+            current
+                .checks
                 .iter_mut()
                 .filter_map(|it| it.name.as_mut())
                 .for_each(|it| follow(it, "_chk_"));
@@ -298,20 +313,22 @@ fn uses_any(touched: &BTreeSet<(&str, String)>, table: &str, key: &ForeignKey) -
         || (key.database.is_none() && key.references.iter().any(|column| hit(&key.table, column)))
 }
 
-fn key_moves(tables: &[TablePlan<'_>], declared: &BTreeMap<&str, &Table>) -> BTreeMap<String, KeyMoves> {
+fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
     let touched = touched(tables);
-    let pairs: BTreeMap<&str, &Pair<'_>> = tables
+    let parents: BTreeMap<&str, Parent<'_>> = tables
         .iter()
-        .filter_map(|entry| match entry {
-            TablePlan::Existing(pair, _) => Some((&*pair.desired.name, &**pair)),
-            TablePlan::New(..) => None,
+        .map(|entry| match entry {
+            TablePlan::Existing(pair, _) => (&*pair.desired.name, Parent::Existing(pair)),
+            TablePlan::New(_, desired) => (&*desired.name, Parent::New),
         })
         .collect();
     // These tables may lose an index that a foreign key references.
     let changing: BTreeSet<&str> = tables
         .iter()
         .filter_map(|entry| match entry {
-            TablePlan::Existing(pair, delta) if !delta.clauses.is_empty() => Some(&*pair.desired.name),
+            TablePlan::Existing(pair, delta) if !delta.clauses.is_empty() => {
+                Some(&*pair.desired.name)
+            }
             _ => None,
         })
         .collect();
@@ -320,7 +337,7 @@ fn key_moves(tables: &[TablePlan<'_>], declared: &BTreeMap<&str, &Table>) -> BTr
         let desired = entry.desired();
         let mut moves = KeyMoves::default();
         let as_declared = |key: &ForeignKey| {
-            let declared = declared.get(&*desired.name).and_then(|table| table.foreign_key(&key.name));
+            let declared = entry.declared().foreign_key(&key.name);
             let mut written = declared.unwrap_or(key).clone();
             written.table.clone_from(&key.table);
             written
@@ -337,27 +354,34 @@ fn key_moves(tables: &[TablePlan<'_>], declared: &BTreeMap<&str, &Table>) -> BTr
             }
             TablePlan::Existing(pair, delta) => (pair, delta),
         };
+        let counted = |key: &ForeignKey| {
+            let parent = parents.get(&*key.table).filter(|_| key.database.is_none());
+            Change {
+                at_stake: orphans(pair, key, parent.copied().unwrap_or(Parent::External)),
+                ..added(key)
+            }
+        };
         for old in &pair.actual.foreign_keys {
             let drop = drop_key(old);
             let is_affected = uses_any(&touched, &desired.name, old);
             match desired.foreign_key(&old.name) {
                 Some(new) if same_foreign_key(new, old) => {
                     if is_affected {
-                        let reason = "steps aside while what it rests on changes".to_owned();
+                        let reason = "dropped temporarily while its columns change".to_owned();
                         let change = Change::safe(Sign::Change, object(old), reason);
                         moves.early.push(drop.with(change));
-                        let back = Change::safe(Sign::Change, object(new), "comes back".to_owned());
-                        moves.late.push(add_key(
-                            &as_declared(new),
-                            Some(Change { risk: Risk::MayFail, ..back }),
-                        ));
+                        let reason = "added again".to_owned();
+                        let restored = Change { sign: Sign::Change, reason, ..counted(new) };
+                        moves.late.push(add_key(&as_declared(new), Some(restored)));
                     }
                 }
                 Some(new) => {
-                    let reason = format!("{}, to come back as {}", describe(old), describe(new));
+                    let reason = format!("{}, to be replaced by {}", describe(old), describe(new));
                     moves.early.push(drop.with(Change::safe(Sign::Change, object(old), reason)));
-                    let change = with_orphans(added(new), pair, new, &pairs);
-                    moves.add.push((as_declared(new), Some(Change { sign: Sign::Change, ..change })));
+                    let change = counted(new);
+                    moves
+                        .add
+                        .push((as_declared(new), Some(Change { sign: Sign::Change, ..change })));
                 }
                 None => {
                     let drop = drop.with(Change::safe(Sign::Remove, object(old), describe(old)));
@@ -373,7 +397,7 @@ fn key_moves(tables: &[TablePlan<'_>], declared: &BTreeMap<&str, &Table>) -> BTr
         }
         for new in &desired.foreign_keys {
             if pair.actual.foreign_key(&new.name).is_none() {
-                let change = with_orphans(added(new), pair, new, &pairs);
+                let change = counted(new);
                 moves.add.push((as_declared(new), Some(change)));
             }
         }
@@ -389,17 +413,6 @@ fn object(key: &ForeignKey) -> String {
 fn added(key: &ForeignKey) -> Change {
     let change = Change::safe(Sign::Add, object(key), describe(key));
     Change { risk: Risk::MayFail, ..change }
-}
-
-fn with_orphans(
-    change: Change,
-    pair: &Pair<'_>,
-    key: &ForeignKey,
-    pairs: &BTreeMap<&str, &Pair<'_>>,
-) -> Change {
-    let parent = pairs.get(&*key.table);
-    let at_stake: Option<AtStake> = parent.and_then(|parent| orphans(pair, key, parent));
-    Change { at_stake, ..change }
 }
 
 fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {
@@ -439,7 +452,11 @@ fn parents_first(tables: &[TablePlan<'_>]) -> Vec<usize> {
 }
 
 /// Returns the conflicts with foreign keys of undeclared tables.
-fn external_conflicts(tables: &[TablePlan<'_>], outside: &[&Table], dropped: &[&Table]) -> Vec<Conflict> {
+fn external_conflicts(
+    tables: &[TablePlan<'_>],
+    outside: &[&Table],
+    dropped: &[&Table],
+) -> Vec<Conflict> {
     let touched = touched(tables);
     let mut conflicts = Vec::new();
     for table in outside.iter().filter(|table| !dropped.contains(table)) {

@@ -1,8 +1,10 @@
 //! The partitions of a table.
 
+use super::counts;
+use super::loss::Rows;
 use super::table::Pair;
 use crate::plan::{Change, Risk, Sign, Statement};
-use crate::sql::identifier;
+use crate::sql::{first_group, identifier};
 
 /// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
 /// are kept.
@@ -11,14 +13,22 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     let Some(new) = desired else {
         return match actual {
             None => Ok(None),
-            Some(_) => Err("its partitions stay: the struct says nothing of them".to_owned()),
+            Some(_) => {
+                Err("partitions are kept because the struct has no `partition_by`".to_owned())
+            }
         };
     };
-    if Some(new) == actual.as_ref() {
+    if new == actual.as_deref().unwrap_or_default() {
         return Ok(None);
     }
     let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
     let table = identifier(&pair.desired.name);
+    if new.is_empty() {
+        let change =
+            Change::safe(Sign::Remove, "partitions".to_owned(), "all rows are kept".to_owned());
+        let sql = format!("ALTER TABLE {table} REMOVE PARTITIONING");
+        return Ok(Some(statement(pair, sql, Change { risk: Risk::Rebuild, ..change })));
+    }
     if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
         let change = Change::safe(Sign::Add, "partitions".to_owned(), appended);
@@ -28,7 +38,32 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     let sign = if actual.is_some() { Sign::Change } else { Sign::Add };
     let change = Change::safe(sign, "partitions".to_owned(), declared.to_owned());
     let sql = format!("ALTER TABLE {table} {declared}");
-    Ok(Some(statement(pair, sql, Change { risk: Risk::Rebuild, ..change })))
+    let at_stake = without_partition(pair, new).map(|rows| pair.count(&rows));
+    let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
+    Ok(Some(statement(pair, sql, Change { risk, at_stake, ..change })))
+}
+
+/// Selects the rows that fit no partition of a canonical `RANGE` or `LIST` clause.
+fn without_partition(pair: &Pair<'_>, clause: &str) -> Option<Rows> {
+    let (head, partitions) = definitions(clause)?;
+    let key = first_group(head)?;
+    let values: Vec<_> = partitions
+        .iter()
+        .map(|it| first_group(it.split_once(" values ")?.1))
+        .collect::<Option<_>>()?;
+    let condition = if head.starts_with("partition by range") {
+        let bound = values.last().filter(|bound| !bound.contains("maxvalue"))?;
+        format!("({key}) >= ({bound})")
+    } else {
+        let list = values.join(",");
+        let unlisted = format!("(({key}) IN ({list})) IS NOT TRUE");
+        // `IN` never matches NULL, but a partition can.
+        match list.contains("null") {
+            true => format!("{unlisted} AND CONCAT({key}) IS NOT NULL"),
+            false => unlisted,
+        }
+    };
+    counts::matching(pair, &condition, "rows that fit no partition")
 }
 
 fn statement(pair: &Pair<'_>, sql: String, change: Change) -> Statement {

@@ -1,10 +1,9 @@
 //! Finds pending renames and applies them to the model.
 
-use std::borrow::Cow;
-
 use super::Conflict;
 use super::columns::sequence;
 use crate::model::{IndexKey, Table, same_name};
+use crate::sql::{identifier, replace_names};
 
 /// A rename of a table or column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,9 +34,8 @@ pub(super) fn of_columns(
             pending.extend(cycle);
         } else {
             let names = names(&cycle);
-            done = Some(format!(
-                "{names} are taken to have traded names already: remove their `rename_from`"
-            ));
+            done =
+                Some(format!("{names} appear to be swapped already: remove their `rename_from`"));
         }
     }
     // Names that differ only in case.
@@ -116,8 +114,7 @@ fn is_swap_pending(desired: &Table, actual: &Table, cycle: &[Rename]) -> Result<
     Err(Conflict {
         table: desired.name.clone(),
         message: format!(
-            "can't tell whether {} have traded names already: let each field stand where the \
-             column that it is renamed from stands now",
+            "can't tell whether {} are swapped already: put each field at its old column's position",
             names(cycle)
         ),
     })
@@ -152,7 +149,7 @@ pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
             name.clone_from(&rename.to);
         }
     };
-    let in_sql = |sql: &mut String| *sql = rename_in_sql(sql, renames).into_owned();
+    let in_sql = |sql: &mut String| *sql = rename_in_sql(sql, renames);
     for column in &mut table.columns {
         new_name(&mut column.name);
         if let Some(generated) = &mut column.generated {
@@ -181,28 +178,12 @@ pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
 }
 
 /// Applies renames to a canonical expression.
-fn rename_in_sql<'a>(sql: &'a str, renames: &[Rename]) -> Cow<'a, str> {
-    if !sql.contains('`') {
-        return Cow::Borrowed(sql);
-    }
-    let mut text = String::with_capacity(sql.len());
-    let mut rest = sql;
-    while let Some(at) = rest.find(['`', '\'']) {
-        let quote = &rest[at..=at];
-        let inside = &rest[at + 1..];
-        let end = inside.find(quote).unwrap_or(inside.len());
-        let name = &inside[..end];
-        let rename = renames.iter().find(|rename| quote == "`" && same_name(&rename.from, name));
-        text.push_str(&rest[..=at]);
-        text.push_str(rename.map_or(name, |rename| &rename.to));
-        rest = &inside[end..];
-        if let Some(after) = rest.strip_prefix(quote) {
-            text.push_str(quote);
-            rest = after;
-        }
-    }
-    text.push_str(rest);
-    Cow::Owned(text)
+fn rename_in_sql(sql: &str, renames: &[Rename]) -> String {
+    let renamed = replace_names(sql, |name| {
+        let rename = renames.iter().find(|rename| same_name(&rename.from, name));
+        Some(identifier(rename.map_or(name, |rename| &rename.to)))
+    });
+    renamed.unwrap_or_else(|| sql.to_owned())
 }
 
 #[cfg(test)]

@@ -1,13 +1,12 @@
 //! Compares two versions of a table and builds its `ALTER TABLE` clauses.
 
 use super::columns::{self, own_check, sequence};
-use super::keys;
 use super::loss::Rows;
-use super::partitions;
 use super::renames::Rename;
-use crate::model::{Column, ColumnType, Server, Table, TableOptions, same_name};
-use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
-use crate::sql::{self, identifier, string};
+use super::{counts, keys, options, partitions};
+use crate::model::{Column, ColumnType, Server, Table, same_name};
+use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};
+use crate::sql::{self, identifier};
 
 /// A table that is both declared and present in the database.
 pub(super) struct Pair<'a> {
@@ -94,14 +93,6 @@ impl Pair<'_> {
         AtStake { query, what: rows.what.clone(), rows: None }
     }
 
-    /// The rows that a condition leaves out, when it can be asked of the table as it is.
-    pub(super) fn violating(&self, expression: &str) -> Option<Rows> {
-        // Every column stands in backticks, so the odd pieces are the names.
-        let mut names = expression.split('`').skip(1).step_by(2);
-        let known = names.all(|name| self.before.column(name).is_some());
-        (known && self.renames.is_empty()).then(|| keys::violating(expression))
-    }
-
     /// Whether an expression of `actual` uses a column with a pending rename.
     pub(super) fn names_renamed(&self, expression: &str) -> bool {
         self.renames.iter().any(|rename| expression.contains(&identifier(&rename.to)))
@@ -130,12 +121,14 @@ impl Pair<'_> {
 #[derive(Debug, Default)]
 pub(super) struct Delta {
     pub(super) clauses: Vec<Clause>,
+    /// A statement that runs before the main `ALTER TABLE`.
+    pub(super) before: Option<Statement>,
     /// Statements that run after the main `ALTER TABLE`.
     pub(super) after: Vec<Statement>,
     /// Lower-case names of the columns whose foreign keys must be dropped during the change.
     pub(super) touched: Vec<String>,
     /// Differences that are left unchanged.
-    pub(super) kept: Option<String>,
+    pub(super) kept: Vec<String>,
 }
 
 /// Compares the two versions of a table, excluding foreign keys.
@@ -176,11 +169,13 @@ pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
     }
     delta.clauses.extend(keys::indexes(pair, &recreated));
     delta.clauses.extend(keys::checks(pair, &recreated));
-    delta.clauses.extend(options(pair));
+    delta.clauses.extend(options::clauses(pair, &mut delta.kept));
     split_fulltext(pair, &mut delta);
     match partitions::change(pair) {
+        // Partitions would block the keys that the main statement adds.
+        Ok(statement) if !pair.desired.is_partitioned() => delta.before = statement,
         Ok(statement) => delta.after.extend(statement),
-        Err(kept) => delta.kept = Some(kept),
+        Err(kept) => delta.kept.push(kept),
     }
     delta
 }
@@ -199,11 +194,20 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
         _ => false,
     };
     if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
-        let what = "rows, for which the new column has no value".to_owned();
+        let what = format!("rows without a valid value{NEW_COLUMN}`{}`", desired.name);
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
     }
-    let clause = Clause::new(Group::Column, sql).with(change);
+    if desired.generated.is_some() && !desired.nullable {
+        let is_null = format!("{} IS NULL", identifier(&desired.name));
+        let rows = counts::matching(pair, &is_null, "rows for which the expression is NULL");
+        change =
+            Change { risk: Risk::MayFail, at_stake: rows.map(|rows| pair.count(&rows)), ..change };
+    }
+    let mut clause = Clause::new(Group::Column, sql).with(change);
+    if let Some(check) = own_check(&pair.desired, &desired.name) {
+        clause = clause.with(keys::check_change(pair, Sign::Add, check));
+    }
     delta.clauses.push(Clause { instant: !desired.auto_increment, ..clause });
 }
 
@@ -227,7 +231,7 @@ fn existing(
     if let Some((_, previous)) = place {
         let reason = previous.map_or_else(
             || "moved to the front".to_owned(),
-            |column| format!("moved behind `{}`", column.name),
+            |column| format!("moved after `{}`", column.name),
         );
         changes
             .push(Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object(), reason) });
@@ -326,67 +330,6 @@ fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
         clause.changes.push(Change { risk: Risk::Rebuild, ..change });
         delta.after.extend(alter(&pair.desired.name, vec![clause]));
     }
-}
-
-/// The options behind the closing bracket.
-fn options(pair: &Pair<'_>) -> Vec<Clause> {
-    let (new, old) = (&pair.desired.options, &pair.actual.options);
-    let mut clauses = Vec::new();
-    let mut push = |sql: String, quick: bool, change: Change| {
-        let clause = Clause::new(Group::Option, sql).with(change);
-        clauses.push(if quick { clause.quick() } else { clause });
-    };
-    let object = |name: &str| name.to_owned();
-    if let Some(engine) = new.engine.as_ref().filter(|_| new.engine != old.engine) {
-        let reason = format!("{} → {engine}", old.engine.as_deref().unwrap_or("none"));
-        let what = "rows, which the other engine takes over".to_owned();
-        let at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
-        let (risk, allow) = (Risk::LosesData, Some(Allow::DataLoss));
-        let change = Change::safe(Sign::Change, object("engine"), reason);
-        push(format!("ENGINE={engine}"), false, Change { risk, allow, at_stake, ..change });
-    }
-    if (&new.charset, &new.collation) != (&old.charset, &old.collation)
-        && let (Some(charset), Some(collation)) = (&new.charset, &new.collation)
-    {
-        let reason = format!("{} → {collation}", old.collation.as_deref().unwrap_or("none"));
-        let sql = format!("DEFAULT CHARACTER SET {charset} COLLATE {collation}");
-        push(sql, true, Change::safe(Sign::Change, object("default charset"), reason));
-    }
-    if new.row_format != old.row_format {
-        let format = new.row_format.as_deref().unwrap_or("DEFAULT");
-        let change = Change::safe(Sign::Change, object("row format"), format.to_lowercase());
-        push(format!("ROW_FORMAT={format}"), false, Change { risk: Risk::Rebuild, ..change });
-    }
-    for (name, value) in changed_options(new, old) {
-        let change = Change::safe(Sign::Change, object("option"), format!("{name}={value}"));
-        push(format!("{name}={value}"), false, Change { risk: Risk::Rebuild, ..change });
-    }
-    if new.comment != old.comment {
-        let comment = string(&new.comment);
-        let change = Change::safe(Sign::Change, object("comment"), comment.clone());
-        push(format!("COMMENT={comment}"), true, change);
-    }
-    clauses
-}
-
-/// The further options that differ; one that nobody wants any more goes back to its default.
-fn changed_options(new: &TableOptions, old: &TableOptions) -> Vec<(String, String)> {
-    let has =
-        |options: &TableOptions, name: &str| options.more.iter().any(|(other, _)| other == name);
-    let mut changed: Vec<_> =
-        new.more.iter().filter(|option| !old.more.contains(option)).cloned().collect();
-    for (name, _) in old.more.iter().filter(|(name, _)| !has(new, name)) {
-        let default = match &**name {
-            "KEY_BLOCK_SIZE" | "CHECKSUM" | "DELAY_KEY_WRITE" | "MIN_ROWS" | "MAX_ROWS"
-            | "AVG_ROW_LENGTH" => "0",
-            "COMPRESSION" | "CONNECTION" | "ENGINE_ATTRIBUTE" | "SECONDARY_ENGINE_ATTRIBUTE" => {
-                "''"
-            }
-            _ => "DEFAULT",
-        };
-        changed.push((name.clone(), default.to_owned()));
-    }
-    changed
 }
 
 /// Joins clauses into one `ALTER TABLE`. Returns `None` if they contain no SQL.

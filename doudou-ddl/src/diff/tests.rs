@@ -116,3 +116,66 @@ fn narrowing_is_a_loss_and_says_how_many_rows_to_count() {
     let query = change.at_stake.as_ref().map(|stake| &*stake.query);
     assert_eq!(query, Some("SELECT COUNT(*) FROM `t` WHERE CHAR_LENGTH(`a`) > 40"));
 }
+
+/// Returns the clauses between two definitions of the table `t` on MySQL.
+fn mysql_clauses(before: &str, after: &str) -> String {
+    let [before, after] = [before, after].map(|body| format!("CREATE TABLE t {body}"));
+    let plan = plan_on(&mysql9(), &[&before], &[&after]);
+    assert!(plan.changes().all(|change| change.risk < Risk::LosesData), "{plan:?}");
+    plan.statements
+        .iter()
+        .map(|it| it.sql.replace("ALTER TABLE `t` ", ""))
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+#[test]
+fn options_are_kept_or_reset_with_valid_syntax() {
+    for (before, after, expected) in [
+        ("ENCRYPTION='Y' AUTOEXTEND_SIZE=4194304 TABLESPACE `s` STORAGE DISK", "", ""),
+        ("DATA DIRECTORY='/a/' SECONDARY_ENGINE=RAPID", "", ""),
+        ("AUTOEXTEND_SIZE=4194304", "AUTOEXTEND_SIZE=4M", ""),
+        ("ENCRYPTION='Y'", "ENCRYPTION='N'", "ENCRYPTION='N'"),
+        ("AUTOEXTEND_SIZE=4194304", "AUTOEXTEND_SIZE=0", "AUTOEXTEND_SIZE=0"),
+        ("TABLESPACE `s`", "TABLESPACE=DEFAULT", "TABLESPACE=innodb_file_per_table"),
+        ("", "STORAGE DISK", "STORAGE DISK"),
+        ("INSERT_METHOD=LAST UNION=(`a`)", "", "INSERT_METHOD=NO, UNION=()"),
+        ("STATS_PERSISTENT=1", "", "STATS_PERSISTENT=DEFAULT"),
+        ("COLLATE=utf8mb4_general_ci", "CHARSET=utf8mb4", ""),
+        (
+            "COLLATE=utf8mb4_bin",
+            "CHARSET=utf8mb4",
+            "DEFAULT CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci",
+        ),
+    ] {
+        assert_eq!(
+            mysql_clauses(&format!("(`a` int) {before}"), &format!("(`a` int) {after}")),
+            expected,
+            "{before}"
+        );
+    }
+}
+
+#[test]
+fn a_generated_key_stays_until_a_declared_one_replaces_it() {
+    let before = "(`my_row_id` bigint unsigned NOT NULL AUTO_INCREMENT /*!80023 INVISIBLE */, \
+                  `a` int NOT NULL, PRIMARY KEY (`my_row_id`))";
+    assert_eq!(mysql_clauses(before, "(`a` int NOT NULL)"), "");
+    assert_eq!(
+        mysql_clauses(before, "(`a` int NOT NULL, PRIMARY KEY (`a`))"),
+        "DROP PRIMARY KEY, DROP COLUMN `my_row_id`, ADD PRIMARY KEY (`a`)"
+    );
+}
+
+#[test]
+fn a_type_that_holds_every_value_is_no_loss() {
+    for (before, after) in [
+        ("float(7,2)", "float(9,2)"),
+        ("bigint", "decimal(65,0)"),
+        ("char(9)", "char(9) CHARACTER SET utf16"),
+    ] {
+        assert!(
+            mysql_clauses(&format!("(`a` {before})"), &format!("(`a` {after})")).contains(after)
+        );
+    }
+}

@@ -167,16 +167,18 @@ fn column_attributes(
     items
 }
 
-/// Returns the one attribute needed: a collation implies its charset, and a charset implies its
-/// default collation.
+/// Returns the attribute that fixes both charset and collation. The charset alone is enough only
+/// if its default collation is the same in all server versions.
 fn charset(charset: Option<&str>, collation: Option<&str>, server: &Server) -> Option<Item> {
-    let Some(collation) = collation else {
+    let defaults = &server.charsets.defaults;
+    let Some(collation) = collation.or_else(|| defaults.get(charset?).map(String::as_str)) else {
         return charset.map(|charset| Item::text("charset", charset));
     };
-    let mut defaults = server.charsets.defaults.iter();
-    Some(match defaults.find(|(_, default)| *default == collation) {
-        Some((charset, _)) => Item::text("charset", charset),
-        None => Item::text("collation", collation),
+    Some(match defaults.iter().find(|(_, default)| *default == collation) {
+        Some((charset, _)) if !normalise::has_unstable_default(charset) => {
+            Item::text("charset", charset)
+        }
+        _ => Item::text("collation", collation),
     })
 }
 

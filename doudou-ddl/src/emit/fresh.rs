@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::describe::{NamingContext, Struct, describe, stripped};
 use super::names::{self, Names};
-use super::{module, render};
+use super::{case, module, render};
 use crate::model::{Schema, Server, Table};
 
 /// A generated source file.
@@ -23,7 +23,8 @@ pub struct File {
 #[must_use]
 pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
     let mut naming = NamingContext::new(prefix, server);
-    let tables = claimed(prefix, actual);
+    let actual = case::as_declared(actual, &[], prefix, server);
+    let tables = claimed(prefix, &actual);
     naming.name_structs(&tables);
     let mut modules = Names::default();
     let mut files = Vec::with_capacity(tables.len() + 1);

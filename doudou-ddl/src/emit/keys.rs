@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::attribute::{Item, literal};
-use super::describe::{NamingContext, exact_if_odd};
+use super::describe::NamingContext;
 use crate::model::{
     Action, Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name,
 };
@@ -196,11 +196,11 @@ fn referred(key: &ForeignKey, naming: &NamingContext<'_>) -> String {
     if let (None, Some(name)) = (&key.database, naming.structs.get(&key.table)) {
         return name.clone();
     }
-    let name = match key.table.strip_prefix(naming.prefix) {
-        Some(stripped) => exact_if_odd(&key.table, stripped),
-        None => format!("={}", key.table),
-    };
-    literal(&name)
+    match key.database {
+        Some(_) => literal(&key.table),
+        // `=` marks a table that has no struct.
+        None => literal(&format!("={}", key.table)),
+    }
 }
 
 /// `references(Dept.id, …)` of a field.

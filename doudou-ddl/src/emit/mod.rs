@@ -1,6 +1,7 @@
 //! Generates structs from tables, as new files or as edits of existing files.
 
 mod attribute;
+mod case;
 mod describe;
 mod fresh;
 mod keys;

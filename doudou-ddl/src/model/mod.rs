@@ -6,6 +6,8 @@
 mod server;
 mod types;
 
+use std::collections::BTreeMap;
+
 pub use server::{Charsets, Flavor, Server};
 pub use types::{ColumnType, IntegerKind, Size};
 
@@ -24,6 +26,17 @@ impl Schema {
     #[must_use]
     pub fn table(&self, name: &str) -> Option<&Table> {
         self.tables.iter().find(|table| table.name == name)
+    }
+
+    /// Returns a lookup from a declared table to this schema's table with the same name or, if
+    /// there is none, with its previous name.
+    pub(crate) fn matcher<'a>(&'a self, server: &Server) -> impl Fn(&Table) -> Option<&'a Table> {
+        let tables: BTreeMap<_, _> =
+            self.tables.iter().map(|table| (server.table_key(&table.name), table)).collect();
+        move |declared| {
+            let find = |name: &str| tables.get(&server.table_key(name)).copied();
+            find(&declared.name).or_else(|| find(declared.renamed_from.as_ref()?))
+        }
     }
 }
 
@@ -72,7 +85,33 @@ impl Table {
     pub fn foreign_key(&self, name: &str) -> Option<&ForeignKey> {
         self.foreign_keys.iter().find(|key| same_name(&key.name, name))
     }
+
+    pub(crate) fn is_partitioned(&self) -> bool {
+        self.partitioning.as_ref().is_some_and(|clause| !clause.is_empty())
+    }
+
+    /// Whether the primary key is the one that `sql_generate_invisible_primary_key` adds.
+    pub(crate) fn has_generated_key(&self, server: &Server) -> bool {
+        server.mysql(8, 0, 30)
+            && self.primary_key.as_ref().is_some_and(|key| key.columns().eq([GENERATED_KEY]))
+            && self.column(GENERATED_KEY).is_some_and(|it| {
+                it.invisible
+                    && it.auto_increment
+                    && it.ty == ColumnType::integer(IntegerKind::Big, true)
+            })
+    }
+
+    /// Removes a generated invisible primary key and its column.
+    pub(crate) fn remove_generated_key(&mut self, server: &Server) {
+        if self.has_generated_key(server) {
+            self.primary_key = None;
+            self.columns.retain(|column| column.name != GENERATED_KEY);
+        }
+    }
 }
+
+/// The column of a generated invisible primary key.
+pub(crate) const GENERATED_KEY: &str = "my_row_id";
 
 /// Compares column, index or constraint names as MySQL does, ignoring case.
 #[must_use]

@@ -36,6 +36,17 @@ pub struct Server {
 }
 
 impl Server {
+    /// Returns the form in which this server compares a table name.
+    pub(crate) fn table_key(&self, name: &str) -> String {
+        if self.lower_case_tables { name.to_lowercase() } else { name.to_owned() }
+    }
+
+    /// Whether a table name starts with `prefix`, ignoring case if the server does.
+    #[must_use]
+    pub fn has_prefix(&self, table: &str, prefix: &str) -> bool {
+        self.table_key(table).starts_with(&self.table_key(prefix))
+    }
+
     /// Whether it is MariaDB.
     #[must_use]
     pub fn is_mariadb(&self) -> bool {

@@ -47,7 +47,9 @@ pub(super) fn normalise(
 /// Resolves `utf8` and `utf8mb3` to the name that this server uses.
 pub(super) fn rename_charset(name: &mut String, server: &Server) {
     name.make_ascii_lowercase();
-    if matches!(&**name, "utf8" | "utf8mb3") {
+    if name == "utf8" && utf8_is_utf8mb4(server) {
+        "utf8mb4".clone_into(name);
+    } else if matches!(&**name, "utf8" | "utf8mb3") {
         *name = utf8mb3(server, |name| server.charsets.defaults.contains_key(name)).to_owned();
     }
 }
@@ -58,6 +60,9 @@ pub(super) fn rename_collation(name: &mut String, charset: &str, server: &Server
     name.make_ascii_lowercase();
     if name.starts_with("uca1400_") {
         *name = format!("{charset}_{name}");
+    }
+    if name.starts_with("utf8_") && utf8_is_utf8mb4(server) {
+        name.insert_str("utf8".len(), "mb4");
     }
     let rest = name.strip_prefix("utf8_").or_else(|| name.strip_prefix("utf8mb3_"));
     let Some(rest) = rest else { return };
@@ -94,4 +99,14 @@ fn charset_of(collation: &str, server: &Server) -> String {
     let mut charset = known.map_or_else(|| prefix.to_owned(), Clone::clone);
     rename_charset(&mut charset, server);
     charset
+}
+
+/// Whether `utf8` means `utf8mb4`, as on MariaDB without `UTF8_IS_UTF8MB3` in `old_mode`.
+fn utf8_is_utf8mb4(server: &Server) -> bool {
+    server.charsets.collations.get("utf8_general_ci").is_some_and(|charset| charset == "utf8mb4")
+}
+
+/// Replaces characters above U+FFFF with `?`, as the servers do in metadata.
+pub(crate) fn as_utf8mb3(text: &str) -> String {
+    text.replace(|c: char| c.len_utf8() == 4, "?")
 }

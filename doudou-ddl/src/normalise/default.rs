@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use super::{temporal, number};
+use super::{number, temporal};
 use crate::model::{ColumnType, DefaultValue, Server};
 use crate::sql::{canonical_expression, default_value};
 

@@ -35,7 +35,7 @@ pub(super) fn normalise(table: &mut Table, server: &Server) {
 }
 
 /// Whether the engine silently ignores foreign keys.
-pub(super) fn ignores_foreign_keys(engine: &str) -> bool {
+pub(crate) fn ignores_foreign_keys(engine: &str) -> bool {
     let engines =
         ["ARCHIVE", "Aria", "BLACKHOLE", "CSV", "FEDERATED", "MEMORY", "MRG_MyISAM", "MyISAM"];
     engines.contains(&engine)

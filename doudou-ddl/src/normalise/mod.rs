@@ -8,12 +8,13 @@ mod charset;
 mod column;
 mod default;
 mod keys;
-mod temporal;
 mod number;
 mod options;
 mod table;
+mod temporal;
 mod types;
 mod unsupported;
+mod upgrade;
 
 #[cfg(test)]
 pub(crate) mod servers;
@@ -22,3 +23,6 @@ mod tests;
 
 pub use table::canonical;
 pub use unsupported::{Unsupported, unsupported};
+pub(crate) use upgrade::{has_unstable_default, keep_former_collations};
+#[cfg(feature = "mysql")]
+pub(crate) use {charset::as_utf8mb3, keys::ignores_foreign_keys};

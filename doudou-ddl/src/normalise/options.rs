@@ -74,7 +74,14 @@ fn normalise_option(name: &mut String, value: &mut String) {
         "COMPRESSION" | "ENCRYPTION" | "INSERT_METHOD" | "SECONDARY_ENGINE" | "STORAGE" => {
             value.make_ascii_uppercase();
         }
-        "TABLESPACE" if !value.starts_with('`') => *value = identifier(value),
+        "AUTOEXTEND_SIZE" => {
+            if let Some(bytes) = in_bytes(value) {
+                *value = bytes.to_string();
+            }
+        }
+        "TABLESPACE" if !value.starts_with('`') && !value.eq_ignore_ascii_case("DEFAULT") => {
+            *value = identifier(value)
+        }
         _ => {}
     }
     if ENGINE_DEFINED.contains(&&**name) {
@@ -93,7 +100,9 @@ fn is_default(name: &str, value: &str, engine: &str) -> bool {
         "AUTO_INCREMENT" => return true,
         "AUTOEXTEND_SIZE" | "AVG_ROW_LENGTH" | "CHECKSUM" | "DELAY_KEY_WRITE" | "ENCRYPTED"
         | "KEY_BLOCK_SIZE" | "MAX_ROWS" | "MIN_ROWS" | "PAGE_COMPRESSED" => "0",
-        "CONNECTION" => "''",
+        "COMPRESSION" if value == "'NONE'" => return true,
+        "COMPRESSION" | "CONNECTION" => "''",
+        "TABLESPACE" => "`innodb_file_per_table`",
         "ENCRYPTION" => "'N'",
         "INSERT_METHOD" => "NO",
         "PAGE_CHECKSUM" if engine != "Aria" => return true,
@@ -103,4 +112,11 @@ fn is_default(name: &str, value: &str, engine: &str) -> bool {
         _ => "DEFAULT",
     };
     value == none || value.eq_ignore_ascii_case("DEFAULT")
+}
+
+/// Expands a MySQL size suffix: `4M` → 4194304.
+fn in_bytes(size: &str) -> Option<u64> {
+    let (number, suffix) = size.split_at_checked(size.len().checked_sub(1)?)?;
+    let power = ["K", "M", "G"].iter().position(|unit| unit.eq_ignore_ascii_case(suffix))?;
+    number.parse::<u64>().ok()?.checked_mul(1024 << (10 * power))
 }

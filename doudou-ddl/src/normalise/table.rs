@@ -1,6 +1,6 @@
 //! The canonical form of a table.
 
-use super::charset::Text;
+use super::charset::{Text, as_utf8mb3};
 use super::{column, keys, options};
 use crate::model::{Check, ColumnType, Server, Size, Table, same_name};
 use crate::sql::canonical_expression;
@@ -19,6 +19,7 @@ pub fn canonical(table: &Table, server: &Server) -> Table {
     }
     options::normalise(&mut table.options, server);
     fold_json(&mut table, server);
+    normalise_comments(&mut table);
     let inherited = Text::of_table(&table.options, server);
     for column in &mut table.columns {
         column::normalise(column, inherited, server);
@@ -33,7 +34,19 @@ pub fn canonical(table: &Table, server: &Server) -> Table {
     table
 }
 
+/// Converts comments to utf8mb3, in which the servers store them.
+fn normalise_comments(table: &mut Table) {
+    let columns = table.columns.iter_mut().map(|column| &mut column.comment);
+    let indexes = table.primary_key.iter_mut().chain(&mut table.indexes).map(|it| &mut it.comment);
+    for comment in columns.chain(indexes).chain([&mut table.options.comment]) {
+        if !comment.is_ascii() {
+            *comment = as_utf8mb3(comment);
+        }
+    }
+}
+
 fn lower_case_names(table: &mut Table) {
+    table.renamed_from = table.renamed_from.as_deref().map(str::to_lowercase);
     table.name = table.name.to_lowercase();
     for key in &mut table.foreign_keys {
         key.table = key.table.to_lowercase();

@@ -8,8 +8,9 @@ use super::options::engine_name;
 use super::table::ignores_checks;
 use crate::model::{
     Action, Check, Column, ColumnType, DefaultValue, Flavor, ForeignKey, Index, IndexKey,
-    IndexKind, Server, Table,
+    IndexKind, Server, Table, same_name,
 };
+use crate::sql;
 
 /// A feature that a server rejects or silently ignores.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,8 +35,9 @@ pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
         found.extend(of_index(index, table, server));
     }
     for key in &table.foreign_keys {
-        found.extend(of_foreign_key(key, engine, table.partitioning.is_some()));
+        found.extend(of_foreign_key(key, engine, table.is_partitioned()));
     }
+    found.extend(of_partitioning(table));
     for check in &table.checks {
         found.extend(of_check(check, server));
     }
@@ -64,13 +66,15 @@ fn of_column(column: &Column, server: &Server) -> Vec<String> {
         report(format!("is of type {ty}, which {name} doesn't have: give it another type"));
     }
     if column.invisible && !(server.mysql(8, 0, 23) || server.mariadb(10, 3, 3)) {
-        report(format!("is invisible, which {name} can't do: make it visible"));
+        report(format!("is invisible, which {name} doesn't support: make it visible"));
     }
     if column.srid.is_some() && !server.mysql(8, 0, 3) {
         report(format!("has an SRID, to which {name} can't bind a column: leave it out"));
     }
     if computes_default(column) && !(server.mysql(8, 0, 13) || server.is_mariadb()) {
-        report(format!("has a default that {name} can't compute: make it a literal or leave it out"));
+        report(format!(
+            "has a default that {name} can't compute: make it a literal or leave it out"
+        ));
     }
     found
 }
@@ -111,7 +115,7 @@ fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
     let is_expression = |key: &IndexKey| matches!(key, IndexKey::Expression(_));
     if index.parts.iter().any(|part| is_expression(&part.key)) && !server.mysql(8, 0, 13) {
         found.push(format!(
-            "{what} is over an expression, which {name} can't do: index a generated column"
+            "{what} uses an expression, which {name} doesn't support: index a generated column"
         ));
     }
     let tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
@@ -120,13 +124,12 @@ fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
         let long = table.column(column).is_some_and(|column| is_long(&column.ty));
         if long && !server.is_mariadb() {
             found.push(format!(
-                "{what} is over the whole of `{column}`, of which {name} can index a prefix \
-                 alone: say its length"
+                "{what} covers all of `{column}`, but {name} needs a prefix: add `prefix = N`"
             ));
         }
     }
     if index.invisible && !(server.mysql(8, 0, 0) || server.mariadb(10, 6, 0)) {
-        found.push(format!("{what} is invisible, which {name} can't do: make it visible"));
+        found.push(format!("{what} is invisible, which {name} doesn't support: make it visible"));
     }
     if let Some(parser) = &index.parser
         && server.is_mariadb()
@@ -152,16 +155,51 @@ fn of_foreign_key(key: &ForeignKey, engine: &str, partitioned: bool) -> Vec<Stri
     for (action, clause) in [(key.on_delete, "on delete"), (key.on_update, "on update")] {
         if action == Some(Action::SetDefault) {
             found.push(format!(
-                "{what} sets a default {clause}, which InnoDB can't do: \
+                "{what} sets a default {clause}, which InnoDB doesn't support: \
                  restrict, cascade or set null"
             ));
         }
     }
     if partitioned {
-        found
-            .push(format!("{what} is on a partitioned table, which InnoDB can't do: leave it out"));
+        found.push(format!(
+            "{what} is on a partitioned table, which InnoDB doesn't support: leave it out"
+        ));
     }
     found
+}
+
+/// Checks the rules for partitioned tables, which can't be tried as temporary tables.
+fn of_partitioning(table: &Table) -> Vec<String> {
+    let Some(clause) = table.partitioning.as_ref().filter(|_| table.is_partitioned()) else {
+        return Vec::new();
+    };
+    let mut columns = Vec::new();
+    let clause = sql::canonical_expression(clause);
+    for key in clause.split("partition by ").filter_map(sql::first_group) {
+        sql::replace_names(key, |name| {
+            columns.push(name.to_owned());
+            Some(String::new())
+        });
+    }
+    if let Some(name) = columns.iter().find(|name| table.column(name).is_none()) {
+        return vec![format!("`partition_by` uses `{name}`, which is not a column of the table")];
+    }
+    let problem = |index: &Index| match index.kind {
+        IndexKind::Plain => None,
+        IndexKind::Fulltext | IndexKind::Spatial => Some(format!(
+            "index `{}`: partitioned tables support no full-text or spatial index",
+            index.name
+        )),
+        IndexKind::Primary | IndexKind::Unique => {
+            let missing =
+                columns.iter().find(|name| !index.columns().any(|it| same_name(it, name)))?;
+            Some(format!(
+                "unique key `{}` must include the partitioning column `{missing}`",
+                index.name
+            ))
+        }
+    };
+    table.primary_key.iter().chain(&table.indexes).filter_map(problem).collect()
 }
 
 fn of_check(check: &Check, server: &Server) -> Option<String> {
@@ -174,7 +212,7 @@ fn of_check(check: &Check, server: &Server) -> Option<String> {
         return Some(format!("{what} is ignored by {name}: leave it out"));
     }
     let loose = !check.enforced && server.is_mariadb();
-    loose.then(|| format!("{what} isn't enforced, which {name} can't do: enforce it"))
+    loose.then(|| format!("{what} isn't enforced, which {name} doesn't support: enforce it"))
 }
 
 /// Reports an unknown charset or collation.

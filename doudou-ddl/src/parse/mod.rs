@@ -60,6 +60,8 @@ mod types;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
+#[cfg(feature = "mysql")]
+pub(crate) use check::is_compatible;
 pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
 pub use names::{column_name, foreign_key_name, index_name, snake_case};

@@ -124,7 +124,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "partition_by",
         STRUCT,
         "partition_by = \"HASH (id) PARTITIONS 4\"",
-        "How the table is partitioned, as SQL; without it partitions are left alone.",
+        "The partitioning, as SQL; `\"\"` removes it. If omitted, existing partitions are kept.",
     ),
     list(
         "foreign_key",

@@ -144,6 +144,9 @@ pub(super) fn partitioning(
     declared: &Declared<String>,
     problems: &mut Vec<Problem>,
 ) -> Option<String> {
+    if declared.value.trim().is_empty() {
+        return Some(String::new());
+    }
     let before = "CREATE TABLE t (`c` int) PARTITION BY ";
     match read_table(&format!("{before}{}", declared.value)) {
         Ok(table) => table.partitioning,

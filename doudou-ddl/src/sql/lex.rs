@@ -127,8 +127,24 @@ impl<'a> Lexer<'a> {
         let Some(length) = rest.get(2..).and_then(|inside| inside.find("*/")) else {
             return Err(self.error("a comment isn't closed", self.at));
         };
+        if let Some(clause) = self.slice(self.at + 2, self.at + 2 + length).strip_prefix("T!") {
+            self.tidb_clause(clause)?;
+        }
         self.at += length + 4;
         Ok(())
+    }
+
+    /// Rejects the content of a `/*T![feature] … */` comment, which the model can't represent.
+    /// `CLUSTERED` is accepted: it is TiDB's default and matches InnoDB.
+    fn tidb_clause(&self, comment: &str) -> Result<(), SqlError> {
+        let clause = comment.split_once(']').map_or(comment, |(_, clause)| clause).trim();
+        if clause == "CLUSTERED" {
+            return Ok(());
+        }
+        let line = self.slice(0, self.at).lines().next_back().unwrap_or_default();
+        let column = line.trim_start().strip_prefix('`').and_then(|rest| rest.split_once("` "));
+        let owner = column.map_or("the table".to_owned(), |(name, _)| format!("column `{name}`"));
+        Err(self.error(&format!("TiDB's {clause} of {owner} is not supported"), self.at))
     }
 
     fn token(&mut self) -> Result<Token<'a>, SqlError> {

@@ -4,6 +4,7 @@ mod cursor;
 mod error;
 mod expression;
 mod lex;
+mod names;
 mod quote;
 mod read;
 mod types;
@@ -12,10 +13,12 @@ mod write;
 
 pub use error::SqlError;
 pub use expression::canonical_expression;
+pub(crate) use names::{first_group, replace_names};
 pub use quote::{identifier, string};
 pub use read::read_table;
 pub use values::default_value;
 pub use write::{check, column, create_table, foreign_key, index, options};
+pub(crate) use write::{default_sql, option};
 
 #[cfg(test)]
 mod tests;

@@ -70,7 +70,8 @@ fn null(column: &Column, server: &Server) -> &'static str {
     }
 }
 
-fn default_sql(default: &DefaultValue, ty: &ColumnType, server: &Server) -> String {
+/// Returns the SQL that follows `DEFAULT`.
+pub(crate) fn default_sql(default: &DefaultValue, ty: &ColumnType, server: &Server) -> String {
     let sql = match default {
         DefaultValue::Literal(text) if is_numeric(ty) && is_number(text) => text.clone(),
         DefaultValue::Literal(text) => string(text),
@@ -218,7 +219,7 @@ pub fn options(options: &TableOptions) -> String {
     ];
     let said = said.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
     let more = options.more.iter().map(|(name, value)| (&**name, value));
-    let mut all: Vec<_> = said.chain(more).map(|(name, value)| format!("{name}={value}")).collect();
+    let mut all: Vec<_> = said.chain(more).map(|(name, value)| option(name, value)).collect();
     if !options.comment.is_empty() {
         all.push(format!("COMMENT={}", string(&options.comment)));
     }
@@ -249,9 +250,17 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
     if !options.is_empty() {
         push(&mut sql, &[&options]);
     }
-    if let Some(partitioning) = &table.partitioning {
+    if let Some(partitioning) = &table.partitioning
+        && table.is_partitioned()
+    {
         sql.push('\n');
         sql.push_str(partitioning);
     }
     sql
+}
+
+/// Returns one table option. `STORAGE` is the only one that takes no `=`.
+pub(crate) fn option(name: &str, value: &str) -> String {
+    let separator = if name == "STORAGE" { ' ' } else { '=' };
+    format!("{name}{separator}{value}")
 }

@@ -1,4 +1,4 @@
-//! InnoDB → MyISAM: transactions and foreign keys go.
+//! InnoDB → MyISAM keeps all rows.
 
 use doudou_ddl::Table;
 

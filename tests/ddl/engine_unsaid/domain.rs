@@ -1,4 +1,4 @@
-//! A struct that says no engine wants the server's: a table that has another is told of.
+//! A struct without an engine converts its table to the server's default engine.
 
 use doudou_ddl::Table;
 

@@ -1,4 +1,4 @@
-//! A stored column is computed from now on.
+//! A stored column is now generated.
 
 use doudou_ddl::Table;
 

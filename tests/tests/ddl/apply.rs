@@ -1,4 +1,4 @@
-//! Plans made and carried out, with everything that comes between, on every server.
+//! Planning and applying through the library, on every server.
 
 use std::time::Duration;
 
@@ -16,14 +16,14 @@ async fn open(database: &Database) -> Connection {
     Connection::open(&database.url.parse().unwrap()).await.unwrap()
 }
 
-/// What the structs would say: a database that was made by `sql`, read.
+/// Returns the schema that `sql` creates.
 async fn desired(server: &'static TestServer, sql: &str) -> Schema {
     let database = server.database("desired").await;
     database.run(sql).await.unwrap();
     inspect(&mut open(&database).await).await.unwrap().schema
 }
 
-/// A database that was made by one SQL, and the schema that another makes.
+/// Returns a database created by `before` and the schema that `after` creates.
 async fn pair(server: &'static TestServer, before: &str, after: &str) -> (Database, Schema) {
     let database = server.database("actual").await;
     database.run(before).await.unwrap();
@@ -91,7 +91,7 @@ async fn rows_at_stake_are_counted_and_nothing_runs() {
         assert!(error.to_string().starts_with("refused, nothing was changed: `a`: "), "{error}");
         assert_eq!(database.dump().await, held);
 
-        // What was said yes to happens, and nothing else.
+        // Each permission covers only its own changes.
         let error = run(&mut connection, &desired, &allow(&[Allow::Drop])).await.unwrap_err();
         assert!(matches!(&error, Error::Refused(refused) if refused.len() == 1), "{error}");
         let all = allow(&[Allow::Drop, Allow::DataLoss]);
@@ -180,7 +180,7 @@ async fn two_runs_never_interleave_and_a_lost_connection_is_told() {
     }
 }
 
-/// Stops after so many statements.
+/// Stops after the given number of statements.
 struct Until(usize);
 
 impl Progress for Until {
@@ -217,12 +217,12 @@ async fn what_came_in_since_the_confirmation_stops_a_run_when_it_is_graver() {
         let options = Options::default();
         let planned = plan(&mut connection, &desired, &options).await.unwrap();
         let confirmed = ApplyOptions { confirmed: Some(planned.plan), ..allow(&[Allow::Drop]) };
-        // A value that is lost now wasn't there when somebody said yes.
+        // This value didn't exist when the plan was confirmed.
         database.run("INSERT INTO a VALUES (1, 7)").await.unwrap();
         let error = run(&mut connection, &desired, &confirmed).await.unwrap_err();
         assert!(matches!(&error, Error::Graver(graver) if graver.len() == 1), "{error}");
-        assert!(error.to_string().contains("plan anew"), "{error}");
-        // Less to do is no reason to stop.
+        assert!(error.to_string().contains("plan again"), "{error}");
+        // A smaller plan still runs.
         database.run("DELETE FROM a; ALTER TABLE b ADD m INT").await.unwrap();
         let report = run(&mut connection, &desired, &confirmed).await.unwrap();
         assert_eq!((report.failed, report.done.len()), (None, 1));
@@ -238,7 +238,7 @@ async fn the_session_is_strict_again_after_a_loss_that_was_allowed() {
         let (database, desired) = pair(server, before, after).await;
         let mut connection = open(&database).await;
 
-        /// Adds a row that nobody counted, before the second statement.
+        /// Inserts an uncounted row before the second statement.
         struct Late<'a>(&'a Database);
         impl Progress for Late<'_> {
             fn started(&mut self, number: usize, _statement: &Statement) {
@@ -258,7 +258,7 @@ async fn the_session_is_strict_again_after_a_loss_that_was_allowed() {
         .await
         .unwrap();
         let failed = report.failed.unwrap().message;
-        assert!(failed.contains("values that the new type can't"), "{failed}");
+        assert!(failed.contains("values that don't fit the new type"), "{failed}");
         assert_eq!(database.rows().await, "a: n=\"abc\"\nb: n=\"abcdef\"\n", "{}", server.name);
     }
 }
@@ -295,7 +295,7 @@ async fn a_missing_privilege_is_named() {
         let failed = report.failed.unwrap().message;
         assert!(failed.starts_with("the privilege ALTER is missing: "), "{failed}");
 
-        // A table that isn't shown to us is left alone, and no struct can claim it.
+        // An unreadable table is left unchanged, and a struct for it is an error.
         let options = Options::default();
         let planned = plan(&mut connection, &desired, &options).await.unwrap();
         let [kept] = &*planned.inexpressible else { panic!("{:?}", planned.inexpressible) };

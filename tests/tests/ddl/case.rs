@@ -1,4 +1,4 @@
-//! The folders of `ddl/`: what a case says, and what it expects.
+//! Reads the inputs and expected results of the cases in `ddl/`.
 
 use std::path::{Path, PathBuf};
 
@@ -13,19 +13,19 @@ pub(crate) struct Case {
     pub(crate) name: String,
     /// Its folder.
     dir: PathBuf,
-    /// What may be lost.
+    /// The granted permissions.
     pub(crate) allowed: Vec<Allow>,
-    /// How the plan is made.
+    /// The comparison options.
     pub(crate) options: Options,
-    /// What is said of the database, as SQL.
+    /// The options of `CREATE DATABASE`.
     pub(crate) database: String,
-    /// On which servers a definition may differ in how it says the same; all when empty.
+    /// The flavor on which definitions may differ in spelling. Empty means all.
     spelling: Option<String>,
     /// The servers that it is for: `mysql`, `mariadb>=10.6`; all when `None`.
     servers: Option<String>,
 }
 
-/// All of them, by name; those alone whose name holds `DOUDOU_CASE` when that is set.
+/// Returns the cases sorted by name, filtered by `DOUDOU_CASE` if it is set.
 pub(crate) fn cases() -> Vec<Case> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("ddl");
     let part = std::env::var("DOUDOU_CASE").unwrap_or_default();
@@ -77,22 +77,22 @@ impl Case {
         flavor == server.flavor() && (server.version.0, server.version.1) >= least
     }
 
-    /// Whether a definition must be to the letter what the structs make of an empty database.
+    /// Whether definitions must exactly equal those created in an empty database.
     pub(crate) fn is_literal(&self, server: &TestServer) -> bool {
         let free = |flavor: &String| flavor.is_empty() || flavor == server.flavor();
         !self.spelling.as_ref().is_some_and(free)
     }
 
-    /// What a file of the case says to a server: `before.mysql-9.sql` and `before.mysql.sql` go
-    /// before `before.sql`. A file that isn't there is an empty one.
+    /// Reads a file of the case, preferring `before.mysql-9.sql` and `before.mysql.sql` to
+    /// `before.sql`. A missing file is empty.
     pub(crate) fn text(&self, file: &str, server: &TestServer) -> String {
         let found = variants(file, server).into_iter().map(|name| self.dir.join(name));
         let found = found.map(std::fs::read_to_string).find_map(Result::ok);
         found.unwrap_or_default()
     }
 
-    /// Whether what was found is what is expected; the difference otherwise. Blesses instead with
-    /// `DOUDOU_BLESS`, and `first` says that the server's word is the rule for the others.
+    /// Returns the difference from the expected text, if any. With `DOUDOU_BLESS`, updates the file
+    /// instead. The `first` server writes the default file.
     pub(crate) fn compare(
         &self,
         file: &str,
@@ -142,9 +142,8 @@ impl Case {
 }
 
 impl Case {
-    /// A definition as far as the structs decide it: the order of indexes and constraints is the
-    /// server's, that of columns too with `ignore-order`, and partitions that `other` hasn't were
-    /// left alone.
+    /// Removes the parts of a definition that structs don't control: the order of keys, the order
+    /// of columns with `ignore-order`, and partitions that `other` lacks.
     pub(crate) fn comparable(&self, create: &str, other: &str) -> String {
         let create = match partitions(other) {
             Some(_) => create,
@@ -167,12 +166,12 @@ impl Case {
     }
 }
 
-/// Where the partitions of a definition begin.
+/// Returns the offset of the partition clause.
 fn partitions(create: &str) -> Option<usize> {
     create.find("\n PARTITION BY").or_else(|| create.find("\n/*!50100 PARTITION BY"))
 }
 
-/// The names that a file may have, the most special one first.
+/// Returns the candidate file names, most specific first.
 fn variants(file: &str, server: &TestServer) -> [String; 3] {
     let (stem, extension) = file.split_at(file.find('.').unwrap_or(file.len()));
     let (flavor, major) = (server.flavor(), server.version.0);

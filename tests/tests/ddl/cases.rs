@@ -1,4 +1,4 @@
-//! Every folder of `ddl/` keeps its promise on every server.
+//! Runs every case of `ddl/` on every server.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::case::{Case, cases};
 use crate::server::{Database, TestServer, servers};
 use crate::sync::{Outcome, left, sync};
 
-/// What is at work at once: most of the time is the servers'.
+/// The number of concurrent cases. Most of the time is spent in the servers.
 const AT_ONCE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -25,7 +25,7 @@ async fn every_case_keeps_its_promise() {
             let _turn = gate.acquire().await.unwrap();
             let mut failures = Vec::new();
             let mut first = true;
-            // One server after the other: the first one's words are the rule for the rest.
+            // Servers run in order, because the first one blesses the default files.
             for server in servers().iter().filter(|server| case.is_for(server)) {
                 for wrong in check(&case, server, first).await {
                     failures.push(format!("== {} on {}: {wrong}", case.name, server.name));
@@ -47,7 +47,7 @@ async fn every_case_keeps_its_promise() {
     assert!(failures.is_empty(), "{all}\n{} differences", failures.len());
 }
 
-/// What is wrong.
+/// Runs a case and returns its failures.
 async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<String> {
     let database = server.database_with(&case.name, &case.database).await;
     database.run(&case.text("before.sql", server)).await.unwrap();
@@ -85,7 +85,7 @@ async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<Str
     wrong
 }
 
-/// Every table is what the structs make of an empty database, or what it was.
+/// Checks that every table is unchanged or equals a freshly created one.
 async fn definitions(
     case: &Case,
     database: &Database,

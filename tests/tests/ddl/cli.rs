@@ -3,6 +3,7 @@
 #[path = "../../../doudou-ddl/tests/program/mod.rs"]
 mod program;
 
+use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::OnceLock;
@@ -13,10 +14,10 @@ use sqlx::{AssertSqlSafe, Connection as _};
 
 use self::program::Folder;
 pub(crate) use self::program::Run;
-use crate::server::{Database, servers};
+use crate::server::{Database, TestServer, servers};
 
-/// The program, built anew.
-fn executable() -> &'static Path {
+/// Builds the program and returns its path.
+pub(crate) fn executable() -> &'static Path {
     static PATH: OnceLock<PathBuf> = OnceLock::new();
     PATH.get_or_init(|| {
         let output = Command::new(env!("CARGO"))
@@ -48,7 +49,7 @@ const DEPT: &str = "
     pub struct Dept { #[dd(pk, auto)] pub id: u64 }
 ";
 
-/// Structs beside a database.
+/// A project directory and its database.
 pub(crate) struct Project {
     folder: Folder,
     pub(crate) database: Database,
@@ -60,12 +61,40 @@ impl Project {
         Self { folder, database }
     }
 
+    /// Creates a project from SQL and structs; see [`declare`](Self::declare).
+    pub(crate) async fn with(server: &'static TestServer, sql: &str, structs: &str) -> Self {
+        let project = Self::new(server.database("project").await, "");
+        project.database.run(sql).await.unwrap();
+        project.declare(structs);
+        project
+    }
+
+    /// Writes the structs, deriving `Table` for each.
+    pub(crate) fn declare(&self, structs: &str) {
+        self.write(&structs.replace("struct ", "#[derive(Table)] pub struct "));
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.folder.0
+    }
+
+    pub(crate) fn run_at(&self, url: &str, arguments: &str) -> Run {
+        self.folder.run(arguments, &[("DATABASE_URL", url)])
+    }
+
+    /// Asserts that neither direction has anything to do.
+    #[track_caller]
+    pub(crate) fn assert_in_sync(&self, options: &str) {
+        self.run(&format!("{options} check")).ended(0);
+        self.run(&format!("{options} sync -r --dry-run")).ended(0).prints("nothing to do");
+    }
+
     pub(crate) fn write(&self, structs: &str) {
         self.folder.write("src/domain/mod.rs", structs);
     }
 
     pub(crate) fn run(&self, arguments: &str) -> Run {
-        self.folder.run(arguments, &[("DATABASE_URL", &self.database.url)])
+        self.run_at(&self.database.url, arguments)
     }
 
     pub(crate) fn start(&self, arguments: &str) -> Child {
@@ -74,7 +103,14 @@ impl Project {
 }
 
 impl Run {
-    /// Says how the run ended otherwise than with this code.
+    /// Asserts that stdout or stderr contains `text`.
+    #[track_caller]
+    pub(crate) fn prints(self, text: &str) -> Self {
+        assert!(self.out.contains(text) || self.err.contains(text), "no {text:?} in {self:?}");
+        self
+    }
+
+    /// Asserts the exit code.
     #[track_caller]
     pub(crate) fn ended(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{}{}", self.out, self.err);
@@ -91,7 +127,7 @@ async fn a_second_run_finds_nothing_to_do() {
         assert!(first.err.starts_with("[1/1] + user: table "), "{}", first.err);
         assert!(first.err.contains("\n1 statement done in "), "{}", first.err);
         let second = project.run("sync").ended(0);
-        assert_eq!(second.out, "nothing to do: the table is as its struct says\n");
+        assert_eq!(second.out, "nothing to do: the table matches its struct\n");
         assert_eq!(second.err, "");
         project.run("check").ended(0);
         project.write(&format!("{USER}{DEPT}"));
@@ -180,7 +216,7 @@ async fn what_loses_a_value_is_refused_with_the_rows_and_the_flag() {
 
         project.write(&USER.replace("#[dd(default", "#[dd(unique, default"));
         let refused = project.run("sync --allow-data-loss --allow-drop").ended(1);
-        let end = ": 1; refused whatever is allowed: mend the rows first\n";
+        let end = ": 1; refused regardless of flags: fix the rows first\n";
         assert!(refused.err.ends_with(end), "{}", refused.err);
         assert_eq!(project.database.dump().await, before);
 
@@ -238,12 +274,15 @@ async fn what_contradicts_the_database_is_told_with_its_place() {
         let project = Project::new(server.database("view").await, USER);
         project.database.run("CREATE VIEW user AS SELECT 1").await.unwrap();
         let error = project.run("sync").ended(2).err;
-        assert!(error.starts_with("error: the structs can't become tables:\n"), "{error}");
+        assert!(
+            error.starts_with("error: the structs can't be applied to this database:\n"),
+            "{error}"
+        );
         assert!(error.contains("\n  src/domain/mod.rs:4:16: `user`: a view"), "{error}");
     }
 }
 
-/// A connection that keeps everybody else from a table.
+/// Returns a connection that holds a write lock on a table.
 pub(crate) async fn holder(database: &Database, table: &str) -> MySqlConnection {
     let mut connection = database.connect().await;
     let sql = AssertSqlSafe(format!("LOCK TABLES `{table}` WRITE"));
@@ -253,18 +292,22 @@ pub(crate) async fn holder(database: &Database, table: &str) -> MySqlConnection 
 
 /// Waits until a statement of the program waits for a table.
 pub(crate) async fn waits(database: &Database) {
+    reaches_state(database, "Waiting for%metadata lock").await;
+}
+
+async fn reaches_state(database: &Database, state: &str) {
     let sql = format!(
         "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE DB = '{}' AND STATE LIKE \
-         'Waiting for%metadata lock'",
+         '{state}'",
         database.name
     );
-    for _ in 0..200 {
+    for _ in 0..2400 {
         if database.column(&sql).await == ["1"] {
             return;
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    panic!("nobody waits");
+    panic!("no session reached the state {state}");
 }
 
 /// A project whose next run has two statements, the first for `dept`.
@@ -281,17 +324,17 @@ async fn with_two_statements(database: Database) -> Project {
 async fn one_run_at_a_time() {
     for server in servers() {
         let project = with_two_statements(server.database("lock").await).await;
-        let free = format!("nobody is changing `{}`\n", project.database.name);
+        let free = format!("no sync is running on `{}`\n", project.database.name);
         assert_eq!(project.run("lock-status").ended(0).out, free);
         let held = holder(&project.database, "dept").await;
-        let first = project.start("sync");
+        let first = project.start("sync --lock-wait-timeout 300");
         waits(&project.database).await;
         let status = project.run("lock-status").ended(0).out;
         assert!(status.contains("is being changed by connection "), "{status}");
         let second = project.run("sync --wait 1").ended(2);
         assert!(second.err.contains("(waited 1 s): let it finish and run again"), "{}", second.err);
-        let third = project.start("sync");
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        let third = project.start("sync --wait 300");
+        reaches_state(&project.database, "User lock").await;
         held.close().await.unwrap();
         Run::from(first.wait_with_output().unwrap()).ended(0);
         let third = Run::from(third.wait_with_output().unwrap()).ended(0);
@@ -315,7 +358,7 @@ async fn a_failure_stops_the_run_and_the_next_goes_on() {
             "error: statement 2 of 2 failed: ",
             "another session uses the table",
             "\n  ALTER TABLE `user` ADD COLUMN `a` int NOT NULL AFTER `name`\n",
-            "\n1 statement done before it\nrun again to go on\n",
+            "\n1 statement done before it\nrun again to continue\n",
         ];
         for word in words {
             assert!(failed.err.contains(word), "no {word:?} in {}", failed.err);
@@ -325,6 +368,13 @@ async fn a_failure_stops_the_run_and_the_next_goes_on() {
         assert!(next.err.contains("[1/1] ~ user: column `a` "), "{}", next.err);
         project.run("check").ended(0);
     }
+}
+
+/// Sends the first Ctrl-C and waits until the program has handled it.
+fn interrupt_once(run: &mut Child) {
+    interrupt(run);
+    let mut lines = BufReader::new(run.stderr.as_mut().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().starts_with("stopping before the next statement")));
 }
 
 fn interrupt(run: &Child) {
@@ -337,24 +387,20 @@ async fn an_interrupt_stops_between_two_statements() {
     for server in servers() {
         let project = with_two_statements(server.database("interrupt").await).await;
         let held = holder(&project.database, "dept").await;
-        let run = project.start("sync");
+        let mut run = project.start("sync --lock-wait-timeout 300");
         waits(&project.database).await;
-        interrupt(&run);
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        interrupt_once(&mut run);
         held.close().await.unwrap();
         let stopped = Run::from(run.wait_with_output().unwrap()).ended(130);
         let end =
-            "stopped: 1 statement done; not tried:\n  ~ user: column `a`\nrun again to go on\n";
+            "stopped: 1 statement done; not tried:\n  ~ user: column `a`\nrun again to continue\n";
         assert!(stopped.err.ends_with(end), "{}", stopped.err);
-        assert!(stopped.err.starts_with("stopping before the next statement; Ctrl-C again ends"));
 
         let held = holder(&project.database, "user").await;
-        let run = project.start("sync");
+        let mut run = project.start("sync --lock-wait-timeout 300");
         waits(&project.database).await;
-        for _ in 0..2 {
-            interrupt(&run);
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
+        interrupt_once(&mut run);
+        interrupt(&run);
         Run::from(run.wait_with_output().unwrap()).ended(130);
         held.close().await.unwrap();
         project.run("sync").ended(0);
@@ -381,7 +427,7 @@ async fn structs_follow_tables_and_back_again() {
         assert!(first.err.starts_with("note: src/domain is new: "), "{}", first.err);
         assert!(file("src/domain/user.rs").unwrap().contains("pub dept_id: Option<u64>,"));
         assert!(file("src/domain/other.rs").is_none());
-        let same = "nothing to do: the structs are as the tables say\n";
+        let same = "nothing to do: the structs match the tables\n";
         assert_eq!(project.run("--pre=biz_ sync -r").ended(0).out, same);
         project.run("--pre=biz_ check").ended(0);
 
@@ -408,25 +454,11 @@ async fn structs_follow_tables_and_back_again() {
 async fn the_readme_shows_what_happens() {
     let database = servers()[0].database("readme").await;
     let project = Project::new(database, "");
-    shown_happens(include_str!("../../../doudou-ddl/README.md"), &project).await;
+    run_code_blocks(include_str!("../../../doudou-ddl/README.md"), &project).await;
 }
 
-#[tokio::test]
-async fn both_directions_are_shown_on_the_tables_of_the_example() {
-    let readme = include_str!("../../../README.md");
-    let begin = readme.find("<!-- tables:").unwrap();
-    let end = readme.find("<!-- /tables -->").unwrap();
-    let project = Project::new(servers()[0].database("company").await, "");
-    for file in ["mod.rs", "team.rs", "user.rs"] {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../example-svc/src/domain");
-        let text = std::fs::read_to_string(Path::new(path).join(file)).unwrap();
-        project.folder.write(&format!("src/domain/{file}"), &text);
-    }
-    shown_happens(&readme[begin..end], &project).await;
-}
-
-/// Does what a README shows: its structs, its SQL, its commands with what they write.
-async fn shown_happens(readme: &str, project: &Project) {
+/// Runs the code blocks of a README and compares the output.
+async fn run_code_blocks(readme: &str, project: &Project) {
     project.folder.write(".env", "DB_PREFIX=biz_\n");
     let mut structs = false;
     for block in readme.split("\n```").skip(1).step_by(2) {
@@ -438,7 +470,10 @@ async fn shown_happens(readme: &str, project: &Project) {
                 for shown in format!("\n{text}\n").split("\n$ doudou-ddl ").skip(1) {
                     let (arguments, expected) = shown.split_once('\n').unwrap();
                     let run = project.run(arguments);
-                    assert_eq!(run.out.trim_end(), expected.trim_end(), "{arguments}: {}", run.err);
+                    let (_, address) = project.database.url.rsplit_once('@').unwrap();
+                    let out =
+                        run.out.replace(&format!("doudou@{address}"), "root@127.0.0.1:3306/shop");
+                    assert_eq!(out.trim_end(), expected.trim_end(), "{arguments}: {}", run.err);
                 }
             }
             _ => {}

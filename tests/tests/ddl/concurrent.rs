@@ -1,4 +1,4 @@
-//! Several at once: nobody gets an error from the server, and the end is right.
+//! Concurrent runs take turns and produce the right schema.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ async fn who_does_not_wait_hears_who_holds_the_lock() {
         project.write(&STRUCTS.replace("pub text", "pub more: i32, pub text"));
         let mut reader = project.database.connect().await;
         sqlx::raw_sql("LOCK TABLES note READ").execute(&mut reader).await.unwrap();
-        let first = project.start("sync");
+        let first = project.start("sync --lock-wait-timeout 300");
         crate::cli::waits(&project.database).await;
         for _ in 0..3 {
             let left = project.run("sync --wait 0").ended(2);

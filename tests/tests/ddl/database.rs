@@ -1,4 +1,4 @@
-//! Connecting, reading, asking and carrying out, on every server.
+//! Connecting, inspecting and trying definitions, on every server.
 
 use doudou_ddl::{
     database::{ConnectOptions, Connection, Tls, ask, inspect},
@@ -48,11 +48,17 @@ async fn whoever_is_not_let_in_hears_why() {
         assert!(error.contains("no database is named"), "{error}");
         let error = why(ConnectOptions { charset: Some("latin1".into()), ..options.clone() }).await;
         assert!(error.contains("`latin1` can't carry"), "{error}");
-        let error = why(ConnectOptions { port: 1, ..options.clone() }).await;
-        assert!(error.contains("127.0.0.1:1/") && error.contains("nothing listens"), "{error}");
-        let error = why(ConnectOptions { host: "no.such.invalid".into(), ..options.clone() }).await;
+        let closed = tokio::net::TcpSocket::new_v4().unwrap();
+        closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let port = closed.local_addr().unwrap().port();
+        let error = why(ConnectOptions { host: "127.0.0.1".into(), port, ..options.clone() }).await;
+        assert!(
+            error.contains(&format!(":{port}/")) && error.contains("nothing listens"),
+            "{error}"
+        );
+        let error = why(ConnectOptions { host: "empty..label".into(), ..options.clone() }).await;
         assert!(error.contains("can't be resolved"), "{error}");
-        let socket = Some("/no/such/socket".into());
+        let socket = Some(concat!(env!("CARGO_TARGET_TMPDIR"), "/no-such-socket").into());
         let error = why(ConnectOptions { socket, ..options.clone() }).await;
         assert!(error.contains("no such socket"), "{error}");
     }
@@ -82,7 +88,7 @@ async fn a_database_is_read_in_a_few_round_trips() {
     }
 }
 
-/// The only table of a definition as the server shows it.
+/// Creates a table and returns it as the server shows it.
 async fn table_of(database: &Database, create: &str) -> Table {
     database.run(create).await.unwrap();
     let schema = inspect(&mut open(database).await).await.unwrap().schema;
@@ -194,7 +200,7 @@ async fn who_may_make_no_temporary_table_hears_his_own_definition() {
 async fn an_account_of_the_servers_default_kind_logs_in() {
     for server in servers() {
         let database = server.database("log_in").await;
-        // Nobody has logged in as this one yet, so that MySQL has no digest of it cached.
+        // This is the account's first login, so MySQL has no cached password digest.
         let account =
             database.account(&format!("GRANT SELECT ON {}.* TO {{}}", database.name)).await;
         let options: ConnectOptions = account.url.parse().unwrap();
@@ -209,6 +215,6 @@ async fn an_account_of_the_servers_default_kind_logs_in() {
         }
         let verified = ConnectOptions { tls: Tls::VerifyIdentity, ..options };
         let error = Connection::open(&verified).await.unwrap_err().to_string();
-        assert!(error.contains("no TLS connection comes about"), "{error}");
+        assert!(error.contains("the TLS handshake failed"), "{error}");
     }
 }

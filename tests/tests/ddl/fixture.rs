@@ -1,4 +1,4 @@
-//! The servers under test keep what the other tests rely on.
+//! Tests of the server fixture.
 
 use crate::server::servers;
 

@@ -1,4 +1,4 @@
-//! Whatever is killed, the next run ends where an undisturbed one does.
+//! After the program or the server is killed, the next run reaches the same result.
 
 use std::fmt::Write as _;
 use std::io::{BufRead as _, BufReader};
@@ -6,7 +6,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use crate::cli::{Project, Run};
-use crate::server::{TestServer, mortal, servers};
+use crate::server::{TestServer, killable, servers};
 
 const STATEMENTS: usize = 30;
 const OLD: usize = 20;
@@ -23,7 +23,7 @@ fn before() -> String {
     })
 }
 
-/// Each old table changes, and new ones come: thirty statements.
+/// Structs that change every old table and add new ones: thirty statements.
 fn after() -> String {
     let mut structs = String::new();
     for n in 0..OLD {
@@ -68,7 +68,7 @@ async fn prepared(server: &'static TestServer) -> Project {
     project
 }
 
-/// Reads what the program says until it is done with the first `count` statements.
+/// Reads the program's output until the first `count` statements are done.
 fn wait_for(child: &mut Child, count: usize) -> String {
     let mut said = String::new();
     if count == 0 {
@@ -81,7 +81,7 @@ fn wait_for(child: &mut Child, count: usize) -> String {
         assert!(lines.read_line(&mut line).unwrap() > 0, "no {end:?} in {said}");
         said += &line;
         if line.starts_with(&end) {
-            // The rest is read no more, but the pipe stays.
+            // Keep the pipe open without reading the rest.
             child.stderr = Some(lines.into_inner());
             return said;
         }
@@ -95,7 +95,7 @@ async fn a_run_that_is_killed_at_any_statement_is_gone_on_with() {
         let run = undisturbed.run("sync").ended(0);
         assert!(run.err.contains("[30/30] "), "{}", run.err);
         let expected = undisturbed.database.dump().await;
-        // Further servers differ little from the first in this.
+        // The other servers behave much like the first here.
         for at in (0..STATEMENTS).step_by(if number == 0 { 1 } else { 6 }) {
             let project = killed(server, at).await;
             project.run("sync").ended(0);
@@ -105,10 +105,9 @@ async fn a_run_that_is_killed_at_any_statement_is_gone_on_with() {
     }
 }
 
-/// A project whose run was killed after so many statements: at the beginning of the next, in its
-/// middle or at its end.
+/// Returns a project whose run was killed before, during or after a given statement.
 async fn killed(server: &'static TestServer, at: usize) -> Project {
-    // A run that is over before it is killed proves nothing: the next is killed at once.
+    // If the run ends before it is killed, retry without a delay.
     for pause in [[0, 3, 9][at % 3], 0, 0, 0, 0] {
         let project = prepared(server).await;
         let mut child = project.start("sync");
@@ -126,7 +125,7 @@ async fn killed(server: &'static TestServer, at: usize) -> Project {
 
 #[tokio::test]
 async fn a_server_that_is_killed_is_told_of_in_one_sentence() {
-    let (server, home) = mortal();
+    let (server, home) = killable();
     let undisturbed = prepared(server).await;
     undisturbed.run("sync").ended(0);
     let expected = undisturbed.database.dump().await;
@@ -142,7 +141,7 @@ async fn a_server_that_is_killed_is_told_of_in_one_sentence() {
     let errors: Vec<_> = stopped.err.lines().filter(|line| line.starts_with("error: ")).collect();
     let [error] = &*errors else { panic!("{}", stopped.err) };
     assert!(error.contains("the connection was lost"), "{error}");
-    assert!(stopped.err.ends_with("run again to go on\n"), "{}", stopped.err);
+    assert!(stopped.err.ends_with("run again to continue\n"), "{}", stopped.err);
 
     for _ in 0..200 {
         if project.run("lock-status").code == Some(0) {

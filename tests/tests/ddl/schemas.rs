@@ -1,5 +1,5 @@
-//! Whole schemas go from a server to structs and back to the letter: those of `tests/ddl/schemas`
-//! and, where `DOUDOU_TEST_SCHEMAS` names a folder, the files of that one too.
+//! Round-trips whole schemas through structs: those in `tests/ddl/schemas` and in the directory
+//! `DOUDOU_TEST_SCHEMAS`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -19,20 +19,20 @@ use crate::server::{Database, TestServer, servers};
 /// A file of definitions.
 #[derive(Debug)]
 struct Schema {
-    /// `sakila`.
+    /// The schema name, such as `sakila`.
     name: String,
     path: PathBuf,
-    /// Whether a server may refuse some of it: its author had another one in mind.
+    /// Whether statements may fail because the file was written for another server.
     foreign: bool,
 }
 
-/// What became of a schema.
+/// The result of a round trip.
 #[derive(Debug, Default)]
 struct Trip {
     /// The statements that the server refused.
     refused: usize,
     tables: usize,
-    /// The tables whose definition came back to the letter.
+    /// The tables whose definition came back unchanged.
     equal: usize,
     failures: Vec<String>,
 }
@@ -91,7 +91,7 @@ fn schemas(server: &TestServer) -> Vec<Schema> {
     schemas
 }
 
-/// Loads a schema, writes its structs and makes an empty database of them.
+/// Loads a schema, writes its structs and syncs them to an empty database.
 async fn trip(server: &'static TestServer, schema: &Schema, domain: &Path) -> Trip {
     let mut trip = Trip::default();
     let source = server.database(&schema.name).await;
@@ -171,8 +171,8 @@ async fn tables(database: &Database) -> BTreeMap<String, String> {
     definitions
 }
 
-/// Runs a file with the client, which knows its delimiters and comments, and goes on behind a
-/// statement that the server refuses. Says what was refused.
+/// Runs a file with the mysql client, which handles delimiters and continues after errors. Returns
+/// the errors.
 fn load(database: &Database, file: &Path) -> Vec<String> {
     let options: ConnectOptions = database.url.parse().unwrap();
     let mut client = Command::new("mariadb");
@@ -191,7 +191,7 @@ fn load(database: &Database, file: &Path) -> Vec<String> {
 /// A package with the structs of every schema on every server, a module for each.
 struct Package {
     dir: PathBuf,
-    /// Held as long as the test runs: another run of it works in the same folder.
+    /// Locked during the test, because concurrent runs share the directory.
     _lock: File,
 }
 
@@ -203,7 +203,7 @@ impl Package {
         std::fs::create_dir_all(&home).unwrap();
         let lock = File::create(home.join("schemas.lock")).unwrap();
         lock.lock().unwrap();
-        // It isn't there in the first run.
+        // It doesn't exist on the first run.
         let _ = std::fs::remove_dir_all(&dir);
         std::fs::create_dir_all(dir.join("src")).unwrap();
         let manifest = format!(
@@ -222,7 +222,7 @@ impl Package {
             root.join("doudou-rt").display().to_string(),
         );
         std::fs::write(dir.join("Cargo.toml"), manifest).unwrap();
-        // The versions that are there, so that nothing has to be asked for.
+        // Reuse the locked versions, so that the build works offline.
         std::fs::copy(root.join("Cargo.lock"), dir.join("Cargo.lock")).unwrap();
         Self { dir, _lock: lock }
     }
@@ -234,7 +234,7 @@ impl Package {
         module
     }
 
-    /// What the compiler has against it, warnings too.
+    /// Returns the compiler's errors and warnings.
     fn check(&self) -> Option<String> {
         let src = self.dir.join("src");
         let entries = std::fs::read_dir(&src).unwrap().map(|entry| entry.unwrap().file_name());

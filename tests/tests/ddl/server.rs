@@ -1,6 +1,6 @@
-//! The servers that the tests run on: a private MariaDB, which ends with the process whatever ends
-//! that, and those of `DOUDOU_TEST_URLS` (`mysql://user:password@host:port/`, several with commas).
-#![allow(dead_code, reason = "who borrows this module may need less of it")]
+//! The test servers: a private MariaDB that always ends with the test process, and those in
+//! `DOUDOU_TEST_URLS` (comma-separated `mysql://user:password@host:port/`).
+#![allow(dead_code, reason = "the benchmarks use only part of this module")]
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,8 +10,8 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::str::FromStr as _;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow};
@@ -20,15 +20,15 @@ use sqlx::{AssertSqlSafe, Column as _, Connection as _, Row as _};
 /// A server under test.
 #[derive(Debug)]
 pub(crate) struct TestServer {
-    /// Where it is, without a database: `mysql://user:password@127.0.0.1:20000/`.
+    /// The URL without a database: `mysql://user:password@127.0.0.1:20000/`.
     pub(crate) url: String,
-    /// Whose it is and which: `mariadb-10.11`, `mysql-9.7`.
+    /// The flavor and version: `mariadb-10.11`, `mysql-9.7`.
     pub(crate) name: String,
     /// Whether it is MariaDB.
     pub(crate) mariadb: bool,
     /// Its version.
     pub(crate) version: (u16, u16, u16),
-    /// Whose life the private server shares: it watches the other end of a pipe.
+    /// The shell that stops a private server when its stdin closes.
     guard: Option<Child>,
 }
 
@@ -38,26 +38,23 @@ pub(crate) fn servers() -> &'static [TestServer] {
     SERVERS.get_or_init(|| {
         let urls = std::env::var("DOUDOU_TEST_URLS").unwrap_or_default();
         let others = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
-        let mut servers = vec![private("")];
+        let mut servers = vec![private("", &[], &[])];
         servers.extend(others.map(|url| TestServer::at(format!("{}/", url.trim_end_matches('/')))));
         servers
     })
 }
 
-/// A server of its own for a test that kills it, and its folder: it comes back by itself as long as
-/// a file `again` is there.
-pub(crate) fn mortal() -> (&'static TestServer, PathBuf) {
-    // Ports are told apart by who listens.
-    servers();
-    (Box::leak(Box::new(private("-mortal"))), home("-mortal"))
+/// Starts a server that a test may kill. It restarts while the returned directory contains a file
+/// `again`.
+pub(crate) fn killable() -> (&'static TestServer, PathBuf) {
+    (Box::leak(Box::new(private("-mortal", &[], &[]))), home("-mortal"))
 }
 
 fn home(suffix: &str) -> PathBuf {
     std::env::temp_dir().join(format!("doudou-mariadb-{}{suffix}", std::process::id()))
 }
 
-/// Makes the server and keeps it until standard input is closed, which is when the process of the
-/// tests is gone. Then nothing of it stays.
+/// Runs the server until stdin closes at the end of the test process, then deletes its files.
 const GUARD: &str = r#"
     trap '' INT TERM HUP
     exec 3<&0 </dev/null >"$1/log" 2>&1
@@ -77,20 +74,27 @@ const GUARD: &str = r#"
     rm -rf "$home"
 "#;
 
-/// A MariaDB of our own in a folder of its own.
-fn private(suffix: &str) -> TestServer {
+/// Starts a MariaDB in a temporary directory, with additional command-line options.
+/// `files` lists the options that name a file, each with that file's content.
+pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) -> TestServer {
+    // A port appears free until its server listens, so servers start one at a time.
+    static STARTING: Mutex<()> = Mutex::new(());
+    let _starting = STARTING.lock();
     let home = home(suffix);
     std::fs::create_dir(&home).unwrap();
-    // At its start a server empties the folder for temporary files, which others use as well.
+    // A starting server empties its temporary directory, so it must not be shared.
     let temporary = home.join("tmp");
     std::fs::create_dir(&temporary).unwrap();
     std::fs::set_permissions(&temporary, Permissions::from_mode(0o777)).unwrap();
-    // Only root becomes another, and has to.
+    // The server refuses to run as root.
     let user = if home.metadata().unwrap().uid() == 0 { "--user=mysql" } else { "" };
     let account = "CREATE USER doudou@'127.0.0.1' IDENTIFIED BY 'secret';\n\
                    GRANT ALL ON *.* TO doudou@'127.0.0.1' WITH GRANT OPTION;\n";
     std::fs::write(home.join("init.sql"), account).unwrap();
 
+    for (option, content) in files {
+        std::fs::write(home.join(option), content).unwrap();
+    }
     let port = free_port();
     let path = |option: &str, file: &str| format!("--{option}={}", home.join(file).display());
     let mut guard = Command::new("sh")
@@ -109,6 +113,8 @@ fn private(suffix: &str) -> TestServer {
         .args(["--innodb-doublewrite=0", "--innodb-buffer-pool-size=64M"])
         .args(["--innodb-log-file-size=16M", "--key-buffer-size=1M"])
         .args(["--aria-pagecache-buffer-size=8M", "--max-allowed-packet=16M"])
+        .args(options)
+        .args(files.iter().map(|(option, _)| path(option, option)))
         .env("TMPDIR", &temporary)
         .stdin(Stdio::piped())
         .spawn()
@@ -120,22 +126,21 @@ fn private(suffix: &str) -> TestServer {
     while on_a_thread(MySqlConnection::connect(&url)).is_err() {
         log = std::fs::read_to_string(home.join("log")).unwrap_or(log);
         let gone = guard.try_wait().unwrap().is_some();
-        let late = started.elapsed() > Duration::from_secs(60);
+        let late = started.elapsed() > Duration::from_secs(300);
         assert!(!gone && !late, "no MariaDB (on Debian: apt-get install mariadb-server): {log}");
         std::thread::sleep(Duration::from_millis(50));
     }
     TestServer { guard: Some(guard), ..TestServer::at(url) }
 }
 
-/// Debian keeps it where only root looks.
+/// Locates the server. Debian installs it outside an ordinary user's PATH.
 fn mariadbd() -> String {
     let places = ["/usr/sbin/mariadbd", "/usr/local/sbin/mariadbd"];
     let place = places.into_iter().find(|place| Path::new(place).is_file());
     place.unwrap_or("mariadbd").to_owned()
 }
 
-/// Below those that the system gives to outgoing connections, so that none of them takes it before
-/// the server does.
+/// Returns a free port below the ephemeral range, so that no outgoing connection takes it.
 fn free_port() -> u16 {
     let first = 20_000 + u16::try_from(std::process::id() % 10_000).unwrap();
     let free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
@@ -181,10 +186,10 @@ impl TestServer {
     }
 }
 
-/// An account that is gone when this is dropped.
+/// An account that is deleted on drop.
 #[derive(Debug)]
 pub(crate) struct Account {
-    /// How it gets into its database.
+    /// The URL with the account's credentials.
     pub(crate) url: String,
     name: String,
     server: &'static TestServer,
@@ -197,21 +202,21 @@ impl Drop for Account {
     }
 }
 
-/// A database that is gone when this is dropped.
+/// A database that is deleted on drop.
 #[derive(Debug)]
 pub(crate) struct Database {
     /// Its name.
     pub(crate) name: String,
-    /// Where it is.
+    /// The URL.
     pub(crate) url: String,
-    /// Who keeps it.
+    /// The server that hosts it.
     pub(crate) server: &'static TestServer,
 }
 
 impl Drop for Database {
     fn drop(&mut self) {
         let sql = format!("DROP DATABASE IF EXISTS `{}`", self.name);
-        // What can't be dropped hurts nobody, and a panic here would hide why a test failed.
+        // A panic here would hide the cause of a test failure.
         let _ = on_a_thread(execute(&self.server.url, &sql));
     }
 }
@@ -237,7 +242,7 @@ impl Database {
         }
     }
 
-    /// Runs statements, or none. What the server says to the first that fails is the error.
+    /// Runs zero or more statements and returns the first error.
     pub(crate) async fn run(&self, sql: &str) -> Result<(), sqlx::Error> {
         if sql.trim().is_empty() {
             return Ok(());
@@ -245,7 +250,7 @@ impl Database {
         execute(&self.url, sql).await
     }
 
-    /// The first column of what a query finds; `NULL` as the word.
+    /// Returns the first column of a query, with NULL as `"NULL"`.
     pub(crate) async fn column(&self, sql: &str) -> Vec<String> {
         let mut connection = self.connect().await;
         let rows = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).fetch_all(&mut connection).await;
@@ -293,7 +298,7 @@ impl Database {
         all
     }
 
-    /// Everything that it holds, as text: definitions, triggers and rows.
+    /// Returns all definitions, triggers and rows as text.
     pub(crate) async fn dump(&self) -> String {
         let mut dump = String::new();
         for definition in self.definitions().await.values() {
@@ -314,7 +319,7 @@ impl Database {
     }
 }
 
-/// A table's definition without the number that its next row gets.
+/// Removes `AUTO_INCREMENT=n` from a definition.
 pub(crate) fn without_counter(create: &str) -> String {
     let Some((before, after)) = create.split_once(" AUTO_INCREMENT=") else {
         return create.to_owned();
@@ -328,7 +333,7 @@ fn line(row: &MySqlRow) -> String {
     values.collect::<Vec<_>>().join(", ")
 }
 
-/// Numbers bare, texts in quotes, what is no text in hexadecimal digits.
+/// Formats a value: numbers bare, text quoted, other bytes in hexadecimal.
 fn shown(value: Option<&[u8]>) -> String {
     let Some(bytes) = value else {
         return "NULL".to_owned();
@@ -376,7 +381,7 @@ async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {
     connection.close().await
 }
 
-/// Waits for a future, also where a runtime is at work already.
+/// Blocks on a future, even inside another runtime.
 pub(crate) fn on_a_thread<T: Send>(future: impl Future<Output = T> + Send) -> T {
     std::thread::scope(|scope| {
         let thread = scope.spawn(|| {

@@ -9,20 +9,20 @@ use doudou_ddl::{Allow, Change, Kept, Schema, parse};
 use crate::case::Case;
 use crate::server::Database;
 
-/// What a run says.
+/// The result of a run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Outcome {
-    /// The statements, a semicolon behind each.
+    /// The statements, each with a semicolon.
     pub(crate) plan: String,
-    /// What differs and is left alone.
+    /// The differences that are left unchanged.
     pub(crate) kept: String,
-    /// What isn't allowed.
+    /// The refused changes.
     pub(crate) refused: String,
-    /// Why there is no plan, or which statement fails.
+    /// The planning error or the failed statement.
     pub(crate) error: String,
 }
 
-/// Makes the database what the structs say.
+/// Syncs the database with the case's structs.
 pub(crate) async fn sync(case: &Case, database: &Database) -> Outcome {
     let schema = match structs(case) {
         Ok(schema) => schema,
@@ -31,7 +31,7 @@ pub(crate) async fn sync(case: &Case, database: &Database) -> Outcome {
     let mut connection = open(database).await;
     let planned = match plan(&mut connection, &schema, &case.options).await {
         Ok(planned) => planned,
-        Err(error) => return Outcome { error: told(&error, database), ..Outcome::default() },
+        Err(error) => return Outcome { error: normalised(&error, database), ..Outcome::default() },
     };
     let mut outcome = Outcome {
         plan: statements(planned.plan.statements.iter().map(|statement| &*statement.sql)),
@@ -44,7 +44,7 @@ pub(crate) async fn sync(case: &Case, database: &Database) -> Outcome {
             let mut ran: Vec<&str> = report.done.iter().map(|done| &*done.statement.sql).collect();
             if let Some(failed) = &report.failed {
                 let error = format!("{}: {}", failed.statement.sql, failed.message);
-                outcome.error = told(error, database);
+                outcome.error = normalised(error, database);
                 ran.push(&failed.statement.sql);
             }
             ran.extend(report.not_tried.iter().map(|statement| &*statement.sql));
@@ -55,12 +55,12 @@ pub(crate) async fn sync(case: &Case, database: &Database) -> Outcome {
                 refusal(&mut outcome.refused, &refused.table, &refused.change);
             }
         }
-        Err(error) => outcome.error = told(&error, database),
+        Err(error) => outcome.error = normalised(&error, database),
     }
     outcome
 }
 
-/// What is left to do, and what is left alone.
+/// Plans again without applying.
 pub(crate) async fn left(case: &Case, database: &Database) -> Outcome {
     let mut connection = open(database).await;
     let schema = structs(case).unwrap();
@@ -70,7 +70,7 @@ pub(crate) async fn left(case: &Case, database: &Database) -> Outcome {
             kept: kept(&planned),
             ..Outcome::default()
         },
-        Err(error) => Outcome { error: told(&error, database), ..Outcome::default() },
+        Err(error) => Outcome { error: normalised(&error, database), ..Outcome::default() },
     }
 }
 
@@ -112,8 +112,8 @@ fn refusal(text: &mut String, table: &str, change: &Change) {
     writeln!(text, "; {word} lets it through").unwrap();
 }
 
-/// An error without what another run has otherwise.
-fn told(error: impl Display, database: &Database) -> String {
+/// Formats an error with placeholders for the database name and server version.
+fn normalised(error: impl Display, database: &Database) -> String {
     let (major, minor, patch) = database.server.version;
     let version = format!("{major}.{minor}.{patch}");
     format!("{error}\n").replace(&database.name, "DATABASE").replace(&version, "VERSION")

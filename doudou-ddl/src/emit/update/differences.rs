@@ -44,8 +44,10 @@ pub(super) fn of_options(declared: &Table, actual: &Table) -> BTreeSet<&'static 
     differ(one.more != other.more, &["options"]);
     differ(one.comment != other.comment, &["comment"]);
     // Partitions are only compared if the struct declares them.
-    let partitions =
-        declared.partitioning.is_some() && declared.partitioning != actual.partitioning;
+    let partitions = declared
+        .partitioning
+        .as_deref()
+        .is_some_and(|it| it != actual.partitioning.as_deref().unwrap_or_default());
     differ(partitions, &["partition_by"]);
     words
 }

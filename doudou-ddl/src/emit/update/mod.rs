@@ -12,15 +12,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use doudou_build::syntax::write_if_changed;
 use source::Source;
 use structs::Task;
 
 use super::describe::{NamingContext, describe};
 use super::fresh::{claimed, of_module, types};
 use super::names::Names;
-use super::{File, emit, render};
+use super::{File, case, emit, render};
 use crate::diff::{Options, diff};
 use crate::model::{Schema, Server, Table};
+use crate::normalise::keep_former_collations;
 use crate::parse::{Diagnostics, ParseError, Parsed, Site, parse};
 
 /// A planned change to a file.
@@ -131,7 +133,7 @@ pub fn update_understood(
         naming: NamingContext::new(prefix, server),
         sources: BTreeMap::new(),
     };
-    run.edits(actual, overwrite)
+    run.edits(&case::as_declared(actual, &parsed.schema.tables, prefix, server), overwrite)
 }
 
 /// Generates all files of a domain that doesn't exist yet.
@@ -249,8 +251,9 @@ impl Run<'_> {
 
     fn edit(&mut self, site: &Site, actual: &Table) -> Result<(), EmitError> {
         let Some(declared) = self.parsed.schema.table(&actual.name) else { return Ok(()) };
-        let told = self.understood.iter().find(|table| table.name == actual.name);
-        let declared = told.unwrap_or(declared);
+        let respelled = self.understood.iter().find(|table| table.name == actual.name);
+        let declared =
+            &*keep_former_collations(respelled.unwrap_or(declared), actual, self.naming.server);
         if in_other_order(declared, actual) {
             let line = format!(
                 "! struct `{}`: its fields are in a different order than the columns of `{}`, move \
@@ -335,20 +338,7 @@ pub fn write(edits: &[FileEdit]) -> Result<(), EmitError> {
         if let Some(folder) = edit.path.parent() {
             std::fs::create_dir_all(folder).map_err(failed)?;
         }
-        replace(&edit.path, &edit.after).map_err(failed)?;
+        write_if_changed(&edit.path, &edit.after).map_err(failed)?;
     }
     Ok(())
-}
-
-/// Replaces a file by renaming a temporary file in the same folder.
-fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(format!(".{}.part", std::process::id()));
-    let beside = PathBuf::from(beside);
-    let written = std::fs::write(&beside, text).and_then(|()| std::fs::rename(&beside, path));
-    if written.is_err() {
-        // The temporary file may not exist.
-        let _ = std::fs::remove_file(&beside);
-    }
-    written
 }

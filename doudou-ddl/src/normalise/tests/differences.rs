@@ -1,7 +1,7 @@
-//! What means something else stays something else.
+//! Definitions with different meanings keep different canonical forms.
 
 use super::super::servers::*;
-use super::settled;
+use super::normalised;
 
 #[test]
 fn on_every_server() {
@@ -66,7 +66,7 @@ fn on_every_server() {
             ),
             ("`a` int, `b` int", "`b` int, `a` int"),
         ] {
-            let table = |body| settled(&format!("CREATE TABLE t ({body})"), &server);
+            let table = |body| normalised(&format!("CREATE TABLE t ({body})"), &server);
             assert_ne!(table(one), table(other), "{one} | {other} on {server:?}");
         }
         for (one, other) in [
@@ -78,7 +78,8 @@ fn on_every_server() {
             ("comment='a'", "comment='A'"),
             ("stats_persistent=1", ""),
         ] {
-            let table = |options| settled(&format!("CREATE TABLE t (`a` int) {options}"), &server);
+            let table =
+                |options| normalised(&format!("CREATE TABLE t (`a` int) {options}"), &server);
             assert_ne!(table(one), table(other), "{one} | {other} on {server:?}");
         }
     }
@@ -87,7 +88,7 @@ fn on_every_server() {
 #[test]
 fn checks_where_they_count() {
     for server in all().into_iter().filter(|server| *server != mysql57()) {
-        let table = |body| settled(&format!("CREATE TABLE t (`a` int, {body})"), &server);
+        let table = |body| normalised(&format!("CREATE TABLE t (`a` int, {body})"), &server);
         assert_ne!(table("check (a > 0)"), table("check (a >= 0)"));
         assert_ne!(table("check (a in (1, 2))"), table("check (a in (2, 1))"));
     }

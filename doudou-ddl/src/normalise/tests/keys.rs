@@ -1,15 +1,19 @@
 //! Indexes and foreign keys.
 
 use super::super::servers::*;
-use super::{assert_same, settled};
+use super::{assert_same, normalised};
 use crate::model::Server;
 
-fn assert_bodies(said: &str, shown: &str, server: &Server) {
-    assert_same(&format!("CREATE TABLE t ({said})"), &format!("CREATE TABLE t ({shown})"), server);
+fn assert_bodies(declared: &str, shown: &str, server: &Server) {
+    assert_same(
+        &format!("CREATE TABLE t ({declared})"),
+        &format!("CREATE TABLE t ({shown})"),
+        server,
+    );
 }
 
 fn indexes(body: &str, server: &Server) -> Vec<String> {
-    let table = settled(&format!("CREATE TABLE t (`a` int, `b` int, `c` int, {body})"), server);
+    let table = normalised(&format!("CREATE TABLE t (`a` int, `b` int, `c` int, {body})"), server);
     table.indexes.into_iter().map(|index| index.name).collect()
 }
 
@@ -32,15 +36,15 @@ fn what_an_index_says_without_need() {
 
 #[test]
 fn the_order_of_parts_is_kept_where_the_server_keeps_it() {
-    let (said, plain) =
+    let (declared, plain) =
         ("CREATE TABLE t (`a` int, key k (a desc))", "CREATE TABLE t (`a` int, key k (a))");
     for server in [mysql57(), mariadb103()] {
-        assert_same(said, plain, &server);
+        assert_same(declared, plain, &server);
     }
     for server in [mysql80(), mariadb1011(), mariadb118()] {
-        assert_ne!(settled(said, &server), settled(plain, &server));
+        assert_ne!(normalised(declared, &server), normalised(plain, &server));
         let in_memory = |create| format!("{create} engine=memory");
-        assert_same(&in_memory(said), &in_memory(plain), &server);
+        assert_same(&in_memory(declared), &in_memory(plain), &server);
     }
 }
 
@@ -50,8 +54,8 @@ fn methods_by_engine_and_server() {
         let hash = "CREATE TABLE t (`a` int, unique key k (a) using hash) engine=";
         let none = "CREATE TABLE t (`a` int, unique key k (a)) engine=";
         assert_same(&format!("{hash}heap"), &format!("{none}MEMORY"), &server);
-        let tree = settled(&format!("{hash}innodb"), &server)
-            == settled(&format!("{none}InnoDB"), &server);
+        let tree = normalised(&format!("{hash}innodb"), &server)
+            == normalised(&format!("{none}InnoDB"), &server);
         assert_eq!(tree, !server.is_mariadb(), "{server:?}");
     }
 }
@@ -63,26 +67,29 @@ fn mariadb_hashes_what_no_tree_can_hold() {
             "CREATE TABLE t (`v` varchar(768), `w` varchar(1), `t` text, {key}) charset=utf8mb4"
         )
     };
-    for (said, shown) in [
+    for (declared, shown) in [
         ("unique key k (t)", "unique key k (t) using hash"),
         ("unique key k (v, w)", "unique key k (v, w) using hash"),
     ] {
-        assert_same(&body(said), &body(shown), &mariadb1011());
+        assert_same(&body(declared), &body(shown), &mariadb1011());
     }
-    for said in ["unique key k (t(10))", "unique key k (v)", "key k (v, w)"] {
-        assert!(settled(&body(said), &mariadb1011()).indexes[0].method.is_none(), "{said}");
+    for declared in ["unique key k (t(10))", "unique key k (v)", "key k (v, w)"] {
+        assert!(
+            normalised(&body(declared), &mariadb1011()).indexes[0].method.is_none(),
+            "{declared}"
+        );
     }
 }
 
 #[test]
 fn block_sizes_that_mean_nothing() {
-    let said =
+    let declared =
         |engine: &str| format!("CREATE TABLE t (`a` int, key k (a) key_block_size=4) {engine}");
     let plain = |engine: &str| format!("CREATE TABLE t (`a` int, key k (a)) {engine}");
     for server in all() {
-        assert_same(&said(""), &plain(""), &server);
+        assert_same(&declared(""), &plain(""), &server);
         let engine = "engine=MyISAM";
-        assert_ne!(settled(&said(engine), &server), settled(&plain(engine), &server));
+        assert_ne!(normalised(&declared(engine), &server), normalised(&plain(engine), &server));
     }
     for server in all() {
         assert_same(
@@ -106,8 +113,12 @@ fn restrict_and_no_action_are_what_happens_anyway() {
 
 #[test]
 fn mariadb_restricts_instead_of_setting_a_default() {
-    let said = "`a` int, constraint f foreign key (a) references p (id) on delete set default";
-    assert_bodies(said, "`a` int, constraint f foreign key (a) references p (id)", &mariadb118());
+    let declared = "`a` int, constraint f foreign key (a) references p (id) on delete set default";
+    assert_bodies(
+        declared,
+        "`a` int, constraint f foreign key (a) references p (id)",
+        &mariadb118(),
+    );
 }
 
 #[test]

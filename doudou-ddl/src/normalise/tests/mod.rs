@@ -10,7 +10,7 @@ use crate::sql::read_table;
 
 /// The canonical form of a statement, its indexes and constraints in the order of their names:
 /// servers show them in an order of their own.
-fn settled(create: &str, server: &Server) -> Table {
+fn normalised(create: &str, server: &Server) -> Table {
     let read = read_table(create).unwrap_or_else(|error| panic!("{create}: {error}"));
     let once = canonical(&read, server);
     assert_eq!(canonical(&once, server), once, "twice is once: {create}");
@@ -32,7 +32,7 @@ fn version(server: &Server) -> String {
 }
 
 #[track_caller]
-fn assert_same(said: &str, shown: &str, server: &Server) {
-    let (one, other) = (settled(said, server), settled(shown, server));
-    assert_eq!(one, other, "{}:\n{said}\n{shown}", version(server));
+fn assert_same(declared: &str, shown: &str, server: &Server) {
+    let (one, other) = (normalised(declared, server), normalised(shown, server));
+    assert_eq!(one, other, "{}:\n{declared}\n{shown}", version(server));
 }

@@ -1,4 +1,4 @@
-//! What a person says of columns and keys, and what each server shows of it.
+//! Declared columns and keys, and each server's spelling of them.
 
 use super::super::servers::*;
 use super::assert_same;
@@ -21,16 +21,16 @@ fn servers() -> [(Vec<Server>, &'static str); 5] {
     ]
 }
 
-/// As the column before.
+/// Same as the previous server.
 const SAME: &str = "=";
-/// The server doesn't take it.
+/// The server rejects the definition.
 const NONE: &str = "-";
 
 type Row = (&'static str, [&'static str; 5]);
 
 #[track_caller]
 fn check(rows: &[Row]) {
-    for (said, shown) in rows {
+    for (declared, shown) in rows {
         let mut last = NONE;
         for ((servers, options), shown) in servers().into_iter().zip(shown) {
             last = if *shown == SAME { last } else { shown };
@@ -38,9 +38,9 @@ fn check(rows: &[Row]) {
                 continue;
             }
             for server in servers {
-                let said = format!("CREATE TABLE t ({said})");
+                let declared = format!("CREATE TABLE t ({declared})");
                 let shown = format!("CREATE TABLE `t` (\n  {last}\n) {options}");
-                assert_same(&said, &shown, &server);
+                assert_same(&declared, &shown, &server);
             }
         }
     }

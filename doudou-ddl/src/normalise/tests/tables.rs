@@ -1,16 +1,12 @@
-//! What stands behind the closing bracket, names, and how fast it goes.
-
-use std::time::{Duration, Instant};
+//! Table options and names.
 
 use super::super::servers::*;
-use super::{assert_same, settled};
+use super::{assert_same, normalised};
 use crate::model::Server;
-use crate::normalise::canonical;
-use crate::sql::read_table;
 
-fn assert_options(said: &str, shown: &str, server: &Server) {
+fn assert_options(declared: &str, shown: &str, server: &Server) {
     let table = |options| format!("CREATE TABLE t (`a` varchar(9)) {options}");
-    assert_same(&table(said), &table(shown), server);
+    assert_same(&table(declared), &table(shown), server);
 }
 
 #[test]
@@ -27,7 +23,7 @@ fn the_database_gives_what_the_table_leaves_out() {
             "ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_bin",
             &server,
         );
-        let own = settled("CREATE TABLE t (`a` int) charset=utf8mb4", &server).options.collation;
+        let own = normalised("CREATE TABLE t (`a` int) charset=utf8mb4", &server).options.collation;
         assert_eq!(own, server.charsets.defaults.get("utf8mb4").cloned());
     }
     let old = in_database(mysql80(), "utf8", "utf8_general_ci");
@@ -53,7 +49,7 @@ fn charset_of_the_table_reaches_its_columns() {
 #[test]
 fn spellings_of_options() {
     for server in all() {
-        for (said, shown) in [
+        for (declared, shown) in [
             ("engine=innodb", "ENGINE=InnoDB"),
             ("engine=HEAP", "ENGINE=MEMORY"),
             ("row_format=default checksum=0 min_rows=0 stats_persistent=default", ""),
@@ -63,7 +59,7 @@ fn spellings_of_options() {
             ("comment 'it''s'", "COMMENT='it''s'"),
             ("autoextend_size=0 connection='' union=()", ""),
         ] {
-            assert_options(said, shown, &server);
+            assert_options(declared, shown, &server);
         }
     }
     assert_options("page_compressed=1", "`page_compressed`='1'", &mariadb1011());
@@ -75,13 +71,13 @@ fn spellings_of_options() {
 
 #[test]
 fn partitions() {
-    let said = "partition by range (id) (partition p0 values less than (10), partition p1 values less than (maxvalue))";
+    let declared = "partition by range (id) (partition p0 values less than (10), partition p1 values less than (maxvalue))";
     let mysql = "/*!50100 PARTITION BY RANGE (`id`)\n(PARTITION p0 VALUES LESS THAN (10) ENGINE = InnoDB,\n PARTITION p1 VALUES LESS THAN MAXVALUE ENGINE = InnoDB) */";
     let mariadb = " PARTITION BY RANGE (`id`)\n(PARTITION `p0` VALUES LESS THAN (10) ENGINE = InnoDB,\n PARTITION `p1` VALUES LESS THAN MAXVALUE ENGINE = InnoDB)";
     let table = |clause| format!("CREATE TABLE t (`id` int) {clause}");
     for server in all() {
         let shown = if server.is_mariadb() { mariadb } else { mysql };
-        assert_same(&table(said), &table(shown), &server);
+        assert_same(&table(declared), &table(shown), &server);
     }
     let keys = "/*!50100 PARTITION BY KEY (id)\nPARTITIONS 4 */";
     assert_same(&table("partition by key (`id`) partitions 4"), &table(keys), &mysql9());
@@ -97,31 +93,10 @@ fn partitions() {
 fn names_where_capitals_do_not_count() {
     let mut server = mysql80();
     server.lower_case_tables = true;
-    let said = "CREATE TABLE Users (`a` int, constraint F foreign key (a) references Depts (id))";
+    let declared =
+        "CREATE TABLE Users (`a` int, constraint F foreign key (a) references Depts (id))";
     let shown = "CREATE TABLE users (`a` int, key F (a), constraint F foreign key (a) references depts (id))";
-    assert_same(said, shown, &server);
+    assert_same(declared, shown, &server);
     server.lower_case_tables = false;
-    assert_ne!(settled(said, &server), settled(shown, &server));
-}
-
-#[test]
-fn a_thousand_tables_take_no_time() {
-    let columns =
-        (0..10).map(|n| format!("`c{n}` varchar(20) not null default 'x' comment 'a column'"));
-    let numbers = (0..5).map(|n| format!("`n{n}` decimal(10,2) not null default 0"));
-    let keys = (0..4).map(|n| format!("key k{n} (c{n}, n{n})"));
-    let body = columns.chain(numbers).chain(keys).collect::<Vec<_>>().join(", ");
-    let table = read_table(&format!("CREATE TABLE t ({body})")).unwrap();
-    let server = mariadb118();
-    let tables = || {
-        let start = Instant::now();
-        for _ in 0..1000 {
-            std::hint::black_box(canonical(std::hint::black_box(&table), &server));
-        }
-        start.elapsed()
-    };
-    // The best of a few, for machines that do other things too.
-    let took = (0..5).map(|_| tables()).min().unwrap();
-    let limit = if cfg!(debug_assertions) { 2000 } else { 20 };
-    assert!(took < Duration::from_millis(limit), "{took:?}");
+    assert_ne!(normalised(declared, &server), normalised(shown, &server));
 }

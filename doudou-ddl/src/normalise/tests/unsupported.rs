@@ -1,4 +1,4 @@
-//! What servers can't do, and say of it.
+//! Unsupported features and their messages.
 
 use super::super::servers::*;
 use crate::model::Server;
@@ -13,7 +13,7 @@ fn messages(create: &str, server: &Server) -> Vec<String> {
         .collect()
 }
 
-/// The servers, of all, that can't do it.
+/// Returns the versions of the servers that don't support a definition.
 fn refusing(body: &str) -> Vec<(u16, u16)> {
     let create = format!("CREATE TABLE t ({body})");
     let refusing = all().into_iter().filter(|server| !messages(&create, server).is_empty());
@@ -79,9 +79,9 @@ fn in_words() {
              another type",
             "t: column `c` has a default that MySQL 5.7.44 can't compute: make it a literal or \
              leave it out",
-            "t: index `k` is over an expression, which MySQL 5.7.44 can't do: index a generated \
+            "t: index `k` uses an expression, which MySQL 5.7.44 doesn't support: index a generated \
              column",
-            "t: foreign key `f` sets a default on delete, which InnoDB can't do: restrict, \
+            "t: foreign key `f` sets a default on delete, which InnoDB doesn't support: restrict, \
              cascade or set null",
             "t: check `positive` is ignored by MySQL 5.7.44: leave it out",
         ]

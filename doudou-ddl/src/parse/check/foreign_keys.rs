@@ -72,7 +72,7 @@ fn compatible(draft: &Draft, other: &Draft, key: &ForeignKey, problems: &mut Vec
 
 /// Whether InnoDB allows a foreign key between the types. Integers must agree in size and sign;
 /// string lengths may differ.
-fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
+pub(crate) fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
     let integer = |ty: &ColumnType| match ty {
         ColumnType::Integer { kind, unsigned, zerofill, .. } => {
             Some((*kind, *unsigned || *zerofill))

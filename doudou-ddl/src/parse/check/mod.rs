@@ -7,6 +7,9 @@ mod indexes;
 mod names;
 mod sizes;
 
+#[cfg(feature = "mysql")]
+pub(crate) use foreign_keys::is_compatible;
+
 use super::problem::Problem;
 use super::table::Draft;
 

@@ -1,4 +1,4 @@
-//! Where pairs are tried: two databases of a server, one to change and one to make things anew in.
+//! The two databases of a trial: one to migrate and one to create from scratch.
 
 use std::collections::BTreeMap;
 
@@ -10,41 +10,44 @@ use sqlx::{AssertSqlSafe, Row as _};
 
 use crate::server::{Database, TestServer};
 
-/// A database with a connection of ours and one of nobody's.
+/// A database with a doudou-ddl connection and a plain one.
 #[derive(Debug)]
-pub(super) struct Room {
-    /// The one that is tested.
+pub(super) struct Sandbox {
+    /// The connection under test.
     pub(super) connection: Connection,
     link: MySqlConnection,
     _database: Database,
 }
 
-/// Two of them.
+/// The databases of a trial.
 #[derive(Debug)]
 pub(super) struct Bench {
-    /// Whose `before` becomes `after`.
-    pub(super) room: Room,
-    /// Where `after` comes from nothing.
-    pub(super) fresh: Room,
+    /// Migrated from `before` to `after`.
+    pub(super) migrated: Sandbox,
+    /// Gets `after` from scratch.
+    pub(super) fresh: Sandbox,
 }
 
 impl Bench {
     pub(super) async fn new(server: &'static TestServer, options: &str) -> Self {
-        Self { room: Room::new(server, options).await, fresh: Room::new(server, options).await }
+        Self {
+            migrated: Sandbox::new(server, options).await,
+            fresh: Sandbox::new(server, options).await,
+        }
     }
 
     pub(super) fn server(&self) -> &Server {
-        self.room.connection.server()
+        self.migrated.connection.server()
     }
 }
 
-impl Room {
+impl Sandbox {
     async fn new(server: &'static TestServer, options: &str) -> Self {
         let database = server.database_with("random", options).await;
         let connection = Connection::open(&database.url.parse().unwrap()).await.unwrap();
-        let mut room = Self { connection, link: database.connect().await, _database: database };
-        room.run("SET time_zone = '+00:00'").await.unwrap();
-        room
+        let mut migrated = Self { connection, link: database.connect().await, _database: database };
+        migrated.run("SET time_zone = '+00:00'").await.unwrap();
+        migrated
     }
 
     /// Runs statements.
@@ -52,7 +55,7 @@ impl Room {
         sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(&mut self.link).await.map(|_| ())
     }
 
-    /// What a query finds, as texts.
+    /// Returns the rows of a query as text.
     pub(super) async fn query(
         &mut self,
         sql: &str,
@@ -80,7 +83,7 @@ impl Room {
         }
     }
 
-    /// Takes all rows away.
+    /// Deletes all rows.
     pub(super) async fn empty(&mut self) {
         let mut sql = "SET foreign_key_checks = 0;".to_owned();
         for name in self.tables().await {

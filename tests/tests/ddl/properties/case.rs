@@ -1,4 +1,4 @@
-//! A pair as a folder such as those of `ddl/`.
+//! Writes a failing pair as a case directory like those in `ddl/`.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +23,7 @@ pub(super) fn write_domain(folder: &Path, schema: &Schema, server: &Server) {
     }
 }
 
-/// Writes a pair as SQL, and the structs that it is to become. Its path.
+/// Writes the initial SQL and the target structs. Returns the directory.
 pub(super) async fn write(bench: &mut Bench, pair: &Pair, seed: u64) -> String {
     let server = bench.server().clone();
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))

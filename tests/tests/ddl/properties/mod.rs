@@ -1,9 +1,9 @@
-//! What holds for every schema, tried on random ones.
+//! Property tests on random schemas.
 //!
-//! 500 pairs of schemas are tried, spread over the servers, the same each time. `DOUDOU_SOAK` is
-//! another number of them, from where the clock says; `DOUDOU_SEED` is the seed of the first. What
-//! failed is tried again by `DOUDOU_SEED=… DOUDOU_SOAK=1`, and stands as SQL and structs in the
-//! folder that the failure names. `DOUDOU_FAILURES` is after how many a task gives up.
+//! By default, 500 fixed pairs of schemas are spread over the servers. `DOUDOU_SOAK` sets another
+//! count with seeds from the clock, and `DOUDOU_SEED` sets the first seed. Reproduce a failure with
+//! `DOUDOU_SEED=… DOUDOU_SOAK=1`, or from the directory that it names. `DOUDOU_FAILURES` is the
+//! number of failures after which a task stops.
 
 #![allow(clippy::print_stderr, reason = "a run tells its seeds")]
 
@@ -22,7 +22,7 @@ use crate::random::{self, Random};
 use crate::server::{TestServer, servers};
 use bench::Bench;
 
-/// What one trial is about: a schema with its rows, and the one that it is to become.
+/// The input of a trial: a schema with rows, and the target schema.
 #[derive(Debug, Clone)]
 struct Pair {
     before: Schema,
@@ -51,7 +51,7 @@ async fn schemas_and_rows_keep_what_is_promised() {
     let all = servers();
     let each = pairs.div_ceil(all.len() as u64);
     eprintln!("{each} pairs on each of {} servers, seeds from {first}", all.len());
-    // While one waits for the disk, another goes on.
+    // Run several tasks to overlap disk waits.
     let seeds = (0..AT_ONCE).map(|at| (first..first + each).skip(at).step_by(AT_ONCE));
     let turns = seeds.flat_map(|seeds| all.iter().map(move |server| (server, seeds.clone())));
     let running: Vec<_> =
@@ -67,7 +67,7 @@ fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok()?.parse().ok()
 }
 
-/// Tries a pair for each seed; what fails is told in its smallest form.
+/// Tries a pair for each seed and returns the shrunk failures.
 async fn try_on(
     server: &'static TestServer,
     seeds: impl Iterator<Item = u64> + Send,

@@ -1,4 +1,4 @@
-//! A failing pair, made smaller as long as it fails.
+//! Shrinks a failing pair.
 
 use doudou_ddl::model::{Column, Schema, Table, TableOptions};
 
@@ -7,7 +7,7 @@ use super::bench::Bench;
 use super::trial;
 use crate::random::repair;
 
-/// The smallest pair that still fails, and how it does.
+/// Returns the smallest pair that still fails, and its failure.
 pub(super) async fn shrink(
     bench: &mut Bench,
     mut pair: Pair,
@@ -37,16 +37,16 @@ pub(super) async fn shrink(
     (pair, failure)
 }
 
-/// What stays when names and values differ.
+/// Returns the part of a failure that is independent of names and values.
 fn kind(failure: &str) -> String {
     failure.chars().take_while(|c| !matches!(c, '`' | '\'' | '"' | '\n')).take(60).collect()
 }
 
-/// The pair with one thing less: `None` when there is no such thing, `Some(None)` when taking it
-/// away makes no sense.
+/// Removes one element from the pair. `None` if there is no such element, `Some(None)` if it can't
+/// be removed.
 fn step(pair: &Pair, at: usize) -> Option<Option<Pair>> {
     let mut at = at;
-    // All rows, then a table's, then tables and what is in them, in both schemas.
+    // Order: all rows, one table's rows, then tables and their parts in both schemas.
     if at == 0 {
         return Some((!pair.rows.is_empty()).then(|| Pair { rows: Vec::new(), ..pair.clone() }));
     }
@@ -119,7 +119,7 @@ fn take(pair: &Pair, before: bool, place: usize, at: usize) -> Option<Pair> {
         let what = at % OF_COLUMN;
         simplify(table, &column, what);
         if before {
-            // What both have becomes simpler in both.
+            // Shared parts are simplified in both schemas.
             let after = &mut smaller.after;
             if let Some(other) = other(after, &name) {
                 let same = other
@@ -161,7 +161,7 @@ fn other<'a>(schema: &'a mut Schema, name: &str) -> Option<&'a mut Table> {
     schema.tables.iter_mut().find(|it| it.renamed_from.as_deref().unwrap_or(&it.name) == name)
 }
 
-/// Takes a column away, or some of what it says.
+/// Removes a column or some of its attributes.
 fn simplify(table: &mut Table, name: &str, what: usize) {
     let Some(at) = table.columns.iter().position(|column| column.name == name) else { return };
     if what == 0 {

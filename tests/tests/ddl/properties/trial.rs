@@ -1,4 +1,4 @@
-//! One pair: made, filled, changed and compared.
+//! Runs one trial: create, fill, migrate and compare.
 
 use std::collections::BTreeMap;
 
@@ -11,29 +11,31 @@ use super::Pair;
 use super::bench::Bench;
 use super::values::{self, Value, Values};
 
-/// Tries a pair. What became of it, or what is wrong.
+/// Returns the outcome of a trial, or a description of its failure.
 pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, String> {
     let Pair { before, after, rows } = pair;
-    bench.room.clear().await;
+    bench.migrated.clear().await;
     bench.fresh.clear().await;
-    let room = &mut bench.room;
+    let migrated = &mut bench.migrated;
 
-    done(sync(&mut room.connection, before, &[]).await).map_err(|it| format!("creating: {it}"))?;
-    let first = equal(&mut room.connection, before).await.map_err(|it| format!("created: {it}"))?;
-    back_from_structs(&first, room.connection.server())?;
+    done(sync(&mut migrated.connection, before, &[]).await)
+        .map_err(|it| format!("creating: {it}"))?;
+    let first =
+        equal(&mut migrated.connection, before).await.map_err(|it| format!("created: {it}"))?;
+    back_from_structs(&first, migrated.connection.server())?;
 
     for insert in rows {
-        // Whatever isn't taken isn't there.
-        let _ = room.run(insert).await;
+        // Rejected rows are skipped.
+        let _ = migrated.run(insert).await;
     }
-    let was = values::read(room, before).await?;
-    let definitions = room.definitions().await;
+    let was = values::read(migrated, before).await?;
+    let definitions = migrated.definitions().await;
 
     let mut outcome = "applied at once";
-    match sync(&mut room.connection, after, &[]).await {
+    match sync(&mut migrated.connection, after, &[]).await {
         Err(Error::Refused(_)) => {
-            let unchanged = definitions == room.definitions().await
-                && was == values::read(room, before).await?;
+            let unchanged = definitions == migrated.definitions().await
+                && was == values::read(migrated, before).await?;
             if !unchanged {
                 return Err("refused, and yet something changed".to_owned());
             }
@@ -41,18 +43,18 @@ pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, 
         }
         result => match attempted(result).map_err(|it| format!("without leave: {it}"))? {
             Attempt::Done => {
-                let now = values::read(room, after).await?;
+                let now = values::read(migrated, after).await?;
                 nothing_lost(pair, &was, &now)?;
             }
-            Attempt::Foretold => outcome = without_rows(bench, pair).await?,
+            Attempt::FailedOnRows => outcome = without_rows(bench, pair).await?,
         },
     }
 
-    let room = &mut bench.room;
-    equal(&mut room.connection, after).await.map_err(|it| format!("changed: {it}"))?;
+    let migrated = &mut bench.migrated;
+    equal(&mut migrated.connection, after).await.map_err(|it| format!("changed: {it}"))?;
     let fresh = &mut bench.fresh;
     done(sync(&mut fresh.connection, after, &[]).await).map_err(|it| format!("anew: {it}"))?;
-    let (now, anew) = (bench.room.definitions().await, bench.fresh.definitions().await);
+    let (now, anew) = (bench.migrated.definitions().await, bench.fresh.definitions().await);
     for (name, anew) in &anew {
         let now = now.get(name).ok_or_else(|| format!("`{name}` isn't there"))?;
         if lines(now) != lines(anew) {
@@ -64,59 +66,64 @@ pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, 
     Ok(outcome)
 }
 
-/// Applies with everything allowed what was refused.
+/// Applies a refused plan with all permissions.
 async fn allowed(
     bench: &mut Bench,
     pair: &Pair,
     was: &BTreeMap<String, Values>,
 ) -> Result<&'static str, String> {
-    let room = &mut bench.room;
-    match sync(&mut room.connection, &pair.after, &ALL).await {
+    let migrated = &mut bench.migrated;
+    match sync(&mut migrated.connection, &pair.after, &ALL).await {
         Err(Error::Refused(refused)) => {
             if let Some(wrong) = refused.iter().find(|it| it.change.allow.is_some()) {
                 return Err(format!("refused although allowed: {wrong:?}"));
+            }
+            let failed =
+                |change: &Change| change.at_stake.as_ref().is_some_and(|it| it.rows.is_none());
+            if let Some(wrong) = refused.iter().find(|it| failed(&it.change)) {
+                return Err(format!("a count failed: {wrong:?}"));
             }
             without_rows(bench, pair).await
         }
         result => match attempted(result).map_err(|it| format!("with leave: {it}"))? {
             Attempt::Done => {
-                let now = values::read(room, &pair.after).await?;
-                what_fits_is_kept(pair, was, &now, room.connection.server())?;
+                let now = values::read(migrated, &pair.after).await?;
+                what_fits_is_kept(pair, was, &now, migrated.connection.server())?;
                 Ok("applied with leave")
             }
-            Attempt::Foretold => without_rows(bench, pair).await,
+            Attempt::FailedOnRows => without_rows(bench, pair).await,
         },
     }
 }
 
 const ALL: [Allow; 2] = [Allow::Drop, Allow::DataLoss];
 
-/// The rows stood against it: goes on without them.
+/// Deletes the rows that blocked the plan and applies it.
 async fn without_rows(bench: &mut Bench, pair: &Pair) -> Result<&'static str, String> {
-    let room = &mut bench.room;
-    room.empty().await;
-    let result = sync(&mut room.connection, &pair.after, &ALL).await;
+    let migrated = &mut bench.migrated;
+    migrated.empty().await;
+    let result = sync(&mut migrated.connection, &pair.after, &ALL).await;
     done(result).map_err(|it| format!("without rows: {it}"))?;
     Ok("applied without rows")
 }
 
-/// What became of a plan that rows may stand against.
+/// The outcome of a plan that rows may block.
 enum Attempt {
     Done,
-    /// A statement failed that was said to fail on some rows, which nobody could count before.
-    Foretold,
+    /// A statement failed on rows that could not be counted in advance.
+    FailedOnRows,
 }
 
 fn attempted(result: Result<Report, Error>) -> Result<Attempt, String> {
     if let Ok(Report { failed: Some(failed), .. }) = &result {
         let uncounted = |change: &Change| match change.risk {
-            // What is cut or replaced may become equal to another value.
+            // Truncated or replaced values may become duplicates.
             Risk::LosesData => true,
             Risk::MayFail => change.at_stake.is_none() || change.allow.is_some(),
             Risk::Safe | Risk::Rebuild => false,
         };
-        if failed.statement.changes.iter().any(uncounted) && failed.message.contains("mend them") {
-            return Ok(Attempt::Foretold);
+        if failed.statement.changes.iter().any(uncounted) && failed.message.contains("fix them") {
+            return Ok(Attempt::FailedOnRows);
         }
     }
     done(result).map(|()| Attempt::Done)
@@ -145,7 +152,7 @@ fn done(result: Result<Report, Error>) -> Result<(), String> {
     }
 }
 
-/// The database is what is desired, by a plan and by comparing.
+/// Checks that the database matches the schema, by planning and by direct comparison.
 async fn equal(connection: &mut Connection, schema: &Schema) -> Result<Schema, String> {
     let planned = plan(connection, schema, &options()).await.map_err(|it| it.to_string())?;
     if let Some(statement) = planned.plan.statements.first() {
@@ -167,7 +174,7 @@ async fn equal(connection: &mut Connection, schema: &Schema) -> Result<Schema, S
     Ok(inspected.schema)
 }
 
-/// Structs for the tables say the tables.
+/// Checks that the generated structs parse to the same tables.
 fn back_from_structs(schema: &Schema, server: &Server) -> Result<(), String> {
     let folder = super::case::folder().join("domain");
     super::case::write_domain(&folder, schema, server);
@@ -179,8 +186,7 @@ fn back_from_structs(schema: &Schema, server: &Server) -> Result<(), String> {
     same(&parsed.schema.tables, &schema.tables, server).map_err(|it| format!("structs: {it}"))
 }
 
-/// What differs between tables in their canonical form; order of indexes and names that nobody
-/// gave aside.
+/// Compares canonical tables, ignoring index order and generated names.
 fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String> {
     let mut names: Vec<_> = wanted.iter().map(|table| &table.name).collect();
     let mut there: Vec<_> = found.iter().map(|table| &table.name).collect();
@@ -211,7 +217,7 @@ fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String
     Ok(())
 }
 
-/// A definition as what has an order and what has none.
+/// Splits a definition into its ordered and unordered lines.
 fn lines(create: &str) -> (Vec<String>, Vec<String>) {
     let lines = create.lines().map(|line| without_introducers(line.trim().trim_end_matches(',')));
     let (columns, mut others): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with('`'));
@@ -222,27 +228,27 @@ fn lines(create: &str) -> (Vec<String>, Vec<String>) {
 /// MySQL keeps the charset that a text in an expression was first compared in.
 fn without_introducers(line: &str) -> String {
     let mut line = line.replace("-(1)", "-1");
-    // MySQL shows which of two words for the same was said.
+    // MySQL shows whichever synonym was declared.
     for word in ["RESTRICT", "NO ACTION"] {
         for event in ["DELETE", "UPDATE"] {
             line = line.replace(&format!(" ON {event} {word}"), "");
         }
     }
-    // Servers count on where a check was before.
+    // The numbers in generated check names depend on earlier checks.
     for own in ["_chk_", "`CONSTRAINT_"] {
         if let Some((before, rest)) = line.split_once(own) {
             line = format!("{before}{}", rest.trim_start_matches(|c: char| c.is_ascii_digit()));
         }
     }
-    // An index keeps what its table had.
+    // An index keeps the table's previous block size.
     if !line.starts_with(')')
         && let Some((before, rest)) = line.split_once(" KEY_BLOCK_SIZE=")
     {
         line = format!("{before}{}", rest.trim_start_matches(|c: char| c.is_ascii_digit()));
     }
-    // Aria's option stays when the engine goes.
+    // Aria's option survives an engine change.
     line = line.replace(" PAGE_CHECKSUM=1", "");
-    // And whether somebody wrote what is the default; what it means is compared elsewhere.
+    // Explicit and inherited charsets are shown differently; `same` compares their meaning.
     for word in [" CHARACTER SET ", " COLLATE "] {
         if let Some(at) = line.find(word) {
             let start = at + word.len();
@@ -256,7 +262,7 @@ fn without_introducers(line: &str) -> String {
     line
 }
 
-/// Nobody allowed a loss, so that there is none.
+/// Checks that no value was lost.
 fn nothing_lost(
     pair: &Pair,
     was: &BTreeMap<String, Values>,
@@ -285,7 +291,7 @@ fn nothing_lost(
     Ok(())
 }
 
-/// What the new types can hold is still there.
+/// Checks that all values that fit the new types were kept.
 fn what_fits_is_kept(
     pair: &Pair,
     was: &BTreeMap<String, Values>,
@@ -304,7 +310,7 @@ fn what_fits_is_kept(
     Ok(())
 }
 
-/// Whether the rows are the same in those columns which both have and which are to be looked at.
+/// Compares the rows in the shared columns that the predicate selects.
 fn compare(
     before: &Table,
     after: &Table,

@@ -1,4 +1,4 @@
-//! The values of tables, and which of them another definition can hold.
+//! Reads table values and predicts which of them survive a type change.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +6,12 @@ use doudou_ddl::Schema;
 use doudou_ddl::model::{Column, ColumnType, Table};
 use doudou_ddl::sql::identifier;
 
-use super::bench::Room;
+use super::bench::Sandbox;
 
-/// A value as text, so that it is the same text in every type that holds it.
+/// A value as text that is independent of the column type.
 pub(super) type Value = Option<String>;
 
-/// What kind of value a type holds.
+/// The category of a type's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Number,
@@ -37,22 +37,22 @@ fn kind(ty: &ColumnType) -> Kind {
 /// A table's values: column → its value in each row.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Values {
-    /// By name.
+    /// The values by column name.
     pub(super) columns: BTreeMap<String, Vec<Value>>,
-    /// How many rows.
+    /// The number of rows.
     pub(super) rows: usize,
 }
 
 /// Every value of these tables.
 pub(super) async fn read(
-    room: &mut Room,
+    migrated: &mut Sandbox,
     schema: &Schema,
 ) -> Result<BTreeMap<String, Values>, String> {
     let mut all = BTreeMap::new();
     for table in &schema.tables {
         let columns: Vec<_> = table.columns.iter().map(shown).collect();
         let sql = format!("SELECT {} FROM {}", columns.join(", "), identifier(&table.name));
-        let rows = room.query(&sql).await.map_err(|error| format!("{sql}: {error}"))?;
+        let rows = migrated.query(&sql).await.map_err(|error| format!("{sql}: {error}"))?;
         let mut values = Values { rows: rows.len(), ..Values::default() };
         for (at, column) in table.columns.iter().enumerate() {
             let of_column =
@@ -75,7 +75,7 @@ fn shown(column: &Column) -> String {
     }
 }
 
-/// One text for one value.
+/// Normalises the text of a value.
 fn canonical(ty: &ColumnType, text: &str) -> String {
     match kind(ty) {
         Kind::Number => number(text),
@@ -124,9 +124,9 @@ fn members(text: &str) -> Vec<&str> {
     members
 }
 
-/// Whether a value of one column stays itself in another, by the definition of their types alone.
+/// Whether a value survives the conversion between two columns, judged by their types.
 pub(super) fn holds(from: &Column, to: &Column, value: &Value) -> bool {
-    // What is made anew has its default.
+    // A recreated column gets its default.
     let remade = kind(&from.ty) != kind(&to.ty);
     let Some(value) = value else { return to.nullable && !remade };
     if from.ty == to.ty && kind(&to.ty) != Kind::Text {
@@ -225,18 +225,18 @@ pub(super) fn is_same(one: &Value, other: &Value) -> bool {
         || one.bytes().map(|byte| format!("{byte:02X}")).collect::<String>() == *other
 }
 
-/// The column that this one was, where there is one.
+/// Returns the column's previous definition, if any.
 pub(super) fn former<'a>(column: &Column, after: &Table, before: &'a Table) -> Option<&'a Column> {
     let claims = |by: &Column, name: &str| {
         by.renamed_from.as_deref() == Some(name) && by.name != name && before.column(name).is_some()
     };
-    // The name that it had is given away by another.
+    // Another column was renamed from this name.
     let given = after.columns.iter().find(|other| {
         let free = before.column(&other.name).is_none()
             || after.columns.iter().any(|third| claims(third, &other.name));
         free && claims(other, &column.name)
     });
-    // A rename whose new name is taken already is taken to be done.
+    // A rename counts as done if its new name exists.
     let free = before.column(&column.name).is_none() || given.is_some();
     match &column.renamed_from {
         Some(old) if free && before.column(old).is_some() => before.column(old),
@@ -245,7 +245,7 @@ pub(super) fn former<'a>(column: &Column, after: &Table, before: &'a Table) -> O
     }
 }
 
-/// The table that this one was, where there is one.
+/// Returns the table's previous definition, if any.
 pub(super) fn former_table<'a>(table: &Table, before: &'a Schema) -> Option<&'a Table> {
     before.table(table.renamed_from.as_ref().unwrap_or(&table.name))
 }

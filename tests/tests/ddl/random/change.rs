@@ -1,4 +1,4 @@
-//! Changes that a person makes to structs.
+//! Random edits of a schema.
 
 use doudou_ddl::Server;
 use doudou_ddl::model::{
@@ -8,7 +8,7 @@ use doudou_ddl::sql::identifier;
 
 use super::{Random, columns, keys, names, repair, tables};
 
-/// The schema after a few changes, the renames among them said.
+/// Returns the schema after a few changes, with `renamed_from` set for renames.
 pub(crate) fn changed(random: &mut Random, before: &Schema, server: &Server) -> Schema {
     let mut schema = before.clone();
     for _ in 0..1 + random.below(6) {
@@ -31,7 +31,7 @@ pub(crate) fn changed(random: &mut Random, before: &Schema, server: &Server) -> 
         }
     }
     for table in &mut schema.tables {
-        // Indexes keep the size of compressed blocks, which only InnoDB has no use for.
+        // Outside InnoDB, indexes keep the table's old block size.
         let was = table.renamed_from.as_ref().unwrap_or(&table.name);
         let sized = before.table(was).is_some_and(|was| !was.options.more.is_empty());
         table.options.engine.take_if(|_| sized);
@@ -41,7 +41,7 @@ pub(crate) fn changed(random: &mut Random, before: &Schema, server: &Server) -> 
         let was = table.renamed_from.clone().unwrap_or_else(|| table.name.clone());
         let was = before.table(&was);
         for column in &mut table.columns {
-            // What is computed anew isn't renamed.
+            // Generated columns are recreated rather than renamed.
             let there = |name: &String| was.is_some_and(|was| was.column(name).is_some());
             column.renamed_from = column.renamed_from.take().filter(there);
         }
@@ -137,7 +137,7 @@ fn drop_column(random: &mut Random, table: &mut Table) {
 }
 
 fn move_column(random: &mut Random, table: &mut Table) {
-    // Of two that trade names, the place tells which was which.
+    // Swapped columns are identified by their position.
     let is_swapped = |column: &Column| {
         column.renamed_from.as_ref().is_some_and(|name| table.column(name).is_some())
     };
@@ -246,7 +246,7 @@ fn retype(random: &mut Random, table: &mut Table, server: &Server) {
     }
 }
 
-/// A type that a person would change this one to.
+/// Returns a plausible new type for a column.
 fn related(random: &mut Random, ty: &ColumnType) -> ColumnType {
     use ColumnType::{
         Binary, Bit, Blob, Char, Date, DateTime, Decimal, Enum, Float, Integer, Set, Text, Time,

@@ -151,7 +151,7 @@ pub(super) fn charset(random: &mut Random, server: &Server) -> (Option<String>, 
     let charset: &str =
         random.pick::<&str>(&["utf8mb4", "utf8mb4", "latin1", "ascii", "utf8mb3", "latin2"]);
     let prefix = format!("{charset}_");
-    // Comparing by these takes tables that the servers build slowly.
+    // The servers are slow to initialise these collations.
     let is_usual = |name: &str| {
         ["_bin", "_general_ci", "_unicode_ci", "_0900_as_cs", "_uca1400_as_cs", "_swedish_ci"]
             .iter()
@@ -278,7 +278,7 @@ fn text(random: &mut Random, length: usize, unicode: bool) -> Option<DefaultValu
     Some(DefaultValue::Literal(if unicode || text.is_ascii() { text } else { String::new() }))
 }
 
-/// Whether its values can be of any script.
+/// Whether the column can store any Unicode text.
 pub(super) fn is_unicode(column: &Column, options: &TableOptions, server: &Server) -> bool {
     effective(column, options, server).0.starts_with("utf8")
 }

@@ -1,5 +1,5 @@
-//! What is computed from a column: values of generated columns, parts of indexes and conditions.
-//! Each is a function of the column, so that one that no longer fits is found by making them anew.
+//! Expressions for generated columns, indexes and checks. They depend only on the column, so
+//! regenerating them reveals stale ones.
 
 use doudou_ddl::Server;
 use doudou_ddl::model::{Column, ColumnType, IntegerKind};
@@ -13,7 +13,7 @@ fn is_small_integer(ty: &ColumnType) -> bool {
     matches!(ty, ColumnType::Integer { kind, .. } if *kind != IntegerKind::Big)
 }
 
-/// What a generated column can be from this one, with its type.
+/// Returns the possible generation expressions on a column, with their types.
 pub(super) fn generated(from: &Column, server: &Server) -> Vec<(String, ColumnType)> {
     if from.auto_increment || from.generated.is_some() {
         return Vec::new();
@@ -27,7 +27,7 @@ pub(super) fn generated(from: &Column, server: &Server) -> Vec<(String, ColumnTy
             (format!("coalesce({c}, 7)"), BIGINT),
             (format!("case when {c} in (1, 2) then 1 else {c} % 3 end"), BIGINT),
         ],
-        // What a `CHAR` is to MariaDB depends on the session.
+        // On MariaDB, the padding of `CHAR` values depends on the session.
         ColumnType::Varchar(1..) => vec![
             (format!("upper({c})"), ColumnType::Varchar(900)),
             (format!("concat({c}, '-x')"), ColumnType::Varchar(310)),
@@ -49,7 +49,7 @@ pub(super) fn generated(from: &Column, server: &Server) -> Vec<(String, ColumnTy
     }
 }
 
-/// What an index can be over, where expressions can be indexed.
+/// Returns the possible index expressions on a column.
 pub(super) fn indexed(from: &Column) -> Vec<String> {
     if from.auto_increment || from.generated.is_some() {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Random indexes, foreign keys and checks. What doesn't fit the table is mended afterwards.
+//! Random indexes, foreign keys and checks. `repair` fixes invalid ones afterwards.
 
 use doudou_ddl::Server;
 use doudou_ddl::model::{
@@ -8,8 +8,8 @@ use doudou_ddl::model::{
 
 use super::{Random, expressions, names};
 
-/// The names of indexes and constraints that a new one must not have: checks and foreign keys are
-/// unique in a database, and an index may come with a foreign key under its name.
+/// Returns the index and constraint names in use. Constraint names are unique per database, and a
+/// foreign key may create an index with its name.
 pub(super) fn name(random: &mut Random, schema: &Schema) -> String {
     let indexes = schema.tables.iter().flat_map(|table| &table.indexes).map(|it| &*it.name);
     let keys = schema.tables.iter().flat_map(|table| &table.foreign_keys).map(|it| &*it.name);
@@ -95,8 +95,8 @@ pub(super) fn part(random: &mut Random, column: &Column) -> IndexPart {
     part
 }
 
-/// The most bytes that a column takes in an index, where it can be in one; a text or a blob as if
-/// it had the longest prefix given here.
+/// Returns the maximum index size of a column in bytes, if it is indexable. Text and blob columns
+/// count with the longest generated prefix.
 pub(super) fn width(ty: &ColumnType) -> Option<u32> {
     Some(match ty {
         ColumnType::Geometry(_) | ColumnType::Json => return None,
@@ -148,8 +148,7 @@ fn can_refer(ty: &ColumnType) -> bool {
     }
 }
 
-/// Adds a foreign key from one table to a key of another or of itself, with columns of its own or
-/// ones that are there.
+/// Adds a foreign key, possibly a self-reference, on new or existing columns.
 pub(super) fn add_foreign_key(random: &mut Random, schema: &mut Schema, server: &Server) {
     let (from, to) = (random.below(schema.tables.len()), random.below(schema.tables.len()));
     let target = schema.tables[to].clone();
@@ -217,7 +216,7 @@ pub(super) fn action(random: &mut Random) -> Option<Action> {
     }
 }
 
-/// A check on some column, when one takes any.
+/// Returns a check on a random column, if any column is suitable.
 pub(super) fn check(
     random: &mut Random,
     name: String,

@@ -1,5 +1,4 @@
-//! Random schemas that a server takes, changes of them that a person could make, and rows: all
-//! from a number, the same each time.
+//! Generates valid schemas, changes and rows deterministically from a seed.
 
 mod change;
 mod columns;
@@ -15,12 +14,12 @@ pub(crate) use repair::repair;
 pub(crate) use rows::inserts;
 pub(crate) use tables::schema;
 
-/// Numbers that look random, each a function of the one before (splitmix64).
+/// A splitmix64 pseudo-random generator.
 #[derive(Debug, Clone)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// Those that follow from a seed.
+    /// Creates a generator from a seed.
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -48,7 +47,7 @@ impl Random {
         u8::try_from(self.number(low.into(), high.into())).unwrap()
     }
 
-    /// Yes in so many of a hundred cases.
+    /// Returns true with the given probability in percent.
     fn chance(&mut self, percent: u64) -> bool {
         self.next() % 100 < percent
     }

@@ -1,4 +1,4 @@
-//! Names and comments that real people give, and those that trip programs.
+//! Ordinary and tricky names and comments.
 
 use doudou_ddl::model::same_name;
 
@@ -52,7 +52,7 @@ pub(super) fn name<'a>(random: &mut Random, taken: impl Iterator<Item = &'a str>
             name += &random.number(2, 99).to_string();
         }
         if random.chance(3) {
-            // As long as names can be.
+            // The maximum name length.
             let missing = 64 - name.chars().count();
             name += &"x".repeat(missing);
         }

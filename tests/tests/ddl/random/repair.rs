@@ -1,4 +1,4 @@
-//! Makes a schema one that the server takes: what contradicts its rules is dropped or mended.
+//! Makes a random schema valid by fixing or dropping the parts that the server would reject.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +11,13 @@ use doudou_ddl::model::{
 use super::columns::{effective, is_unicode};
 use super::{expressions, keys};
 
-/// Mends a schema.
+/// Makes a schema valid.
 pub(crate) fn repair(schema: &mut Schema, server: &Server) {
     for table in &mut schema.tables {
         repair_columns(table, server);
         repair_keys(table, server);
     }
-    // Those that refer to columns which change themselves need another look.
+    // Repeat, because referenced columns may have changed too.
     for _ in 0..4 {
         fit_foreign_keys(schema, server);
     }
@@ -62,7 +62,7 @@ fn repair_columns(table: &mut Table, server: &Server) {
             && is_unicode(&plain, options, server);
         repair_members(column, unicode);
         repair_default(column, unicode);
-        // To MySQL a computed default makes the column a computed one, which must come first.
+        // MySQL treats a column with a default expression as generated, so it must come first.
         let computed = matches!(column.default, Some(DefaultValue::Expression(_)));
         let is_base = known.iter().filter_map(|it| it.generated.as_ref());
         if computed
@@ -73,7 +73,7 @@ fn repair_columns(table: &mut Table, server: &Server) {
         if column.generated.is_some() {
             (column.default, column.on_update, column.auto_increment) = (None, None, false);
             column.nullable = true;
-            // The text that it is made from decides.
+            // The source column determines this.
             let from = known.iter().find(|from| {
                 let expression = &column.generated.as_ref().unwrap().expression;
                 expressions::mentions(expression, &from.name) && from.ty.has_charset()
@@ -206,7 +206,7 @@ fn repair_parts(
 ) {
     let find = |name: &str| columns.iter().find(|column| same_name(&column.name, name));
     let narrow = matches!(row_format, Some("COMPACT" | "REDUNDANT")) || !innodb;
-    let mut room: u32 = if innodb { 3000 } else { 900 };
+    let mut migrated: u32 = if innodb { 3000 } else { 900 };
     let mut seen = BTreeSet::new();
     let kind = index.kind;
     index.parts.retain_mut(|part| {
@@ -214,9 +214,9 @@ fn repair_parts(
             IndexKey::Column(name) => name,
             IndexKey::Expression(expression) => {
                 let fits = |column: &Column| expressions::indexed(column).contains(expression);
-                room = room.saturating_sub(400);
+                migrated = migrated.saturating_sub(400);
                 return innodb
-                    && room > 0
+                    && migrated > 0
                     && columns.iter().any(fits)
                     && kind != IndexKind::Primary;
             }
@@ -232,7 +232,7 @@ fn repair_parts(
                 let point = matches!(column.ty, ColumnType::Geometry(_));
                 point && !column.nullable && (server.is_mariadb() || column.srid.is_some())
             }
-            _ => fits(part, column, narrow, &mut room),
+            _ => fits(part, column, narrow, &mut migrated),
         }
     });
     if kind == IndexKind::Spatial {
@@ -247,8 +247,8 @@ fn repair_parts(
     }
 }
 
-/// Whether a part fits into what room there is, its prefix mended.
-fn fits(part: &mut IndexPart, column: &Column, narrow: bool, room: &mut u32) -> bool {
+/// Adjusts the prefix of a key part. Returns whether the part fits the remaining key length.
+fn fits(part: &mut IndexPart, column: &Column, narrow: bool, migrated: &mut u32) -> bool {
     let Some(whole) = keys::width(&column.ty) else { return false };
     let (length, bytes) = match column.ty {
         ColumnType::Char(length) | ColumnType::Varchar(length) => (length, 4),
@@ -275,10 +275,10 @@ fn fits(part: &mut IndexPart, column: &Column, narrow: bool, room: &mut u32) -> 
         part.prefix = Some(50);
         width = 50 * bytes;
     }
-    if width > *room {
+    if width > *migrated {
         return false;
     }
-    *room -= width;
+    *migrated -= width;
     true
 }
 
@@ -300,7 +300,7 @@ fn repair_fulltext(index: &mut Index, columns: &[Column], options: &TableOptions
     (index.invisible, index.method) = (false, None);
 }
 
-/// Gives the columns that refer the types of those that they refer to.
+/// Gives referencing columns the types of the referenced ones.
 fn fit_foreign_keys(schema: &mut Schema, server: &Server) {
     for at in 0..schema.tables.len() {
         for key in schema.tables[at].foreign_keys.clone() {
@@ -349,23 +349,23 @@ fn drop_foreign_keys(schema: &mut Schema, server: &Server) {
             on.is_some_and(|on| check.column.as_ref().is_none_or(|name| *name == on.name))
                 && (options.engine.is_none() || server.is_mariadb() || options.engine.is_some())
         });
-        // MySQL names those that have no name after the table.
+        // MySQL names unnamed checks after the table.
         let long = table.name.chars().count() > 50;
         table.checks.retain(|check| check.name.is_some() || !long);
-        // The check behind a column goes by the column's name.
+        // A column-level check has the name of its column.
         let json = columns.iter().filter(|column| column.ty == ColumnType::Json);
         let mut seen: BTreeSet<_> = json.map(|column| column.name.to_lowercase()).collect();
         table.checks.sort_by_key(|check| check.column.is_none());
         table.checks.retain(|check| match (&check.column, &check.name) {
             (None, Some(name)) => seen.insert(name.to_lowercase()),
-            // Of those without a name, two that say the same can't be told apart.
+            // Unnamed checks with the same expression are indistinguishable.
             (Some(name), None) => {
                 seen.insert(name.to_lowercase()) && seen.insert(check.expression.clone())
             }
             (None, None) => seen.insert(check.expression.clone()),
             (Some(_), Some(_)) => false,
         });
-        // What is computed can't come from a counter.
+        // Expressions can't use an AUTO_INCREMENT column.
         table.columns.retain(|column| {
             column.generated.as_ref().is_none_or(|generated| {
                 columns.iter().any(|from| {
@@ -419,7 +419,7 @@ fn holds(key: &ForeignKey, schema: &Schema, table: &Table, server: &Server) -> b
     exact && fit && !twice && !itself && !narrow && is_innodb(table) && is_innodb(target)
 }
 
-/// Drops the actions that would change what a row's other rules depend on.
+/// Drops referential actions that would change columns used by other constraints.
 fn drop_actions(table: &mut Table, schema: &Schema) {
     let table_before = table.clone();
     for key in &mut table.foreign_keys {

@@ -7,11 +7,10 @@ use doudou_ddl::sql::{identifier, string};
 use super::Random;
 use super::columns::{GEOMETRIES, is_unicode};
 
-/// Statements that fill the tables of a schema. A row that the server doesn't take, for it is
-/// there already or refers to nothing, is left out.
+/// Returns `INSERT` statements for a schema. The server may reject duplicates and orphans.
 pub(crate) fn inserts(random: &mut Random, schema: &Schema, server: &Server) -> Vec<String> {
     let mut order: Vec<_> = schema.tables.iter().collect();
-    // Those that refer to others come later, as far as that goes.
+    // Fill referenced tables first where possible.
     order.sort_by_key(|table| table.foreign_keys.len());
     let mut inserts = Vec::new();
     for round in 0..2 {
@@ -27,7 +26,7 @@ pub(crate) fn inserts(random: &mut Random, schema: &Schema, server: &Server) -> 
     inserts
 }
 
-/// MySQL lets rows in that refer to nothing, as long as it is in their own table.
+/// MySQL accepts orphans under a self-referencing foreign key.
 fn without_orphans(table: &Table) -> Vec<String> {
     let own = table.foreign_keys.iter().filter(|key| key.table == table.name);
     let delete = |key: &ForeignKey| {
@@ -85,7 +84,7 @@ fn insert(
     )
 }
 
-/// Whether a foreign key is about the column, so that its values have to meet.
+/// Whether the column is part of a foreign key, so that its values must match.
 fn is_key(column: &Column, table: &Table, schema: &Schema) -> bool {
     let keys = schema
         .tables

@@ -7,7 +7,7 @@ use doudou_ddl::model::{
 
 use super::{Random, columns, expressions, keys, names, repair};
 
-/// A schema of one to five tables that the server takes.
+/// Returns a valid schema of one to five tables.
 pub(crate) fn schema(random: &mut Random, server: &Server) -> Schema {
     let mut schema = Schema::default();
     for _ in 0..1 + random.below(5) {
@@ -27,7 +27,7 @@ pub(super) fn table_name(random: &mut Random, schema: &Schema) -> String {
     loop {
         let taken = schema.tables.iter().map(|table| &*table.name);
         let name = names::name(random, taken);
-        // Its file's name has five bytes for each of these, and must not be too long.
+        // Each such character takes five bytes of the limited file name.
         if name.len() < 40 || name.is_ascii() {
             return name;
         }
@@ -75,7 +75,7 @@ pub(super) fn add_column(random: &mut Random, table: &mut Table, server: &Server
     table.columns.insert(at, column);
 }
 
-/// Makes a column's value depend on another column of the table, when one is fit for that.
+/// Makes a column generated, if a suitable source column exists.
 pub(super) fn make_generated(
     random: &mut Random,
     column: &mut Column,
@@ -103,7 +103,7 @@ pub(super) fn make_generated(
     };
 }
 
-/// What stands behind the bracket.
+/// Returns random table options.
 pub(super) fn options(random: &mut Random, server: &Server) -> TableOptions {
     let mut options = TableOptions::default();
     if random.chance(25) {

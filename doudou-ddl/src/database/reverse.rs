@@ -1,0 +1,73 @@
+//! Reads a database in order to write structs from it.
+
+use std::collections::BTreeMap;
+
+use super::inspect::{Inspected, read};
+use super::{Connection, Error, preflight, trial};
+use crate::model::{Schema, Table};
+use crate::normalise::{canonical, keep_former_collations};
+use crate::plan::Kept;
+
+/// Like [`inspect`](super::inspect()), for writing the structs of the tables that start with
+/// `prefix`. `declared` holds the structs that exist already.
+///
+/// A table with a foreign key that doesn't match the referenced table is moved to
+/// [`Inspected::inexpressible`], because its struct would be invalid. A foreign key to a missing
+/// table is kept, with a [warning](Connection::take_warnings).
+///
+/// # Errors
+/// As [`inspect`](super::inspect()).
+pub async fn inspect_for_structs(
+    connection: &mut Connection,
+    declared: &Schema,
+    prefix: &str,
+) -> Result<Inspected, Error> {
+    let Inspected { mut schema, mut inexpressible } = read(connection, declared).await?;
+    let server = connection.server().clone();
+    let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, &server));
+    let tables: BTreeMap<_, _> = schema.tables.iter().map(by_name).collect();
+    schema.tables.retain_mut(|original| {
+        original.remove_generated_key(&server);
+        let table = tables.get(&server.table_key(&original.name));
+        let Some(table) = table.filter(|it| server.has_prefix(&it.name, prefix)) else {
+            return true;
+        };
+        for key in table.foreign_keys.iter().filter(|key| key.database.is_none()) {
+            let parent = tables.get(&key.table);
+            if let Some(problem) = parent.and_then(|it| preflight::column_problem(table, key, it)) {
+                let reason = format!("foreign key `{}` is broken: {problem}", key.name);
+                inexpressible.push(Kept { table: original.name.clone(), reason });
+                return false;
+            }
+            if parent.is_none()
+                && !inexpressible.iter().any(|it| server.table_key(&it.table) == key.table)
+            {
+                connection.warn(format!(
+                    "`{}`: foreign key `{}` references the table `{}`, which does not exist",
+                    original.name, key.name, key.table
+                ));
+            }
+        }
+        true
+    });
+    Ok(Inspected { schema, inexpressible })
+}
+
+/// Returns the declared tables that exist in `actual`, in the server's spelling, for
+/// [`update_understood`](crate::emit::update_understood).
+///
+/// # Errors
+/// Fails if the connection is lost.
+pub async fn server_spelling(
+    connection: &mut Connection,
+    declared: &Schema,
+    actual: &Schema,
+) -> Result<Vec<Table>, Error> {
+    let server = connection.server();
+    let existing = actual.matcher(server);
+    let complete =
+        |table| Some(keep_former_collations(table, existing(table)?, server).into_owned());
+    let tables: Vec<_> = declared.tables.iter().filter_map(complete).collect();
+    drop(existing);
+    Ok(trial::respell(connection, &tables, actual).await?.0)
+}

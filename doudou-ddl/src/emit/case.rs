@@ -1,0 +1,41 @@
+//! Table names on servers that ignore their case.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use crate::model::{Schema, Server, Table};
+
+/// Respells the table names of `actual` as the structs and the prefix spell them, so that the rest
+/// of the emitter can compare names exactly.
+pub(super) fn as_declared<'a>(
+    actual: &'a Schema,
+    declared: &[Table],
+    prefix: &str,
+    server: &Server,
+) -> Cow<'a, Schema> {
+    if !server.lower_case_tables {
+        return Cow::Borrowed(actual);
+    }
+    // A later entry replaces an earlier one, so the declared spelling wins.
+    let tables = actual.tables.iter().chain(declared);
+    let names: BTreeMap<_, _> = tables.map(|it| (server.table_key(&it.name), &it.name)).collect();
+    let respell = |name: &mut String| {
+        if let Some(known) = names.get(&server.table_key(name)) {
+            name.clone_from(known);
+        }
+        if server.has_prefix(name, prefix)
+            && name.is_char_boundary(prefix.len())
+            && !declared.iter().any(|table| table.name == *name)
+        {
+            name.replace_range(..prefix.len(), prefix);
+        }
+    };
+    let mut schema = actual.clone();
+    for table in &mut schema.tables {
+        respell(&mut table.name);
+        for key in table.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
+            respell(&mut key.table);
+        }
+    }
+    Cow::Owned(schema)
+}

@@ -1,14 +1,12 @@
-//! What generated mocks call: fake data that fits the OpenAPI document of a service.
+//! Fake data for generated mocks, derived from the OpenAPI document of a service.
 //!
-//! The data is made from the document and then read by serde, so private fields are no obstacle
-//! and a mock can't disagree with the document. It follows from the seed, the name of the method
-//! and the place in the schema alone: two calls give the same answer, and another method more
-//! changes nobody's data.
+//! The data is generated as JSON and then deserialised, so it works with private fields and always
+//! matches the document. It depends only on the seed, the method name and the position in the
+//! schema. Repeated calls return the same data, and adding a method changes no other data.
 //!
-//! `example`s of the document win. Otherwise texts look like their format or like the name of
-//! their property, and belong to nobody: `ada.maple@example.com`, or fit their `pattern`. Maps are
-//! as small as they may be. A type that
-//! contains itself ends early: options are `null` and lists as short as they may be.
+//! An `example` in the document takes precedence. Other strings follow their `pattern`, format or
+//! property name, and are fictitious: `ada.maple@example.com`. Maps have their minimum size.
+//! Recursive types end early, with `null` options and the shortest lists allowed.
 
 mod pattern;
 mod random;
@@ -26,15 +24,16 @@ use serde_json::Value;
 
 use crate::Download;
 
-/// Makes the answers of a mock.
+/// Generates the responses of a mock.
 #[derive(Debug, Clone)]
+#[doc(hidden)]
 pub struct Mock {
     document: Value,
     seed: u64,
 }
 
 impl Mock {
-    /// Reads the OpenAPI document of a service. Another seed makes other data.
+    /// Parses the OpenAPI document of a service. The seed selects the data.
     ///
     /// # Errors
     /// The text isn't JSON.
@@ -43,19 +42,18 @@ impl Mock {
         Ok(Self { document, seed })
     }
 
-    /// Makes the answer of a method, and checks that its result type can be read from it.
+    /// Generates the response of a method and checks that it deserialises as `T`.
     ///
     /// # Errors
-    /// The document describes no answer of the method, or one without an end; or the result type
-    /// reads something else than the document says.
+    /// Fails if the document has no finite response for the method, or if `T` doesn't match it.
     pub fn answer<T: DeserializeOwned>(&self, method: &str) -> Result<Answer<T>, MockError> {
         Answer::new(method, value::answer(&self.document, method, self.seed))
     }
 
-    /// Makes a header of the answer of a method, as [`answer`](Self::answer) does its body.
+    /// Like [`answer`](Self::answer), for a response header.
     ///
     /// # Errors
-    /// As those of [`answer`](Self::answer).
+    /// See [`answer`](Self::answer).
     pub fn header<T: DeserializeOwned>(
         &self,
         method: &str,
@@ -65,12 +63,14 @@ impl Mock {
     }
 }
 
-/// The file that a mock answers: a few words of plain text.
+/// Returns the download of a mock: a short plain text.
+#[doc(hidden)]
 pub fn download() -> Download {
     Download::new("made up\n").with_file_name("mock.txt").with_content_type("text/plain")
 }
 
-/// The answer of a method: JSON from which a `T` was read once, so that it can be read again.
+/// A generated response that is known to deserialise as `T`.
+#[doc(hidden)]
 pub struct Answer<T> {
     value: Value,
     result: PhantomData<fn() -> T>,
@@ -86,11 +86,10 @@ impl<T: DeserializeOwned> Answer<T> {
         }
     }
 
-    /// The answer, the same each time.
+    /// Returns the response, which is the same on every call.
     ///
     /// # Panics
-    /// Never: [`Mock::answer`] read the same value. It would take a `Deserialize` that doesn't
-    /// always do the same.
+    /// Panics only if the `Deserialize` implementation of `T` isn't deterministic.
     pub fn get(&self) -> T {
         match self.read() {
             Ok(value) => value,
@@ -103,7 +102,7 @@ impl<T: DeserializeOwned> Answer<T> {
     }
 }
 
-// Derived, both would ask the same of `T`.
+// Deriving `Clone` and `Debug` would require them of `T`.
 impl<T> Clone for Answer<T> {
     fn clone(&self) -> Self {
         Self { value: self.value.clone(), result: PhantomData }
@@ -116,33 +115,32 @@ impl<T> fmt::Debug for Answer<T> {
     }
 }
 
-/// Why there is no mock.
+/// An error in creating a mock.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum MockError {
     /// The OpenAPI document isn't JSON.
-    #[error("the OpenAPI document isn't JSON: {0}; build the service anew")]
+    #[error("the OpenAPI document isn't JSON: {0}; rebuild the service")]
     Document(serde_json::Error),
-    /// Nothing can be made from the document.
+    /// No value can be generated from the document.
     #[error("there is no fake data for `{method}`: {reason}")]
     NoData {
         /// The name of the method.
         method: String,
-        /// What the document lacks.
+        /// The cause.
         reason: String,
     },
-    /// The result type of a method reads something else than the document says.
+    /// The result type of a method doesn't match the document.
     #[error(
-        "the fake data for `{method}` isn't what its result type reads: at `{place}`: {reason}; \
-         say with `extern_type` in build.rs what the type is on the wire, or implement the trait \
-         yourself"
+        "the fake data for `{method}` doesn't match its result type at `{place}`: {reason}; \
+         describe the type's JSON with `extern_type` in build.rs, or implement the trait yourself"
     )]
     Unreadable {
         /// The name of the method.
         method: String,
-        /// The place in the data, such as `users[0].email`; `.` is all of it.
+        /// The path in the data, such as `users[0].email`; `.` is the root.
         place: String,
-        /// What serde says.
+        /// The deserialisation error.
         reason: serde_json::Error,
     },
 }

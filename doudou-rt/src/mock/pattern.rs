@@ -1,17 +1,17 @@
-//! Texts that a regular expression matches.
+//! Generates strings that match a regular expression.
 
 use regex_syntax::hir::{Class, Hir, HirKind, Look};
 
 use super::random::Random;
 
-/// How often what may be repeated without an end is repeated at most.
+/// Maximum count for an unbounded repetition.
 const MOST: u32 = 4;
 
-/// The longest text that is made, in bytes.
+/// Maximum length of a generated string, in bytes.
 const LONGEST: usize = 4096;
 
-/// A text in which the expression finds itself: the text is a match and nothing else. `None` when
-/// the expression isn't one of Rust's, asks for something around the match, or for too long a text.
+/// Returns a string that matches the pattern as a whole. Returns `None` if the pattern is invalid,
+/// depends on surrounding text, or needs too long a string.
 pub(super) fn text(pattern: &str, random: &mut Random) -> Option<String> {
     let expression = regex_syntax::parse(pattern).ok()?;
     let mut text = Text { text: String::new(), ended: false };
@@ -22,7 +22,7 @@ pub(super) fn text(pattern: &str, random: &mut Random) -> Option<String> {
 /// A text under construction.
 struct Text {
     text: String,
-    /// Whether the expression asked for the end.
+    /// Whether an end anchor has been passed.
     ended: bool,
 }
 
@@ -61,7 +61,7 @@ impl Text {
     }
 }
 
-/// A character of a class, one that can be read when there is one.
+/// Picks a character of a class, preferring printable ones.
 fn one_of(class: &Class, random: &mut Random) -> Option<char> {
     let ranges: Vec<(u32, u32)> = match class {
         Class::Unicode(class) => {

@@ -1,4 +1,4 @@
-//! Numbers that look random and follow from a seed.
+//! Seeded random numbers that stay the same across versions of dependencies.
 
 /// `SplitMix64`: Guy Steele, Doug Lea and Christine Flood, “Fast Splittable Pseudorandom Number
 /// Generators”, OOPSLA 2014, with the constants of Java's `SplittableRandom`.
@@ -12,15 +12,12 @@ impl Random {
 
     pub(super) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        doudou_cluster::hash::mix(self.0)
     }
 
-    /// The numbers of a place below this one: they depend on nothing but the way to it.
+    /// Derives the generator of a child position. It depends only on the seed and the path.
     pub(super) fn at(mut self, name: &str) -> Self {
-        // No text holds the byte 0xff, so that `ab` and `a`, `b` part.
+        // The separator 0xff never occurs in UTF-8, so `ab` differs from `a`, `b`.
         for byte in name.bytes().chain([0xff]) {
             self.0 ^= u64::from(byte);
             self.0 = self.next();
@@ -33,7 +30,7 @@ impl Random {
         ((u128::from(self.next()) * u128::from(end)) >> 64) as u64
     }
 
-    /// One of these; they are never empty.
+    /// Picks one element of a non-empty slice.
     pub(super) fn one_of<'a>(&mut self, values: &[&'a str]) -> &'a str {
         values.get(self.below(values.len() as u64) as usize).copied().unwrap_or_default()
     }

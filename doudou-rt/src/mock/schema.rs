@@ -1,26 +1,26 @@
-//! What a schema says together with everything that it refers to.
+//! Resolves and merges JSON schemas.
 
 use serde_json::{Map, Value};
 
-/// Below so many references within each other only what is required is made: enough for pages of
-/// things with details, and few enough for types that are all linked with each other.
+/// Reference depth below which only required values are generated. It allows a page of nested
+/// objects but keeps densely linked types small.
 pub(super) const DEEPEST: usize = 4;
 
-/// A schema with its `$ref`s followed and its `allOf`s merged: what one part says holds for all.
+/// A schema with its `$ref`s resolved and its `allOf`s merged. Every part's constraints apply.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Schema<'a> {
     parts: Vec<&'a Map<String, Value>>,
     /// The references that were followed.
     pub(super) references: Vec<&'a str>,
-    /// The lists of schemas of each of which one holds.
+    /// Lists of alternatives. A value must match one schema of each list.
     pub(super) choices: Vec<&'a [Value]>,
-    /// Why no value but `null` fits.
+    /// The reason why only `null` is possible, if so.
     pub(super) impossible: Option<String>,
 }
 
 impl<'a> Schema<'a> {
-    /// Adds a part, and what that refers to. `around` are the references that the value stands
-    /// in, from the outermost.
+    /// Adds a part and resolves its references. `around` lists the enclosing references, outermost
+    /// first.
     pub(super) fn add(&mut self, document: &'a Value, around: &[&'a str], part: &'a Value) {
         if let Err(reason) = self.follow(document, around, part, &mut Vec::new()) {
             self.impossible.get_or_insert(reason);
@@ -64,12 +64,12 @@ impl<'a> Schema<'a> {
         Ok(())
     }
 
-    /// What each part says about something.
+    /// Returns the values of a keyword in all parts.
     fn all(&self, key: &str) -> impl Iterator<Item = &'a Value> {
         self.parts.iter().filter_map(move |part| part.get(key))
     }
 
-    /// What the first part says that says something about it.
+    /// Returns the first value of a keyword.
     pub(super) fn get(&self, key: &str) -> Option<&'a Value> {
         self.all(key).next()
     }
@@ -110,7 +110,7 @@ impl<'a> Schema<'a> {
         Some(values)
     }
 
-    /// The properties by name, each with what the parts say about it.
+    /// Returns each property with its schemas from all parts.
     pub(super) fn properties(&self) -> Vec<(&'a str, Vec<&'a Value>)> {
         let mut properties: Vec<(&str, Vec<&Value>)> = Vec::new();
         let all = self.all("properties").filter_map(Value::as_object);
@@ -127,7 +127,7 @@ impl<'a> Schema<'a> {
         self.all("required").filter_map(Value::as_array).flatten().any(|name| name == property)
     }
 
-    /// Whether a value here would be so deep that it is left out where it may be.
+    /// Returns whether optional values are omitted at this depth.
     pub(super) fn is_deep(&self, around: &[&'a str]) -> bool {
         let seen = || self.references.iter().any(|reference| around.contains(reference));
         let deep = !self.references.is_empty() && (around.len() >= DEEPEST || seen());

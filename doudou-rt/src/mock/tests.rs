@@ -1,11 +1,11 @@
-//! Small schemas, and what is made of them.
+//! Tests of the values generated for small schemas.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{Mock, MockError};
 
-/// The answer of an operation with this schema, beside these others.
+/// Generates a response for `schema`, which may refer to `schemas`.
 fn made(schema: &Value, schemas: &Value, seed: u64) -> Result<Value, MockError> {
     let content = json!({"application/json": {"schema": schema}});
     let document = json!({

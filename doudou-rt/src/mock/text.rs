@@ -1,4 +1,4 @@
-//! Texts that look like what their format or their name promises, and belong to nobody.
+//! Fictitious strings for a format or a property name.
 //!
 //! Addresses are those that are set aside for documentation: `example.com` (RFC 2606),
 //! 192.0.2.0/24 (RFC 5737), `2001:db8::/32` (RFC 3849) and the telephone numbers 555-01xx.
@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::random::Random;
 
-/// What a text is.
+/// A kind of string.
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Base64,
@@ -79,7 +79,7 @@ const FORMATS: &[(&str, Kind)] = &[
     ("uuid", Kind::Uuid),
 ];
 
-/// The last words of a property's name; of two that fit, the first counts.
+/// Suffixes of property names. The first match wins.
 const NAMES: &[(&str, Kind)] = &[
     ("email_address", Kind::Email),
     ("ip_address", Kind::Ipv4),

@@ -1,4 +1,4 @@
-//! From the document to a value that fits it.
+//! Generates JSON values from schemas.
 
 use serde_json::{Map, Number, Value};
 
@@ -6,27 +6,27 @@ use super::random::Random;
 use super::schema::Schema;
 use super::{pattern, text};
 
-/// How far apart the least and the greatest made number are.
+/// Width of the range of generated numbers.
 const SPREAD: u16 = 999;
 
-/// The types of content that JSON is answered in, as a whole or as events, and where its schema is.
+/// Content types that carry JSON, and the location of their schemas.
 const JSON: [(&str, &str); 2] = [
     ("application/json", "/schema"),
     ("text/event-stream", "/schema/properties/data/x-contentSchema"),
 ];
 
-/// An answer of an operation with the JSON of a success, or why there is none.
+/// Generates the body of an operation's success response.
 pub(super) fn answer(document: &Value, operation: &str, seed: u64) -> Result<Value, String> {
     let content = success(document, operation).and_then(|success| success.get("content"));
     let schema = content
         .and_then(|content| {
             JSON.iter().find_map(|(json, schema)| content.get(json)?.pointer(schema))
         })
-        .ok_or("the OpenAPI document describes no JSON that it answers")?;
+        .ok_or("the OpenAPI document describes no JSON response for it")?;
     make(document, schema, operation, Random::new(seed).at(operation))
 }
 
-/// A header of a success, or why there is none.
+/// Generates a header of an operation's success response.
 pub(super) fn header(
     document: &Value,
     operation: &str,
@@ -52,18 +52,18 @@ fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
     responses?.iter().find(|(status, _)| status.starts_with('2')).map(|(_, success)| success)
 }
 
-/// Where a value stands.
+/// The position of a value in a response.
 #[derive(Clone, Copy)]
 struct Place<'p> {
     /// The property, or else the operation.
     name: &'p str,
-    /// The numbers of this place.
+    /// The random generator of this position.
     random: Random,
 }
 
 struct Maker<'a> {
     document: &'a Value,
-    /// The references that the value stands in, from the outermost.
+    /// The enclosing references, outermost first.
     around: Vec<&'a str>,
 }
 
@@ -96,7 +96,7 @@ impl<'a> Maker<'a> {
         value
     }
 
-    /// Makes one of several, starting with any of them: one that has no end is passed over.
+    /// Picks an alternative at random, skipping those without a finite value.
     fn one_of(
         &mut self,
         choice: &'a [Value],
@@ -104,7 +104,7 @@ impl<'a> Maker<'a> {
         place: Place<'_>,
     ) -> Result<Value, String> {
         let start = place.random.at("oneOf").below(choice.len() as u64) as usize;
-        let mut made = Err("there is nothing to choose from".to_owned());
+        let mut made = Err("the schema has no alternatives".to_owned());
         for part in choice.iter().cycle().skip(start).take(choice.len()) {
             let mut chosen = schema.clone();
             chosen.add(self.document, &self.around, part);
@@ -130,7 +130,7 @@ impl<'a> Maker<'a> {
             Some("array") => self.list(schema, place),
             Some("object") => self.object(schema, place),
             _ if schema.get("properties").is_some() => self.object(schema, place),
-            // Anything may stand here.
+            // The schema allows any value.
             _ => Ok(match random.below(2) {
                 0 => Value::from(text::words(0, usize::MAX, random)),
                 _ => {
@@ -141,8 +141,8 @@ impl<'a> Maker<'a> {
         }
     }
 
-    /// Properties that serde doesn't read are left out. Where only `additionalProperties` are
-    /// said the object is as small as it may be: the document doesn't say what its keys are.
+    /// Generates an object without the properties that serde doesn't read. A map gets its minimum
+    /// size, because the document doesn't describe its keys.
     fn object(&mut self, schema: &Schema<'a>, place: Place<'_>) -> Result<Value, String> {
         let mut members = Map::new();
         for (name, parts) in schema.properties() {
@@ -203,7 +203,7 @@ fn integer(schema: &Schema<'_>, random: &mut Random) -> Value {
     let most = maximum.min(least.saturating_add(spread));
     let choices = u64::try_from(most.saturating_sub(least).saturating_add(1)).unwrap_or(0);
     let number = least.saturating_add(i128::from(random.below(choices)));
-    // Nothing beyond 64 bits comes out of bounds that JSON's numbers give.
+    // Bounds are JSON numbers, so the result fits in 64 bits.
     Number::from_i128(number).map_or(Value::Null, Value::Number)
 }
 

@@ -52,6 +52,14 @@ impl Body {
         body.map_or_else(Self::empty, Self::stream)
     }
 
+    /// Unwraps a body received by the server. Returns any other body as the error.
+    pub(crate) fn into_incoming(self) -> Result<Incoming, Self> {
+        match self.0 {
+            Kind::Incoming(body) => Ok(body),
+            other => Err(Self(other)),
+        }
+    }
+
     /// A body that is produced while it is sent.
     ///
     /// A stream error aborts the response, whose status has already been sent.

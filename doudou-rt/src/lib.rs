@@ -58,7 +58,8 @@ pub use server::{ServeError, Server};
 pub use service::{Description, Peer, RequestBody, Response, Route, Service};
 pub use upload::Upload;
 
-/// What a generated server needs in order to be a tower service.
+/// Items that a generated server needs to implement `tower::Service`.
+#[doc(hidden)]
 pub mod tower {
     pub use crate::service::{BoxFuture, call};
     pub use tower_service::Service;

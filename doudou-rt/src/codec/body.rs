@@ -240,7 +240,10 @@ async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Rejection> {
 }
 
 pub(super) fn unreadable(error: &BoxError) -> Rejection {
-    match error.downcast_ref::<BodyError>() {
+    // Other frameworks wrap the errors of a body.
+    let outer: &(dyn std::error::Error + 'static) = &**error;
+    let mut causes = std::iter::successors(Some(outer), |error| error.source());
+    match causes.find_map(|cause| cause.downcast_ref::<BodyError>()) {
         Some(error) => Problem::from(error).into(),
         None => {
             let detail = format_args!("the body couldn't be read to its end: {error}");

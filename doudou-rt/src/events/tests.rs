@@ -6,7 +6,7 @@ use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
 use serde::de::DeserializeOwned;
 
-/// What a stream of events makes of a text, cut into pieces of `size` bytes.
+/// Parses events from a text that arrives in chunks of `size` bytes.
 async fn read<T: DeserializeOwned>(text: &[u8], size: usize) -> Vec<Result<T, StreamError>> {
     let frames: Vec<_> = text
         .chunks(size)

@@ -65,7 +65,7 @@ impl Current {
     }
 
     /// Runs `work` with this context, and restores the previous one even on panic.
-    #[cfg(feature = "client")]
+    #[cfg(any(feature = "client", feature = "otel"))]
     pub(crate) fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
         struct Swapped<'a>(&'a mut Current);
         impl Drop for Swapped<'_> {

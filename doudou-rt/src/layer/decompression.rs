@@ -16,10 +16,10 @@ use tokio_util::io::StreamReader;
 use tower_layer::Layer;
 use tower_service::Service;
 
-use super::Answer;
+use super::{Answer, any_body};
 use crate::codec::BodyError;
 use crate::server::Incoming;
-use crate::{Body, BoxError, Problem};
+use crate::{Body, BoxError, Problem, RequestBody};
 
 /// Base-2 logarithm of the largest zstd window that RFC 9659 allows in HTTP.
 const WINDOW_LOG: u32 = 23;
@@ -37,7 +37,7 @@ const CHUNK: usize = 4096;
 /// truncated or trailing data is a 400.
 ///
 /// The body is decompressed while it is read. The layer removes the headers `content-encoding` and
-/// `content-length`.
+/// `content-length`. It accepts any body type and passes on an [`Incoming`].
 pub fn decompression(limit: u64) -> DecompressionLayer {
     DecompressionLayer { limit }
 }
@@ -63,8 +63,9 @@ pub struct Decompression<S> {
     limit: u64,
 }
 
-impl<S, B> Service<Request<Incoming>> for Decompression<S>
+impl<S, Q, B> Service<Request<Q>> for Decompression<S>
 where
+    Q: RequestBody,
     S: Service<Request<Incoming>, Response = Response<B>>,
     B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
 {
@@ -76,7 +77,8 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, mut request: Request<Incoming>) -> Self::Future {
+    fn call(&mut self, request: Request<Q>) -> Self::Future {
+        let mut request = any_body::into_incoming(request);
         let coding = match Coding::of(request.headers()) {
             Ok(coding) => coding,
             Err(Unknown) => return Answer::refused(refusal()),

@@ -58,7 +58,7 @@
 //! |---|---|
 //! | [`timeout()`]: time limit for handlers | 504 |
 //! | [`concurrency_limit`]: concurrent requests | 503 and `retry-after` |
-//! | [`rate_limit`], [`rate_limit_per_client`], [`rate_limit_by`] | 429 and `retry-after` |
+//! | [`rate_limit`], [`rate_limit_per_client`], [`rate_limit_per`] | 429 and `retry-after` |
 #![cfg_attr(feature = "cors", doc = "| [`cors()`] (feature `cors`): cross-origin requests | |")]
 #![cfg_attr(
     feature = "compression",
@@ -98,6 +98,7 @@
 
 mod access;
 mod answer;
+mod any_body;
 #[cfg(feature = "compression")]
 mod compression;
 mod concurrency;

@@ -20,7 +20,7 @@ use pin_project_lite::pin_project;
 use tower_layer::Layer;
 use tower_service::Service;
 
-use super::{Current, Forwarded, TraceContext};
+use super::{Current, Forwarded, TraceContext, any_body};
 use crate::BoxError;
 use crate::server::Incoming;
 
@@ -169,9 +169,10 @@ impl<S: fmt::Debug, T> fmt::Debug for Otel<S, T> {
     }
 }
 
-impl<S, T, B> Service<Request<Incoming>> for Otel<S, T>
+impl<S, T, Q, B> Service<Request<Q>> for Otel<S, T>
 where
-    S: Service<Request<Incoming>, Response = Response<B>>,
+    Q: 'static,
+    S: Service<Request<Q>, Response = Response<B>>,
     T: Tracer<Span: Send + Sync + 'static>,
     B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
 {
@@ -183,7 +184,7 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, mut request: Request<Incoming>) -> Self::Future {
+    fn call(&mut self, mut request: Request<Q>) -> Self::Future {
         let parent = parent(request.headers());
         let span = self.tracer.build_with_context(describe(&request), &parent);
         let context = parent.with_span(span);
@@ -193,7 +194,8 @@ where
         }
         let has_body = request.method() != Method::HEAD;
         let span = Open { context, stage: Stage::Waiting, has_body, failed: false };
-        Traced { answer: self.inner.call(request), span: Some(span), trace }
+        let current = any_body::native(&request).is_none().then_some(Current::NOTHING);
+        Traced { answer: self.inner.call(request), span: Some(span), trace, current }
     }
 }
 
@@ -228,20 +230,26 @@ fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
 }
 
 /// Builds the name and the request attributes of a span.
-fn describe(request: &Request<Incoming>) -> SpanBuilder {
-    let (body, path, headers) = (request.body(), request.uri().path(), request.headers());
+fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
+    let (path, headers) = (request.uri().path(), request.headers());
+    let body = any_body::native(request).map(Request::body);
     let method = known(request.method());
-    let route = body.route(request.method(), path).map(|route| body.root().join(route.path));
-    let path = format!("{}{path}", body.root());
+    let root = body.and_then(Incoming::root);
+    let route = body.and_then(|body| Some(root?.join(body.route(request.method(), path)?.path)));
+    let path = root.map_or_else(|| path.to_owned(), |root| format!("{root}{path}"));
     let forwarded = request.extensions().get::<Forwarded>();
-    let scheme = forwarded.and_then(|it| it.proto.clone()).map_or(body.scheme().into(), Cow::Owned);
+    let of_uri = if request.uri().scheme_str() == Some("https") { "https" } else { "http" };
+    let scheme = body.and_then(Incoming::scheme).unwrap_or(of_uri);
+    let scheme = forwarded.and_then(|it| it.proto.clone()).map_or(scheme.into(), Cow::Owned);
     let mut attributes = Vec::with_capacity(12);
     attributes.extend([
         KeyValue::new("http.request.method", method.unwrap_or("_OTHER")),
         KeyValue::new("url.path", path),
         KeyValue::new("url.scheme", scheme),
-        KeyValue::new("client.address", body.peer().ip().to_string()),
     ]);
+    if let Some(peer) = any_body::peer(request) {
+        attributes.push(KeyValue::new("client.address", peer.ip().to_string()));
+    }
     if method.is_none() {
         let original = request.method().as_str().to_owned();
         attributes.push(KeyValue::new("http.request.method_original", original));
@@ -287,7 +295,7 @@ fn version(version: Version) -> Option<&'static str> {
 }
 
 /// Returns the host and port that the client addressed.
-fn server(request: &Request<Incoming>, forwarded: Option<&Forwarded>) -> Option<Authority> {
+fn server<Q>(request: &Request<Q>, forwarded: Option<&Forwarded>) -> Option<Authority> {
     if let Some(host) = forwarded.and_then(|forwarded| forwarded.host.as_deref()) {
         return host.parse().ok();
     }
@@ -365,6 +373,8 @@ pin_project! {
         span: Option<Open>,
         // Set until the handler runs for the first time.
         trace: Option<TraceContext>,
+        // Set if no `Server` makes the request the current one around each poll.
+        current: Option<Current>,
     }
 }
 
@@ -383,10 +393,13 @@ where
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.project();
-        if let Some(trace) = this.trace.take() {
-            // Later log lines of the request include this trace.
-            Current::join(trace);
-        }
+        let run = || {
+            if let Some(trace) = this.trace.take() {
+                // Later log lines of the request include this trace.
+                Current::join(trace);
+            }
+            this.answer.poll(context)
+        };
         let attached = this.span.as_ref().map(|span| span.context.clone().attach());
         let mut step = |stage| {
             if let Some(span) = this.span.as_mut() {
@@ -394,7 +407,10 @@ where
             }
         };
         step(Stage::Running);
-        let poll = this.answer.poll(context);
+        let poll = match this.current {
+            Some(current) => current.during(run),
+            None => run(),
+        };
         step(Stage::Waiting);
         drop(attached);
         let answer = ready!(poll);

@@ -15,7 +15,7 @@ use http::{Request, Response};
 use tower_layer::Layer;
 use tower_service::Service;
 
-use super::Answer;
+use super::{Answer, any_body};
 use crate::server::Incoming;
 use crate::{Body, BoxError, Problem};
 
@@ -23,7 +23,7 @@ use crate::{Body, BoxError, Problem};
 const SHARDS: usize = 16;
 
 /// Minimum size of a shard before expired keys are removed.
-const FEW: usize = 1024;
+const MIN_SWEEP_SIZE: usize = 1024;
 
 /// A sustained request rate and a burst size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl Rate {
 
 /// Limits the total request rate. Excess requests get a 429 with `retry-after`.
 pub fn rate_limit(rate: Rate) -> RateLimitLayer {
-    RateLimitLayer(Arc::new(Limiter::new(rate, Of::All(AtomicU64::new(0)))))
+    RateLimitLayer(Arc::new(Limiter::new(rate, Scope::All(AtomicU64::new(0)))))
 }
 
 /// Like [`rate_limit`], with a separate limit for each client.
@@ -83,7 +83,7 @@ pub fn rate_limit(rate: Rate) -> RateLimitLayer {
 /// Outside of a [`Server`](crate::Server), every request needs a [`Peer`](crate::Peer) extension. A
 /// request without one is logged and gets a 500.
 pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
-    rate_limit_per(rate, |request| Some(client(request.body().peer().ip())))
+    keyed(rate, Box::new(|request| Some(client(request.body().peer().ip()))), true)
 }
 
 /// Like [`rate_limit`], with a separate limit for each key. Requests without a key aren't limited.
@@ -91,8 +91,8 @@ pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
 /// A key uses memory until its burst allowance has recovered. Don't use a key that callers can
 /// choose freely: they could bypass the limit by changing it.
 ///
-/// This layer works only in a [`Server`](crate::Server); elsewhere it logs an error and responds
-/// with 500. [`rate_limit_by`] works with any body type.
+/// Outside of a [`Server`](crate::Server), `key` sees an empty body whose `peer()` is the
+/// [`Peer`](crate::Peer) extension, or `0.0.0.0:0` without one.
 ///
 /// ```
 /// use doudou_rt::layer::{Rate, rate_limit_per};
@@ -106,9 +106,13 @@ where
     K: Hash + Eq + Send + 'static,
     F: Fn(&Request<Incoming>) -> Option<K> + Send + Sync + 'static,
 {
+    keyed(rate, Box::new(key), false)
+}
+
+fn keyed<K: Hash + Eq>(rate: Rate, key: Box<KeyOf<K>>, needs_peer: bool) -> RateLimitLayer<K> {
     let shards = std::array::from_fn(|_| Mutex::default());
-    let keyed = Keyed { key: Box::new(key), hasher: RandomState::new(), shards };
-    RateLimitLayer(Arc::new(Limiter::new(rate, Of::Each(Box::new(keyed)))))
+    let keyed = Keyed { key, needs_peer, hasher: RandomState::new(), shards };
+    RateLimitLayer(Arc::new(Limiter::new(rate, Scope::Each(Box::new(keyed)))))
 }
 
 fn client(address: IpAddr) -> IpAddr {
@@ -122,19 +126,27 @@ fn client(address: IpAddr) -> IpAddr {
 struct Limiter<K> {
     rate: Rate,
     start: Instant,
-    of: Of<K>,
+    scope: Scope<K>,
 }
 
-enum Of<K> {
+enum Scope<K> {
     /// The theoretical arrival time of the next request.
     All(AtomicU64),
     Each(Box<Keyed<K>>),
+}
+
+/// The reason for rejecting a request.
+enum Denied {
+    RetryAfter(Duration),
+    NoPeer,
 }
 
 type KeyOf<K> = dyn Fn(&Request<Incoming>) -> Option<K> + Send + Sync;
 
 struct Keyed<K> {
     key: Box<KeyOf<K>>,
+    /// Whether the key is derived from the client address.
+    needs_peer: bool,
     hasher: RandomState,
     shards: [Mutex<Shard<K>>; SHARDS],
 }
@@ -148,24 +160,29 @@ struct Shard<K> {
 
 impl<K> Default for Shard<K> {
     fn default() -> Self {
-        Self { busy: HashMap::new(), most: FEW }
+        Self { busy: HashMap::new(), most: MIN_SWEEP_SIZE }
     }
 }
 
 impl<K: Hash + Eq> Limiter<K> {
-    fn new(rate: Rate, of: Of<K>) -> Self {
-        Self { rate, start: Instant::now(), of }
+    fn new(rate: Rate, scope: Scope<K>) -> Self {
+        Self { rate, start: Instant::now(), scope }
     }
 
-    fn admit(&self, request: &Request<Incoming>) -> Result<(), Duration> {
+    /// Returns the request if it is within the limit.
+    fn admit<Q: 'static>(&self, request: Request<Q>) -> Result<Request<Q>, Denied> {
         let now = u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        match &self.of {
-            Of::All(busy) => self.admit_one(busy, now),
-            Of::Each(keyed) => match (keyed.key)(request) {
-                Some(key) => keyed.admit(self.rate, key, now),
-                None => Ok(()),
-            },
-        }
+        let (request, result) = match &self.scope {
+            Scope::All(busy) => (request, self.admit_one(busy, now)),
+            Scope::Each(keyed) => {
+                if keyed.needs_peer && any_body::peer(&request).is_none() {
+                    return Err(Denied::NoPeer);
+                }
+                let (key, request) = any_body::inspect(request, &keyed.key);
+                (request, key.map_or(Ok(()), |key| keyed.admit(self.rate, key, now)))
+            }
+        };
+        result.map(|()| request).map_err(Denied::RetryAfter)
     }
 
     fn admit_one(&self, busy: &AtomicU64, now: u64) -> Result<(), Duration> {
@@ -193,7 +210,7 @@ impl<K: Hash + Eq> Shard<K> {
         if self.busy.len() >= self.most {
             self.busy.retain(|_, busy| *busy > now);
             // Doubling keeps the amortised cost per key constant.
-            self.most = FEW.max(2 * self.busy.len());
+            self.most = MIN_SWEEP_SIZE.max(2 * self.busy.len());
             self.busy.shrink_to(self.most);
         }
         let busy = self.busy.entry(key).or_default();
@@ -243,9 +260,10 @@ impl<S: fmt::Debug, K> fmt::Debug for RateLimit<S, K> {
     }
 }
 
-impl<S, K, B> Service<Request<Incoming>> for RateLimit<S, K>
+impl<S, K, Q, B> Service<Request<Q>> for RateLimit<S, K>
 where
-    S: Service<Request<Incoming>, Response = Response<B>>,
+    Q: 'static,
+    S: Service<Request<Q>, Response = Response<B>>,
     K: Hash + Eq,
     B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
 {
@@ -257,10 +275,17 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request<Incoming>) -> Self::Future {
-        match self.limiter.admit(&request) {
-            Ok(()) => Answer::passed(self.inner.call(request)),
-            Err(wait) => Answer::refused(refusal(wait)),
+    fn call(&mut self, request: Request<Q>) -> Self::Future {
+        match self.limiter.admit(request) {
+            Ok(request) => Answer::passed(self.inner.call(request)),
+            Err(Denied::RetryAfter(wait)) => Answer::refused(refusal(wait)),
+            Err(Denied::NoPeer) => {
+                let error = std::io::Error::other(
+                    "`rate_limit_per_client` needs the client address: insert a `doudou_rt::Peer` \
+                     into the request extensions before this layer",
+                );
+                Answer::refused(Problem::internal(&error).into_response())
+            }
         }
     }
 }
@@ -317,12 +342,20 @@ mod tests {
     fn keys_that_are_as_good_as_new_take_no_memory() {
         let rate = Rate::per_second(1);
         let mut shard = Shard::default();
-        for key in 0..100 * FEW {
+        for key in 0..100 * MIN_SWEEP_SIZE {
             // A thousand keys are busy at any time.
             shard.admit(rate, key, key as u64 * (SECOND / 1000)).unwrap();
-            assert!(shard.busy.len() <= 2 * FEW);
+            assert!(shard.busy.len() <= 2 * MIN_SWEEP_SIZE);
         }
-        assert!(shard.admit(rate, 100 * FEW - 1, (100 * FEW) as u64 * (SECOND / 1000)).is_err());
+        assert!(
+            shard
+                .admit(
+                    rate,
+                    100 * MIN_SWEEP_SIZE - 1,
+                    (100 * MIN_SWEEP_SIZE) as u64 * (SECOND / 1000)
+                )
+                .is_err()
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use tokio::time::{Sleep, sleep};
 use tower_layer::Layer;
 use tower_service::Service;
 
-use crate::server::Incoming;
+use super::any_body;
 use crate::{Body, BoxError, Problem};
 
 /// Cancels a handler that takes longer than `default`, or than the annotation of its route:
@@ -55,9 +55,10 @@ pub struct Timeout<S> {
     default: Duration,
 }
 
-impl<S, B> Service<Request<Incoming>> for Timeout<S>
+impl<S, Q, B> Service<Request<Q>> for Timeout<S>
 where
-    S: Service<Request<Incoming>, Response = Response<B>>,
+    Q: 'static,
+    S: Service<Request<Q>, Response = Response<B>>,
     B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
 {
     type Response = Response<Body>;
@@ -68,8 +69,9 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request<Incoming>) -> Self::Future {
-        let of_the_route = request.body().timeout(request.method(), request.uri().path());
+    fn call(&mut self, request: Request<Q>) -> Self::Future {
+        let of_the_route = any_body::native(&request)
+            .and_then(|request| request.body().timeout(request.method(), request.uri().path()));
         let limit = of_the_route.unwrap_or(self.default);
         TimeoutFuture { answer: Some(self.inner.call(request)), timer: None, limit }
     }

@@ -29,15 +29,15 @@ pub struct Incoming {
     deadline: Option<Pin<Box<Sleep>>>,
     /// Whether the body has ended or failed.
     ended: bool,
-    connection: Arc<Connection>,
+    /// `None` for a body that another server received.
+    connection: Option<Arc<Connection>>,
     extra: Option<Box<Extra>>,
 }
 
 /// The source of the bytes.
 enum Source {
     Wire(hyper::body::Incoming),
-    /// Another `Incoming` transformed by a layer, limited to `limit` bytes.
-    #[cfg_attr(not(feature = "compression"), expect(dead_code, reason = "no other layer does"))]
+    /// A body transformed or wrapped by a layer, limited to `limit` bytes.
     Layer {
         body: Pin<Box<dyn Body<Data = Bytes, Error = BoxError> + Send + Sync>>,
         limit: u64,
@@ -62,7 +62,30 @@ impl Incoming {
         let remaining = connection.shared.config.body_limit;
         let extra = (client.is_some() || tee.is_some()).then(|| Box::new(Extra { client, tee }));
         let source = Source::Wire(body);
-        Self { source, remaining, deadline: None, ended: false, connection, extra }
+        Self {
+            source,
+            remaining,
+            deadline: None,
+            ended: false,
+            connection: Some(connection),
+            extra,
+        }
+    }
+
+    /// Wraps a body that another server received. It has no limits, and without a `client` its
+    /// peer is `0.0.0.0:0`.
+    pub(crate) fn foreign<B>(body: B, client: Option<SocketAddr>) -> Self
+    where
+        B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
+    {
+        let extra = client.is_some().then(|| Box::new(Extra { client, tee: None }));
+        let source = Source::Layer { body: Box::pin(body), limit: u64::MAX };
+        Self { source, remaining: u64::MAX, deadline: None, ended: false, connection: None, extra }
+    }
+
+    /// Returns whether another server received this body.
+    pub(crate) fn is_foreign(&self) -> bool {
+        self.connection.is_none()
     }
 
     /// Wraps this body with `remake` and limits the result to `limit` bytes.
@@ -81,42 +104,45 @@ impl Incoming {
     /// `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy did not report it.
     pub fn peer(&self) -> SocketAddr {
         let told = self.extra.as_ref().and_then(|extra| extra.client);
-        told.unwrap_or(self.connection.peer)
+        told.or_else(|| Some(self.connection.as_ref()?.peer)).unwrap_or(([0; 4], 0).into())
     }
 
     /// Returns the `timeout` annotation of the matching route.
     pub(crate) fn timeout(&self, method: &http::Method, path: &str) -> Option<Duration> {
-        self.connection.shared.front.timeout(method, path)
+        self.connection.as_ref()?.shared.front.timeout(method, path)
     }
 
     /// Returns the matching route.
     #[cfg(feature = "otel")]
     pub(crate) fn route(&self, method: &http::Method, path: &str) -> Option<&'static crate::Route> {
-        self.connection.shared.front.route(method, path)
+        self.connection.as_ref()?.shared.front.route(method, path)
     }
 
     /// Returns the server's path prefix.
     #[cfg(feature = "otel")]
-    pub(crate) fn root(&self) -> &crate::config::RootPath {
-        &self.connection.shared.config.route_root_path
+    pub(crate) fn root(&self) -> Option<&crate::config::RootPath> {
+        Some(&self.connection.as_ref()?.shared.config.route_root_path)
     }
 
     /// Returns `http` or `https`.
     #[cfg(feature = "otel")]
-    pub(crate) fn scheme(&self) -> &'static str {
-        self.connection.shared.scheme()
+    pub(crate) fn scheme(&self) -> Option<&'static str> {
+        Some(self.connection.as_ref()?.shared.scheme())
     }
 
     fn too_large(&self) -> BodyError {
         let limit = match &self.source {
-            Source::Wire(_) => self.connection.shared.config.body_limit,
+            Source::Wire(_) => {
+                self.connection.as_ref().map_or(u64::MAX, |it| it.shared.config.body_limit)
+            }
             Source::Layer { limit, .. } => *limit,
         };
         BodyError::TooLarge { limit }
     }
 
     fn poll_deadline(&mut self, context: &mut Context<'_>) -> Poll<BodyError> {
-        let timeout = self.connection.shared.config.read_timeout;
+        let Some(connection) = &self.connection else { return Poll::Pending };
+        let timeout = connection.shared.config.read_timeout;
         // The wrapped body enforces the timeout itself.
         if timeout.is_zero() || matches!(self.source, Source::Layer { .. }) {
             return Poll::Pending;
@@ -213,8 +239,9 @@ impl Drop for Incoming {
         if let Source::Wire(body) = &self.source
             && !self.ended
             && !body.is_end_stream()
+            && let Some(connection) = &self.connection
         {
-            self.connection.activity.leave_unread();
+            connection.activity.leave_unread();
         }
     }
 }

@@ -1,4 +1,4 @@
-//! So many requests at once.
+//! The limit on concurrent requests.
 
 use doudou_rt::{Server, layer};
 use http_body_util::BodyExt;

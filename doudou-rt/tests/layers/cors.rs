@@ -1,4 +1,4 @@
-//! Pages of other origins may call.
+//! Cross-origin requests.
 
 use doudou_rt::{Server, layer};
 

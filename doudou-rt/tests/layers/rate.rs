@@ -1,4 +1,4 @@
-//! So many requests in a time.
+//! Rate limits.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A handler may take that long.
+//! Time limits for handlers.
 
 use std::iter::once;
 use std::sync::atomic::Ordering;

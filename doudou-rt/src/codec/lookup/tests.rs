@@ -37,7 +37,7 @@ fn a_path_matches_whole() {
     for path in ["", "*", "a", "//", "/a/", "//a", "/a//", "/b", "/a/b/", "/a/b/c/d", "/a/{x}/"] {
         assert_eq!(lookup.find::<2>(&Method::GET, path), Err(RouteError::NotFound), "{path}");
     }
-    // A template is no path of its own.
+    // A template doesn't match as a literal path.
     assert_eq!(found(lookup, &Method::GET, "/a/{x}").1, ["{x}", "", ""]);
 }
 
@@ -89,7 +89,7 @@ fn no_service_answers_nothing() {
     assert_eq!(lookup(&[]).find::<0>(&Method::GET, "/"), Err(RouteError::NotFound));
 }
 
-/// What the look-up promises, said in the plainest way: try every route.
+/// Reference implementation that tries every route.
 fn plainly<'p>(
     routes: &[(&str, &str)],
     verb: &str,

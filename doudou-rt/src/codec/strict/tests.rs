@@ -73,14 +73,14 @@ fn refusal<T: DeserializeOwned + Debug>(json: &str) -> (String, String) {
     (pointer, error.to_string())
 }
 
-/// What is refused, where and why.
+/// Returns the pointer and the message of the expected error.
 #[track_caller]
 fn refused<T: DeserializeOwned + Debug>(json: &str, pointer: &str, reason: &str) {
     let (found, error) = refusal::<T>(json);
     assert_eq!((&*found, error.rsplit_once(" at line ").unwrap().0), (pointer, reason), "{json}");
 }
 
-/// What both take, and take for the same.
+/// Asserts that the strict reader and `serde_json` return the same value.
 #[track_caller]
 fn as_serde_json<T: DeserializeOwned + Debug + PartialEq>(json: &str) {
     let expected: T = serde_json::from_str(json).unwrap();

@@ -1,27 +1,62 @@
-//! What cargo reads from a build script.
-#![allow(clippy::print_stdout)] // It is how a build script speaks.
+//! The interface to cargo: the variables that it sets and the instructions that it reads.
+#![allow(clippy::print_stdout)] // Cargo reads a build script's standard output.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::builder::Builder;
 use crate::diagnostics::{Diagnostics, Severity};
 use crate::error::Error;
+use crate::handover;
+use crate::model::Package;
 
-/// Generates, and tells cargo what to watch and what is wrong.
-pub(crate) fn run(builder: &Builder, path: &Path) {
-    match builder.try_compile(path) {
-        Ok(output) => {
-            output.inputs.iter().for_each(|path| watch(path));
-            warn(&output.diagnostics);
-        }
-        Err(Error::Service(diagnostics)) => {
-            diagnostics.watched().for_each(watch);
-            warn(&diagnostics);
-        }
+/// The directories of a running build script.
+pub(crate) struct BuildScript {
+    pub(crate) package: PathBuf,
+    pub(crate) out_dir: PathBuf,
+}
+
+impl BuildScript {
+    /// Returns `None` if this process is not a build script.
+    pub(crate) fn current() -> Option<Self> {
+        // `cargo run` and `cargo test` set the two directories too, but not this variable.
+        std::env::var_os("CARGO_CFG_TARGET_ARCH")?;
+        let package = directory("CARGO_MANIFEST_DIR").ok()?;
+        Some(Self { package, out_dir: directory("OUT_DIR").ok()? })
+    }
+}
+
+/// Returns the directory in one of cargo's variables.
+pub(crate) fn directory(name: &'static str) -> Result<PathBuf, Error> {
+    std::env::var_os(name).map(PathBuf::from).ok_or(Error::Variable { name })
+}
+
+/// Returns the metadata of the package that is being built.
+pub(crate) fn package() -> Package {
+    let field = |name| std::env::var(format!("CARGO_PKG_{name}")).ok().filter(|it| !it.is_empty());
+    Package {
+        version: field("VERSION").unwrap_or_else(|| "0.0.0".to_owned()),
+        description: field("DESCRIPTION").unwrap_or_default(),
+        license: field("LICENSE").unwrap_or_default(),
+        homepage: field("HOMEPAGE").or_else(|| field("REPOSITORY")).unwrap_or_default(),
+    }
+}
+
+/// Prints the files to watch, the warnings, and the errors that rustc can't report.
+pub(crate) fn report(result: Result<Diagnostics, Error>) {
+    let diagnostics = match result {
+        Ok(diagnostics) => diagnostics,
+        // These errors are in the generated code.
+        Err(Error::Service(diagnostics)) => *diagnostics,
         Err(error) => {
-            watch_missing(&error);
-            error.to_string().lines().for_each(|line| println!("cargo::error={line}"));
+            watch_cause(&error);
+            return error.to_string().lines().for_each(|line| println!("cargo::error={line}"));
         }
+    };
+    println!("cargo::rustc-env={}=1", handover::MARKER);
+    diagnostics.watched().for_each(watch);
+    for warning in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
+        let location = diagnostics.locate(warning.primary.0);
+        let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
+        println!("cargo::warning={location}: {}{help}", warning.message);
     }
 }
 
@@ -29,24 +64,16 @@ fn watch(path: &Path) {
     println!("cargo::rerun-if-changed={}", path.display());
 }
 
-/// A file that isn't there yet is watched too: cargo runs the script again until it is.
-fn watch_missing(error: &Error) {
+/// Watches the files that caused an error. Cargo reruns the script while one of them is missing.
+fn watch_cause(error: &Error) {
     match error {
         Error::NotFound { candidates, .. } | Error::Ambiguous { candidates } => {
             candidates.iter().for_each(|path| watch(path));
         }
         Error::Read { path, .. }
+        | Error::Misnamed { path, .. }
         | Error::NothingToCompareWith { path, .. }
         | Error::Compare { path, .. } => watch(path),
         _ => {}
-    }
-}
-
-/// Cargo shows one line of each warning. Errors stand in the generated text, for rustc to report.
-fn warn(diagnostics: &Diagnostics) {
-    for diagnostic in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
-        let place = diagnostics.locate(diagnostic.primary.0);
-        let help = diagnostic.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
-        println!("cargo::warning={place}: {}{help}", diagnostic.message);
     }
 }

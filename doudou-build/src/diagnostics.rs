@@ -1,76 +1,50 @@
-//! One kind of finding: a message, the place that caused it, and a way out, drawn as rustc draws.
+//! Errors and warnings with a source location, rendered in rustc's style.
 
 use std::fmt;
-use std::ops::Range;
 
 use annotate_snippets::{Annotation, AnnotationKind, Element, Level, Renderer, Snippet};
 
 use crate::source::Sources;
+pub(crate) use crate::source::Span;
 
-/// A place in one of the files that were read: a range of bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Span {
-    /// The number of the file, in the order in which the files were read.
-    pub(crate) file: usize,
-    /// The first byte.
-    pub(crate) start: usize,
-    /// The byte behind the last one.
-    pub(crate) end: usize,
-}
-
-impl Span {
-    /// The bytes of the file that this place covers.
-    #[must_use]
-    pub fn range(self) -> Range<usize> {
-        self.start..self.end
-    }
-
-    /// A part of this place, counted in bytes from its beginning.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn part(self, range: Range<usize>) -> Self {
-        Self { start: self.start + range.start, end: self.start + range.end, ..self }
-    }
-}
-
-/// How grave a finding is.
+/// The severity of a diagnostic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Severity {
-    /// Something can't be generated.
+    /// Part of the service can't be generated.
     Error,
-    /// Everything is generated, but hardly as it was meant.
+    /// Everything is generated, but probably not as intended.
     Warning,
 }
 
-/// Who tells the user of a finding.
+/// The tool that reports a diagnostic to the user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reporter {
-    /// rustc itself, or `#[service]`: it underlines the place in the source.
+    /// rustc or `#[service]` finds the problem by itself.
     Rustc,
-    /// The build script: it needs the whole model to find it.
+    /// Only the build script finds the problem, because that takes the whole model.
     Build,
 }
 
-/// Something that is wrong in the source, where it is, and what to write instead.
+/// An error or a warning, with its location and a suggested fix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Diagnostic {
-    /// How grave it is.
+    /// Error or warning.
     pub severity: Severity,
-    /// Who tells the user.
+    /// The tool that reports it.
     pub reporter: Reporter,
-    /// What is wrong, in one line.
+    /// A one-line description of the problem.
     pub message: String,
-    /// The place that caused it, and what to say under it.
+    /// The location of the problem, and its label.
     pub primary: (Span, String),
-    /// Another place that has to do with it.
+    /// A related location, and its label.
     pub secondary: Option<(Span, String)>,
-    /// What to do about it.
+    /// The suggested fix.
     pub help: Option<String>,
 }
 
 impl Diagnostic {
-    /// An error that only the build script can find.
+    /// Creates an error that the build script reports.
     #[doc(hidden)]
     pub fn error(message: impl Into<String>, span: Span, label: impl Into<String>) -> Self {
         Self {
@@ -83,7 +57,7 @@ impl Diagnostic {
         }
     }
 
-    /// A warning.
+    /// Creates a warning.
     #[doc(hidden)]
     pub fn warning(message: impl Into<String>, span: Span, label: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::error(message, span, label) }
@@ -93,14 +67,14 @@ impl Diagnostic {
         Self { reporter, ..self }
     }
 
-    /// Adds another place.
+    /// Adds a related location.
     #[doc(hidden)]
     #[must_use]
     pub fn with_secondary(self, span: Span, label: impl Into<String>) -> Self {
         Self { secondary: Some((span, label.into())), ..self }
     }
 
-    /// Adds what to do about it.
+    /// Adds a suggested fix.
     #[doc(hidden)]
     #[must_use]
     pub fn with_help(self, help: impl Into<String>) -> Self {
@@ -108,7 +82,7 @@ impl Diagnostic {
     }
 }
 
-/// All findings of one run, with the files that they point into.
+/// All diagnostics of one run, with their source files.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
     sources: Sources,
@@ -116,7 +90,7 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    /// Sorts the findings by place, so that the same input gives the same text.
+    /// Sorts the diagnostics by location, so that the output is deterministic.
     #[doc(hidden)]
     pub fn new(sources: Sources, mut found: Vec<Diagnostic>) -> Self {
         found.sort_by_key(|diagnostic| diagnostic.primary.0);
@@ -124,12 +98,12 @@ impl Diagnostics {
         Self { sources, found }
     }
 
-    /// The findings, in the order of the source.
+    /// Lists the diagnostics in source order.
     pub fn iter(&self) -> impl Iterator<Item = &Diagnostic> {
         self.found.iter()
     }
 
-    /// The errors that nobody but the build script tells of.
+    /// Lists the errors that only the build script reports.
     pub(crate) fn for_build(&self) -> impl Iterator<Item = &Diagnostic> {
         let ours = |diagnostic: &&Diagnostic| {
             diagnostic.reporter == Reporter::Build && diagnostic.severity == Severity::Error
@@ -137,31 +111,31 @@ impl Diagnostics {
         self.iter().filter(ours)
     }
 
-    /// Whether an error is among them.
+    /// Whether any diagnostic is an error.
     #[must_use]
     pub fn has_errors(&self) -> bool {
         self.found.iter().any(|diagnostic| diagnostic.severity == Severity::Error)
     }
 
-    /// The files that were read, and those that were looked for in vain.
+    /// Lists the files that the build script must watch.
     pub(crate) fn watched(&self) -> impl Iterator<Item = &std::path::Path> {
         self.sources.watched()
     }
 
-    /// Where a place is: `path:line:column`, both counted from one, in characters.
+    /// Formats the start of a span as `path:line:column`. Both numbers start at 1, and columns
+    /// count characters.
     #[must_use]
     pub fn locate(&self, span: Span) -> String {
         let (line, column) = self.sources.position(span);
         format!("{}:{line}:{column}", self.sources.name(span.file))
     }
 
-    /// The line and the column, counted from one, where a place begins, and where what follows it
-    /// begins.
+    /// Returns line and column, from 1, of a span's start and of its exclusive end.
     pub(crate) fn ends(&self, span: Span) -> [(usize, usize); 2] {
         [span.start, span.end].map(|start| self.sources.position(Span { start, ..span }))
     }
 
-    /// Draws one finding as rustc draws its own.
+    /// Renders one diagnostic in rustc's style.
     #[must_use]
     pub fn render(&self, diagnostic: &Diagnostic) -> String {
         let level = match diagnostic.severity {
@@ -191,7 +165,7 @@ impl Diagnostics {
     }
 }
 
-/// Every finding drawn, an empty line between two.
+/// Renders all diagnostics, separated by empty lines.
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (i, diagnostic) in self.found.iter().enumerate() {

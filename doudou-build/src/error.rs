@@ -1,74 +1,102 @@
-//! Why nothing, or not everything, was generated.
+//! The error type of the generator.
 
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::compat::CompatError;
 use crate::diagnostics::Diagnostics;
 
-/// Why a run failed.
+/// An error that prevents all or part of the generation.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
-    /// A variable that cargo sets for build scripts isn't there.
+    /// An environment variable that cargo sets for build scripts is missing.
     Variable {
-        /// Its name.
+        /// The name of the variable.
         name: &'static str,
     },
-    /// The file isn't there.
+    /// The source file doesn't exist.
     NotFound {
-        /// The path that was asked for.
+        /// The path as given.
         path: PathBuf,
-        /// Where it was looked for.
+        /// The locations that were tried.
         candidates: Box<[PathBuf; 2]>,
     },
-    /// The path could be one of two files.
+    /// The path matches both a file in the package and a file in its `src`.
     Ambiguous {
         /// The two files.
         candidates: Box<[PathBuf; 2]>,
     },
-    /// The file can't be read.
+    /// A file can't be read.
     Read {
         /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// A file can't be written.
     Write {
         /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The error of the operating system.
         source: io::Error,
     },
-    /// An attribute is meant for a type that isn't generated.
+    /// `type_attribute` names a type that isn't generated.
     NoSuchType {
         /// The name of the type.
         name: String,
         /// The types that are generated.
         generated: Vec<String>,
-        /// The one that was probably meant.
+        /// The most similar generated type.
         meant: Option<String>,
     },
-    /// The YAML is asked for without the document that it is made from.
+    /// `yaml(true)` is combined with `openapi(false)`.
     YamlWithoutDocument,
-    /// The document to compare with isn't there.
+    /// The baseline of `compatible_with` doesn't exist.
     NothingToCompareWith {
-        /// Where it should be.
+        /// The path of the baseline.
         path: PathBuf,
-        /// The document that was generated; `None` when it isn't asked for.
+        /// The generated document, which can be copied to create the baseline.
         generated: Option<PathBuf>,
     },
-    /// The document can't be compared with an older one.
+    /// The document can't be compared with the baseline.
     Compare {
-        /// The older one.
+        /// The path of the baseline.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         source: CompatError,
     },
-    /// The service breaks a rule.
+    /// The service definition has errors.
     Service(Box<Diagnostics>),
+    /// The source file doesn't exist, but a file with a similar path does.
+    Misnamed {
+        /// The path as given.
+        path: PathBuf,
+        /// The path of the existing file.
+        meant: PathBuf,
+    },
+    /// An option of the builder has an invalid value.
+    InvalidOption {
+        /// The problem and its fix.
+        message: String,
+    },
+}
+
+impl Error {
+    pub(crate) fn option(message: String) -> Self {
+        Self::InvalidOption { message }
+    }
+}
+
+/// Returns a shell command that copies a file, creating the target's directory if it is missing.
+pub(crate) fn copy_command(from: &Path, to: &Path) -> String {
+    // PowerShell has `cp` too, but escapes quotes differently.
+    let apostrophe = if cfg!(windows) { "''" } else { r"'\''" };
+    let quote = |path: &Path| format!("'{}'", path.to_string_lossy().replace('\'', apostrophe));
+    let missing = to.parent().filter(|dir| !dir.exists());
+    let mkdir = missing.map(|dir| format!("mkdir -p {}; ", quote(dir))).unwrap_or_default();
+    format!("{mkdir}cp {} {}", quote(from), quote(to))
 }
 
 impl fmt::Display for Error {
@@ -77,44 +105,39 @@ impl fmt::Display for Error {
             Self::Variable { name } => {
                 write!(
                     f,
-                    "the variable `{name}` isn't set: call this from build.rs, or name the folder with the builder"
+                    "the variable `{name}` isn't set: call this from build.rs, or set `.root(…)` and `.out_dir(…)`"
                 )
             }
             Self::NotFound { path, candidates } => {
                 let (path, [a, b]) =
                     (path.display(), candidates.each_ref().map(|path| path.display()));
-                write!(f, "`{path}` isn't there: create {a} or {b}")
+                write!(f, "`{path}` doesn't exist: create {a} or {b}")
             }
             Self::Ambiguous { candidates } => {
                 let [a, b] = candidates.each_ref().map(|path| path.display());
-                write!(f, "both {a} and {b} are there: remove one of them")
+                write!(f, "both {a} and {b} exist: remove one of them")
             }
             Self::Read { path, source } => write!(f, "{} can't be read: {source}", path.display()),
             Self::Write { path, source } => {
                 write!(f, "{} can't be written: {source}", path.display())
             }
             Self::NoSuchType { name, generated, meant } => {
-                write!(f, "no type `{name}` is generated, but {}", generated.join(", "))?;
+                write!(f, "no type `{name}` is generated; the generated types are: {}", generated.join(", "))?;
                 meant.as_ref().map_or(Ok(()), |meant| write!(f, "; did you mean `{meant}`?"))
             }
             Self::YamlWithoutDocument => f.write_str(
-                "the YAML is made from the OpenAPI document: in build.rs, take away `.openapi(false)` or `.yaml(true)`",
+                "YAML output needs the OpenAPI document: in build.rs, remove `.openapi(false)` or `.yaml(true)`",
             ),
             Self::NothingToCompareWith { path, generated } => {
-                write!(f, "{} isn't there to be compared with: ", path.display())?;
-                match generated {
-                    Some(generated) => {
-                        write!(f, "make it with `cp {} {}`", generated.display(), path.display())
-                    }
-                    None => f.write_str(
-                        "in build.rs, take away `.openapi(false)`, then copy the document that is generated",
-                    ),
-                }
+                write!(f, "the baseline {} doesn't exist", path.display())?;
+                generated.iter().try_for_each(|generated| write!(f, ": create it with `{}`", copy_command(generated, path)))
             }
             Self::Compare { path, source } => {
-                write!(f, "{} can't be compared with: {source}", path.display())
+                write!(f, "can't compare with {}: {source}", path.display())
             }
             Self::Service(diagnostics) => diagnostics.fmt(f),
+            Self::Misnamed { path, meant } => write!(f, "there is no file `{}`: did you mean `{}`?", path.display(), meant.display()),
+            Self::InvalidOption { message } => write!(f, "build.rs: {message}"),
         }
     }
 }

@@ -1,94 +1,188 @@
-//! What the build script hands over to `#[service]`: the mistakes that only it can find and that
-//! stand in the trait, so that they are underlined there.
+//! The index through which the build script informs `#[service]` and `include_service!`.
 //!
-//! They go through a file in `OUT_DIR`. The attribute runs after the build script, whenever that
-//! has run, for cargo then compiles the package anew.
+//! It is one file in `OUT_DIR` that lists the generated services and the errors in their traits.
+//! Each run of the build script starts it afresh, and cargo then recompiles the package.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use proc_macro2::{LineColumn, TokenStream, TokenTree};
 use quote::ToTokens;
+use serde_json::{Value, json};
 use syn::ItemTrait;
 
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::model::{Service, ident_text};
+use crate::source::same_file;
 
-/// What the name of such a file ends with.
-const ENDING: &str = ".findings";
+/// The name of the index in `OUT_DIR`.
+pub(crate) const FILE: &str = "doudou-build.json";
 
-/// What stands for a line break within a finding; no message has a tab.
-const BREAK: char = '\t';
+/// The variable that `compile` sets for rustc. Unlike a file, it disappears when the build script
+/// stops calling `compile`, which shows that the index is stale.
+pub(crate) const MARKER: &str = "DOUDOU_BUILD_INDEX";
 
-/// The name of the file beside the generated `name.rs`.
-pub(crate) fn file_name(name: &str) -> String {
-    format!("{name}{ENDING}")
+/// Lints that generated code may trigger. `warnings` covers only lints at the level `warn`, so
+/// those that crates commonly deny are listed too.
+const LINTS: &str = "warnings dead_code deprecated missing_copy_implementations missing_docs \
+    unreachable_pub unused_qualifications unused_results clippy::all clippy::nursery \
+    clippy::pedantic clippy::restriction rustdoc::broken_intra_doc_links \
+    rustdoc::private_intra_doc_links rustdoc::redundant_explicit_links";
+
+/// Lists the lints to allow in generated code. Allowing a forbidden lint would be an error.
+pub(crate) fn allowed_lints(forbidden: &[String]) -> Vec<String> {
+    let conflicts = |lint: &str, forbidden: &str| match lint {
+        "clippy::nursery" | "clippy::restriction" => forbidden.starts_with("clippy::"),
+        "dead_code" if forbidden == "unused" => true,
+        _ => forbidden == lint || forbidden == "warnings",
+    };
+    let allowed = LINTS.split(' ').filter(|lint| !forbidden.iter().any(|it| conflicts(lint, it)));
+    allowed.map(str::to_owned).collect()
 }
 
-/// Whether a finding stands in the trait.
-pub(crate) fn is_handed_over(diagnostic: &Diagnostic, service: Option<&Service>) -> bool {
-    let (place, _) = &diagnostic.primary;
-    service.is_some_and(|Service { extent, .. }| {
-        place.file == extent.file && extent.start <= place.start && place.end <= extent.end
-    })
+/// An error in a trait: line and column of its start and of its end, from 1, and its text.
+type TraitError = ([(usize, usize); 2], String);
+
+/// One generated service.
+#[derive(Debug, Clone)]
+pub(crate) struct Entry {
+    /// The stem of the generated files, such as `api_users`.
+    pub(crate) name: String,
+    /// A shorter name, such as `users`. It is valid only if it is unique.
+    pub(crate) alias: String,
+    pub(crate) source: PathBuf,
+    /// The generated Rust file.
+    pub(crate) output: PathBuf,
+    pub(crate) lints: Vec<String>,
+    pub(crate) trait_name: String,
+    pub(crate) errors: Vec<TraitError>,
 }
 
-/// The text of the file: the source and the trait, then a line for each finding with its first and
-/// its last place. `None` when there is nothing to say.
-pub(crate) fn text(
-    diagnostics: &Diagnostics,
-    source: &str,
-    service: Option<&Service>,
-) -> Option<String> {
-    let service = service?;
-    let mut text = format!("{source}{BREAK}{}\n", service.name);
-    for found in diagnostics.for_build().filter(|found| is_handed_over(found, Some(service))) {
-        let [first, last] = diagnostics.ends(found.primary.0);
-        let (line, column) = first;
-        text.push_str(&format!("{line}:{column} {}:{} {}", last.0, last.1, found.message));
-        if let Some((place, label)) = &found.secondary {
-            text.push_str(&format!(" ({label}: {})", diagnostics.locate(*place)));
-        }
-        if !found.primary.1.is_empty() {
-            text.push_str(&format!(": {}", found.primary.1));
-        }
-        if let Some(help) = &found.help {
-            text.push_str(&format!("{BREAK}help: {help}"));
-        }
-        text.push('\n');
+/// The contents of the index.
+#[derive(Debug, Default)]
+pub(crate) struct Index {
+    pub(crate) entries: Vec<Entry>,
+    /// The names from this and all earlier runs. Their files may still be in `OUT_DIR`.
+    pub(crate) history: BTreeSet<String>,
+    /// Whether the build script has set [`MARKER`].
+    pub(crate) marked: bool,
+}
+
+impl Index {
+    pub(crate) fn to_json(&self) -> String {
+        let entries = self.entries.iter().map(|it| {
+            let [source, output] = [&it.source, &it.output].map(|path| path.to_string_lossy());
+            json!([it.name, it.alias, source, output, it.lints, it.trait_name, it.errors])
+        });
+        json!([entries.collect::<Value>(), self.history, self.marked]).to_string()
     }
-    (text.lines().count() > 1).then_some(text)
+
+    /// Reads the index. A missing index is empty, and a stale one has only its history.
+    pub(crate) fn read(out_dir: &Path) -> Self {
+        let text = std::fs::read(out_dir.join(FILE)).unwrap_or_default();
+        let (mut rows, history, marked): (Vec<_>, _, bool) =
+            serde_json::from_slice(&text).unwrap_or_default();
+        if marked && std::env::var_os(MARKER).is_none() {
+            rows.clear();
+        }
+        let entry = |(name, alias, source, output, lints, trait_name, errors)| Entry {
+            name,
+            alias,
+            source,
+            output,
+            lints,
+            trait_name,
+            errors,
+        };
+        Self { entries: rows.into_iter().map(entry).collect(), history, marked }
+    }
 }
 
-/// The mistakes in a trait that were handed over, each with the tokens to underline.
+/// The generated file that `include_service!` includes.
+#[derive(Debug)]
+pub struct Inclusion {
+    /// Absolute, or relative to `OUT_DIR`.
+    pub file: PathBuf,
+    /// The lints to allow in it.
+    pub lints: Vec<String>,
+}
+
+/// Finds the generated file for the name that `include_service!` was given.
+///
+/// # Errors
+/// Returns a message for the user if the build script generated no such file.
+pub fn inclusion(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, String> {
+    let stem = written.strip_suffix(".rs").unwrap_or(written);
+    let call = format!("doudou_build::compile(\"{stem}.rs\");");
+    let out_dir = out_dir.ok_or_else(|| {
+        format!(
+            "this package has no build.rs to generate the service\n\
+             help: create build.rs next to Cargo.toml with `fn main() {{ {call} }}`, \
+             and add `doudou-build` to `[build-dependencies]`"
+        )
+    })?;
+    let Index { entries, history, .. } = Index::read(out_dir);
+    let include =
+        |entry: &Entry| Ok(Inclusion { file: entry.output.clone(), lints: entry.lints.clone() });
+    let file = PathBuf::from(format!("{written}.rs"));
+    if let Some(entry) = entries.iter().find(|entry| entry.output == file) {
+        return include(entry);
+    }
+    // The build script has written or moved this file itself.
+    if !history.contains(written) && out_dir.join(&file).is_file() {
+        return Ok(Inclusion { file, lints: allowed_lints(&[]) });
+    }
+    let name = stem.trim_start_matches("src/").trim_end_matches("/mod").replace('/', "_");
+    let aliased: Vec<&Entry> = entries.iter().filter(|entry| entry.alias == name).collect();
+    let list = |entries: &[&Entry]| {
+        entries.iter().map(|entry| format!("{:?}", entry.name)).collect::<Vec<_>>().join(" or ")
+    };
+    let missing = format!("build.rs doesn't generate {written:?}\nhelp: add `{call}` to build.rs");
+    match (entries.iter().find(|entry| entry.name == name), &aliased[..]) {
+        (Some(entry), _) | (None, &[entry]) => include(entry),
+        (None, []) if entries.is_empty() => Err(missing),
+        (None, []) => Err(format!("{missing}, or write {}", list(&Vec::from_iter(&entries)))),
+        (None, _) => Err(format!("{written:?} is ambiguous\nhelp: write {}", list(&aliased))),
+    }
+}
+
+/// Whether a diagnostic points into the trait, where `#[service]` can underline it.
+pub(crate) fn is_in_trait(diagnostic: &Diagnostic, Service { extent, .. }: &Service) -> bool {
+    let (span, _) = &diagnostic.primary;
+    span.file == extent.file && extent.start <= span.start && span.end <= extent.end
+}
+
+/// Flattens a diagnostic, because a macro can report only one span and one text.
+pub(crate) fn trait_error(diagnostics: &Diagnostics, error: &Diagnostic) -> TraitError {
+    let mut text = error.message.clone();
+    if let Some((span, label)) = &error.secondary {
+        text.push_str(&format!(" ({label}: {})", diagnostics.locate(*span)));
+    }
+    if !error.primary.1.is_empty() {
+        text.push_str(&format!(": {}", error.primary.1));
+    }
+    if let Some(help) = &error.help {
+        text.push_str(&format!("\nhelp: {help}"));
+    }
+    (diagnostics.ends(error.primary.0), text)
+}
+
+/// Returns the errors that the build script found in a trait, each with the tokens to underline.
 #[must_use]
 pub fn take(out_dir: &Path, item: &ItemTrait) -> Vec<(TokenStream, String)> {
-    let Ok(entries) = std::fs::read_dir(out_dir) else { return Vec::new() };
-    let files = entries.flatten().map(|entry| entry.path());
-    let mut files: Vec<_> = files.filter(|path| path.to_string_lossy().ends_with(ENDING)).collect();
-    files.sort();
-    let mut texts = files.iter().filter_map(|path| std::fs::read_to_string(path).ok());
-    let Some(text) = texts.find(|text| is_about(text, item)) else { return Vec::new() };
+    let is_about_item = |entry: &Entry| {
+        !entry.errors.is_empty()
+            && entry.trait_name == ident_text(&item.ident)
+            && item.ident.span().local_file().is_none_or(|file| same_file(&file, &entry.source))
+    };
+    let Some(entry) = Index::read(out_dir).entries.into_iter().find(is_about_item) else {
+        return Vec::new();
+    };
     let mut tokens = Vec::new();
     flatten(item.to_token_stream(), &mut tokens);
-    let findings = text.lines().skip(1).filter_map(|line| {
-        let mut parts = line.splitn(3, ' ');
-        let (first, last) = (parts.next()?, parts.next()?);
-        Some((between(&tokens, first, last), parts.next()?.replace(BREAK, "\n")))
-    });
-    // A place that isn't found (the file was changed since) leaves the trait's name.
-    findings
-        .map(|(place, text)| (place.unwrap_or_else(|| item.ident.to_token_stream()), text))
-        .collect()
-}
-
-/// Whether a text is about this trait, and not about one of the same name in another file, or in
-/// one that was renamed since.
-fn is_about(text: &str, item: &ItemTrait) -> bool {
-    let header = text.lines().next().and_then(|line| line.split_once(BREAK));
-    header.is_some_and(|(source, name)| {
-        let file = item.ident.span().local_file();
-        name == ident_text(&item.ident) && file.is_none_or(|file| file.ends_with(source))
-    })
+    // If the file has changed since the build script ran, the trait's name is underlined.
+    let underline = |ends| between(&tokens, ends).unwrap_or_else(|| item.ident.to_token_stream());
+    entry.errors.into_iter().map(|(ends, text)| (underline(ends), text)).collect()
 }
 
 fn flatten(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
@@ -100,15 +194,10 @@ fn flatten(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
     }
 }
 
-/// The first and the last of the tokens that begin and end at these places.
-fn between(tokens: &[TokenTree], first: &str, last: &str) -> Option<TokenStream> {
-    let is_at = |place: LineColumn, text: &str| {
-        text.split_once(':').is_some_and(|(line, column)| {
-            line.parse() == Ok(place.line) && column.parse() == Ok(place.column + 1)
-        })
-    };
-    let begin = tokens.iter().position(|token| is_at(token.span().start(), first))?;
-    let end = tokens[begin..].iter().position(|token| is_at(token.span().end(), last));
-    let end = begin + end.unwrap_or(0);
-    Some([&tokens[begin], &tokens[end]].into_iter().cloned().collect())
+/// Returns the token that starts at `start` and the token that ends at `end`.
+fn between(tokens: &[TokenTree], [start, end]: [(usize, usize); 2]) -> Option<TokenStream> {
+    let position = |at: LineColumn| (at.line, at.column + 1);
+    let first = tokens.iter().position(|token| position(token.span().start()) == start)?;
+    let length = tokens[first..].iter().position(|token| position(token.span().end()) == end);
+    Some([&tokens[first], &tokens[first + length.unwrap_or(0)]].into_iter().cloned().collect())
 }

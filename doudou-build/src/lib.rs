@@ -1,5 +1,5 @@
 #![doc = include_str!("../README.md")]
-#![allow(clippy::needless_doctest_main)] // A build script is a `main`.
+#![allow(clippy::needless_doctest_main)] // The examples are whole build scripts.
 
 mod builder;
 mod cargo;
@@ -8,9 +8,11 @@ mod compat;
 mod diagnostics;
 mod emit;
 mod error;
+mod generate;
 mod handover;
 pub mod model;
 mod parse;
+mod project;
 mod source;
 mod write;
 
@@ -19,19 +21,20 @@ pub mod language {}
 
 use std::path::Path;
 
-pub use builder::{Builder, Output};
+pub use builder::Builder;
 pub use compat::{Change, ChangeKind, CompatError, Impact, Side, compat, compat_all};
-pub use diagnostics::{Diagnostic, Diagnostics, Reporter, Severity, Span};
+pub use diagnostics::{Diagnostic, Diagnostics, Reporter, Severity};
 pub use emit::OpenApiVersion;
 pub use error::Error;
+pub use generate::Output;
 pub use model::{Case, ExternType};
 pub use parse::{ATTRIBUTES, AttributeSpec, RouteStyle, Target};
+pub use source::Span;
 
-/// What the attribute `#[service]` and the language of `domain/` are made of. No part of the
-/// interface.
+/// Internals shared with the macros, `doudou-ddl` and the `doudou` command. Not a stable API.
 #[doc(hidden)]
 pub mod syntax {
-    pub use crate::handover::take;
+    pub use crate::handover::{Inclusion, inclusion, take};
     pub use crate::model::names::{closest, ident_text};
     pub use crate::parse::attributes::docs;
     pub use crate::parse::cfg::hold;
@@ -42,14 +45,14 @@ pub mod syntax {
     pub use crate::write::write_if_changed;
 }
 
-/// Generates everything from a file, with the defaults of [`configure`].
+/// Generates the service in a file with the default options of [`configure`].
 ///
-/// Whatever goes wrong ends the build of the package with a message; this never panics.
+/// Any error fails the build of the package with a message. This function doesn't panic.
 pub fn compile(path: impl AsRef<Path>) {
     configure().compile(path);
 }
 
-/// As [`compile`], but prints nothing and returns what happened.
+/// Like [`compile`], but returns the result instead of printing instructions for cargo.
 ///
 /// # Errors
 /// See [`Builder::try_compile`].
@@ -57,7 +60,7 @@ pub fn try_compile(path: impl AsRef<Path>) -> Result<Output, Error> {
     configure().try_compile(path)
 }
 
-/// Choices beyond the defaults.
+/// Returns a builder with the default options.
 ///
 /// ```no_run
 /// use doudou_build::{Case, ExternType};

@@ -1,17 +1,47 @@
-//! The files of a service: found as rustc finds them, kept with their text.
+//! Source files with their text, and locations in them.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::diagnostics::Span;
+/// A range of bytes in a source file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Span {
+    /// The index of the file, in reading order.
+    pub(crate) file: usize,
+    /// The offset of the first byte.
+    pub(crate) start: usize,
+    /// The offset after the last byte.
+    pub(crate) end: usize,
+}
 
-/// Every file that was read, in that order, and every file that was looked for.
+impl Span {
+    pub(crate) fn new(file: usize, bytes: Range<usize>) -> Self {
+        Self { file, start: bytes.start, end: bytes.end }
+    }
+
+    /// Returns the byte range in the file.
+    #[must_use]
+    pub fn range(self) -> Range<usize> {
+        self.start..self.end
+    }
+
+    /// Returns a part of this span. `range` is relative to its start.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn part(self, range: Range<usize>) -> Self {
+        Self { start: self.start + range.start, end: self.start + range.end, ..self }
+    }
+}
+
+/// The files that were read, in order, and the files that cargo must watch.
 #[derive(Debug, Clone, Default)]
 pub struct Sources {
-    /// Names in messages are relative to this folder, as rustc's are.
+    /// The directory that file names in messages are relative to, as in rustc's messages.
     root: PathBuf,
     files: Vec<File>,
-    /// What is watched without having been read here.
-    others: Vec<PathBuf>,
+    /// The files that the result depends on. Some may not exist.
+    watched: BTreeSet<PathBuf>,
 }
 
 #[derive(Debug, Clone)]
@@ -19,38 +49,39 @@ struct File {
     path: PathBuf,
     name: String,
     text: String,
-    /// Where each line begins.
+    /// The byte offset of each line.
     lines: Vec<usize>,
 }
 
-/// Why a file can't be taken in.
+/// The reason why a file can't be read.
 #[derive(Debug)]
 pub enum Unreadable {
-    /// The system doesn't give it to us.
+    /// The operating system reported an error.
     Io(std::io::Error),
-    /// It isn't UTF-8 from the byte at this place on.
+    /// The file isn't UTF-8. The span is the first invalid byte.
     Encoding(Span),
 }
 
 impl Sources {
-    /// No files yet. Names in messages are relative to the workspace that the package is in: the
-    /// nearest folder with a `Cargo.lock`.
+    /// Creates an empty set. File names in messages are relative to the package's workspace, which
+    /// is the nearest directory with a `Cargo.lock`.
     pub fn new(package: &Path) -> Self {
         let root = package.ancestors().find(|dir| dir.join("Cargo.lock").is_file());
         Self { root: root.unwrap_or(package).to_owned(), ..Self::default() }
     }
 
-    /// The name of a file in messages.
+    /// Returns the name of a path for messages.
     pub fn relative(&self, path: &Path) -> String {
         path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy().replace('\\', "/")
     }
 
-    /// Reads a file; the number that it gets stays its own.
+    /// Reads a file and returns its index.
     pub fn read(&mut self, path: &Path) -> Result<usize, Unreadable> {
         let bytes = std::fs::read(path).map_err(Unreadable::Io)?;
+        self.watch(path);
         let file = self.files.len();
         let (text, bad) = match String::from_utf8(bytes) {
-            // The parser takes a byte order mark away: places are counted without it.
+            // The parser skips a byte order mark, so offsets must not count it.
             Ok(text) => (text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text), None),
             Err(error) => {
                 let good = error.utf8_error().valid_up_to();
@@ -65,47 +96,61 @@ impl Sources {
         bad.map_or(Ok(file), |span| Err(Unreadable::Encoding(span)))
     }
 
-    /// The file of a module: the first candidate that is there. When none is, all of them are
-    /// remembered, so that the build script runs again once one appears.
+    /// Returns the first candidate that exists. If none does, watches all of them, so that the
+    /// build script runs again when one appears.
     pub fn find(&mut self, candidates: [PathBuf; 2]) -> Option<PathBuf> {
         let found = candidates.iter().find(|path| path.is_file()).cloned();
         if found.is_none() {
-            self.others.extend(candidates);
+            self.watched.extend(candidates);
         }
         found
     }
 
-    /// Remembers a file that the result depends on beside the sources.
+    /// Records a file that the result depends on.
     pub fn watch(&mut self, path: &Path) {
-        self.others.push(path.to_owned());
+        self.watched.insert(path.to_owned());
     }
 
-    /// Whether a number is that of the file at this path.
+    pub(crate) fn unwatch(&mut self, path: &Path) {
+        self.watched.retain(|watched| !same_file(watched, path));
+    }
+
+    pub(crate) fn unwatch_missing(&mut self) {
+        self.watched.retain(|watched| watched.exists());
+    }
+
+    /// Lists the files that were read.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.files.iter().map(|file| &*file.path)
+    }
+
+    /// Whether the file with this index has this path.
     pub fn is_at(&self, file: usize, path: &Path) -> bool {
         self.path(file) == Some(path)
     }
 
-    /// The place where a file begins.
+    /// Returns an empty span at the start of a file.
     pub fn begin(&self, file: usize) -> Span {
         Span { file, start: 0, end: 0 }
     }
 
-    /// The path of a file.
+    /// Returns the path of a file.
     pub fn path(&self, file: usize) -> Option<&Path> {
         self.files.get(file).map(|file| &*file.path)
     }
 
-    /// The text of a file, empty when there is none of this number.
+    /// Returns the text of a file, or an empty string for an unknown index.
     pub fn text(&self, file: usize) -> &str {
         self.files.get(file).map_or("", |file| &file.text)
     }
 
-    /// The name of a file in messages.
+    /// Returns the name of a file for messages.
     pub fn name(&self, file: usize) -> &str {
         self.files.get(file).map_or("", |file| &file.name)
     }
 
-    /// Line and column of a place, counted from one, the column in characters.
+    /// Returns the line and the column at which a span starts, both from 1. Columns count
+    /// characters.
     pub fn position(&self, span: Span) -> (usize, usize) {
         let Some(File { text, lines, .. }) = self.files.get(span.file) else { return (1, 1) };
         let line = lines.partition_point(|begin| *begin <= span.start).max(1);
@@ -114,9 +159,13 @@ impl Sources {
         (line, before.chars().count() + 1)
     }
 
-    /// What the build script has to watch: the files read, the ones that weren't there, and what
-    /// else the result depends on.
+    /// Lists the files that the build script must watch.
     pub fn watched(&self) -> impl Iterator<Item = &Path> {
-        self.files.iter().map(|file| &*file.path).chain(self.others.iter().map(|path| &**path))
+        self.watched.iter().map(|path| &**path)
     }
+}
+
+/// Whether two paths are equal or lead to the same existing file.
+pub(crate) fn same_file(a: &Path, b: &Path) -> bool {
+    a == b || b.canonicalize().is_ok_and(|b| a.canonicalize().is_ok_and(|a| a == b))
 }

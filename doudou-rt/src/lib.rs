@@ -67,8 +67,9 @@ pub mod tower {
 
 /// Includes the code that the build script wrote for a service, as a module.
 ///
-/// The first argument is the module, with its attributes and visibility; the second is the name
-/// of the schema file without `.rs`.
+/// The first argument is the module, with its attributes and visibility. The second is the name
+/// of the source file without `.rs`. For `src/api/users.rs`, write `"api/users"`, or `"users"` if
+/// no other service has that file name. Lints are allowed in the module.
 ///
 /// ```text
 /// pub mod svc;
@@ -77,10 +78,9 @@ pub mod tower {
 #[macro_export]
 macro_rules! include_service {
     ($(#[$attribute:meta])* $visibility:vis mod $name:ident, $file:literal) => {
-        $(#[$attribute])*
-        #[allow(clippy::all, clippy::pedantic)]
-        $visibility mod $name {
-            ::core::include!(::core::concat!(::core::env!("OUT_DIR"), "/", $file, ".rs"));
-        }
+        $crate::__include_generated! { $file $(#[$attribute])* $visibility mod $name }
     };
 }
+
+#[doc(hidden)]
+pub use doudou_macros::include_generated as __include_generated;

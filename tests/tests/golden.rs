@@ -72,6 +72,8 @@ fn run(name: &str) -> ([Option<String>; 2], String) {
         };
         writeln!(findings, "{}\n(told by {by})\n", diagnostics.render(diagnostic)).unwrap();
     }
+    let findings = findings.replace(&*out.0.to_string_lossy(), "OUT_DIR");
+    let findings = findings.replace(&format!("'{}", cases().display()), "'cases");
     let document =
         |ending| std::fs::read_to_string(out.0.join(format!("{name}_svc.openapi.{ending}"))).ok();
     (["json", "yaml"].map(document), findings)
@@ -214,17 +216,15 @@ fn what_cannot_be_parsed_leaves_the_last_good_output() {
     run().unwrap();
     assert_eq!(generated(), good);
 
-    let findings = out.0.join("svc.findings");
     write(
         "#[doudou_rt::service] pub trait A { async fn get_x(&self) -> Result<Nowhere>; \
          async fn get_y(&self) -> Result<B>; } pub struct B { pub b: Nowhere }",
     );
     run().unwrap_err();
-    assert!(generated().contains("compile_error!") && findings.exists());
+    assert!(generated().contains("compile_error!"));
     write(broken);
     run().unwrap();
     assert!(!generated().contains("compile_error!"), "an old mistake isn't told beside a new one");
-    assert!(!findings.exists());
 }
 
 #[test]
@@ -238,12 +238,10 @@ fn a_wrong_method_is_left_out_and_the_rest_is_generated() {
     assert!(error.to_string().contains("unknown type `Nowhere`"), "{error}");
     let generated = std::fs::read_to_string(out.0.join("svc.rs")).unwrap();
     assert!(generated.contains("service.get_y()") && !generated.contains("service.get_x("));
-    // What stands in the trait is `#[service]`'s to underline.
-    let findings = std::fs::read_to_string(out.0.join("svc.findings")).unwrap();
-    assert!(findings.starts_with("svc.rs\tA\n1:"), "{findings}");
-    assert!(findings.contains("unknown type `Nowhere`"), "{findings}");
-    assert!(!generated.contains("svc.error-1.txt"));
-    assert!(generated.contains("compile_error!(\"`A` can't be served yet: 1 to mend in svc.rs\")"));
+    // Outside a build script, the generated code reports the errors of the trait too.
+    let message = std::fs::read_to_string(out.0.join("svc.error-1.txt")).unwrap();
+    assert!(message.contains("unknown type `Nowhere`"), "{message}");
+    assert!(generated.contains("compile_error!(include_str!(\"svc.error-1.txt\"))"));
 }
 
 #[test]
@@ -251,7 +249,7 @@ fn files_that_are_not_there_are_named() {
     let home = Scratch::new("not-there");
     let builder = doudou_build::configure().root(&home.0).out_dir(&home.0);
     let error = builder.try_compile("svc.rs").unwrap_err().to_string();
-    assert!(error.contains("isn't there: create ") && error.contains("src/svc.rs"), "{error}");
+    assert!(error.contains("doesn't exist: create ") && error.contains("src/svc.rs"), "{error}");
 
     std::fs::create_dir(home.0.join("src")).unwrap();
     for path in ["svc.rs", "src/svc.rs"] {
@@ -297,7 +295,7 @@ fn yaml_without_the_document_is_refused() {
     let builder = options::builder(&cases(), "minimal").out_dir(&out.0);
     let error = builder.clone().yaml(true).openapi(false).try_compile("minimal/svc.rs");
     let error = error.unwrap_err().to_string();
-    assert!(error.contains("take away `.openapi(false)` or `.yaml(true)`"), "{error}");
+    assert!(error.contains("remove `.openapi(false)` or `.yaml(true)`"), "{error}");
 
     builder.clone().yaml(true).try_compile("minimal/svc.rs").unwrap();
     let generated = || std::fs::read_to_string(out.0.join("minimal_svc.rs")).unwrap();
@@ -320,7 +318,7 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
 
     write("async fn get_x(&self) -> Result<u8>;");
     let error = run().unwrap_err();
-    let way_out = format!("make it with `cp {} {}`", generated.display(), kept.display());
+    let way_out = format!("create it with `cp '{}' '{}'`", generated.display(), kept.display());
     assert!(error.to_string().contains(&way_out), "{error}");
     std::fs::copy(&generated, &kept).unwrap();
     let output = run().unwrap();
@@ -342,7 +340,7 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
     std::fs::write(&kept, "{").unwrap();
     let error = run().unwrap_err().to_string();
     assert!(
-        error.contains("api.json can't be compared with: the old document isn't JSON"),
+        error.contains("api.json: the old document isn't JSON"),
         "{error}"
     );
 }

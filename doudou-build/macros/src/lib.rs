@@ -1,22 +1,23 @@
-//! The attributes of `svc.rs`. They generate nothing that the build script generates: `#[service]`
-//! makes the futures of the methods `Send` and underlines mistakes, the derives are inert.
+//! The macros of `svc.rs`. The build script generates the service's code. `#[service]` only makes
+//! the methods' futures `Send` and reports errors, and the derives only declare attributes.
 //!
 //! Use them through `doudou_rt`, which re-exports them.
 
 use std::path::Path;
 
-use doudou_build::syntax::{Finding, check, strip_attributes, take};
+use doudou_build::syntax::{Finding, Inclusion, check, inclusion, strip_attributes, take};
 use proc_macro::TokenStream;
 use quote::{ToTokens, quote};
-use syn::{Item, TraitItem, TraitItemFn, parse_quote};
+use syn::parse::{ParseStream, Parser};
+use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 
 /// Declares a service.
 ///
-/// Each `async fn` of the trait becomes a function that returns `impl Future + Send`, and the
-/// trait gets the supertraits `Send + Sync + 'static`: what a server needs to run requests side by
-/// side. Nothing is boxed. Implementations write plain `async fn`.
+/// Each `async fn` of the trait becomes a function that returns `impl Future + Send`, and the trait
+/// gets the supertraits `Send + Sync + 'static`, so that a server can run requests concurrently.
+/// Nothing is boxed. Implementations write plain `async fn`.
 ///
-/// A mistake in the trait is reported where it stands.
+/// Errors in the trait are reported at their source location.
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {
@@ -26,15 +27,16 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
             let error = error.to_compile_error();
             return quote!(#error #other).into();
         }
-        // Rustc has reported this before. To say it again ends the build here, before what
-        // depends on the trait adds its own complaints.
+        // rustc has already reported this. Repeating it stops the build before code that uses the
+        // trait causes follow-up errors.
         Err(error) => return error.to_compile_error().into(),
     };
     let mut errors: Vec<_> = check(&item).into_iter().map(error).collect();
     if let Some(out_dir) = std::env::var_os("OUT_DIR") {
-        let told = take(Path::new(&out_dir), &item);
+        let found = take(Path::new(&out_dir), &item);
         errors.extend(
-            told.iter()
+            found
+                .iter()
                 .map(|(tokens, text)| syn::Error::new_spanned(tokens, text).to_compile_error()),
         );
     }
@@ -55,6 +57,36 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
         }
     }
     quote!(#(#errors)* #item).into()
+}
+
+/// Implements `include_service!`. The input is the name as a string, then the module's header.
+#[doc(hidden)]
+#[proc_macro]
+pub fn include_generated(input: TokenStream) -> TokenStream {
+    let parser = |input: ParseStream<'_>| Ok((input.parse()?, input.parse()?));
+    let (name, header): (LitStr, proc_macro2::TokenStream) = match parser.parse(input) {
+        Ok(parsed) => parsed,
+        Err(error) => return error.to_compile_error().into(),
+    };
+    let out_dir = std::env::var_os("OUT_DIR");
+    let Inclusion { file, lints } =
+        match inclusion(out_dir.as_deref().map(Path::new), &name.value()) {
+            Ok(inclusion) => inclusion,
+            Err(message) => {
+                let error = syn::Error::new(name.span(), message).to_compile_error();
+                return quote!(#header { #error }).into();
+            }
+        };
+    let lints = lints.iter().filter_map(|lint| syn::parse_str::<syn::Path>(lint).ok());
+    let base = file.is_relative().then(|| quote!(::core::env!("OUT_DIR"), "/",));
+    let file = file.to_string_lossy();
+    quote! {
+        #header {
+            #(#![allow(#lints)])*
+            ::core::include!(::core::concat!(#base #file));
+        }
+    }
+    .into()
 }
 
 /// `async fn f(&self) -> T` → `fn f(&self) -> impl Future<Output = T> + Send`
@@ -84,18 +116,18 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
     syn::Error::new_spanned(tokens, message).to_compile_error()
 }
 
-/// Makes `#[status]` legal on the variants of an error enum; generates nothing.
+/// Allows `#[status]` on the variants of an error enum. Generates no code.
 ///
-/// The build script gives the enum its `ProblemType`.
+/// The build script implements `ProblemType` for the enum.
 #[proc_macro_derive(Problem, attributes(status))]
 pub fn problem(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }
 
-/// Makes `#[schema]`, `#[example]`, `#[header]` and `#[body]` legal on a type that goes over the
-/// wire, and on its fields; generates nothing.
+/// Allows `#[schema]`, `#[example]`, `#[header]` and `#[body]` on a request or response type and on
+/// its fields. Generates no code.
 ///
-/// The build script reads them.
+/// The build script reads these attributes.
 #[proc_macro_derive(Schema, attributes(schema, example, header, body))]
 pub fn schema(_: TokenStream) -> TokenStream {
     TokenStream::new()

@@ -4,8 +4,8 @@
 use super::code::{Code, lines};
 use crate::model::{ErrorDef, ErrorVariant, Service};
 
-pub(super) fn emit(service: &Service, code: &mut Code) {
-    for error in &service.errors {
+pub(super) fn emit(service: &Service, errors: &[&ErrorDef], code: &mut Code) {
+    for error in errors {
         push_error(service, error, code);
     }
 }

@@ -1,57 +1,190 @@
-//! `#[cfg(…)]`, as far as a build script knows the answer.
+//! Evaluates `#[cfg(…)]` from the variables that cargo gives a build script.
 
-use syn::meta::ParseNestedMeta;
-use syn::{Attribute, LitStr, Token};
+use std::collections::BTreeMap;
 
-/// Whether the attributes of an item keep it.
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::{Attribute, Item, LitStr, Meta, TraitItem};
+
+use crate::diagnostics::Diagnostic;
+use crate::source::Span;
+
+/// Options, besides `target_*`, that are known to be off when cargo doesn't report them. Code is
+/// generated for the crate itself, never for its tests or docs alone.
+const WELL_KNOWN: &str = "clippy debug_assertions doc docsrs doctest miri panic proc_macro \
+                          rust_analyzer rustfmt test unix windows";
+
+/// Whether no `cfg` among an item's attributes disables it.
 pub fn hold(attributes: &[Attribute]) -> bool {
-    attributes.iter().all(holds)
+    attributes.iter().all(|attribute| match &attribute.meta {
+        Meta::List(list) if list.path.is_ident("cfg") => {
+            Cfg::default().evaluate_first(&list.tokens, &mut Vec::new())
+        }
+        _ => true,
+    })
 }
 
-/// Whether an attribute keeps its item: anything but a `cfg` that is false.
-fn holds(attribute: &Attribute) -> bool {
-    if !attribute.path().is_ident("cfg") {
-        return true;
-    }
-    let mut holds = true;
-    // A `cfg` that can't be read is rustc's to report.
-    let _ = attribute.parse_nested_meta(|meta| {
-        holds = evaluate(&meta)?;
-        Ok(())
-    });
-    holds
+/// Configuration options that cargo doesn't report to the build script.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Cfg {
+    /// Values by option, in the spelling of [`canonical`].
+    pub(crate) options: BTreeMap<String, bool>,
+    /// Whether the source belongs to another package, whose features are unknown.
+    pub(crate) foreign: bool,
 }
 
-fn evaluate(meta: &ParseNestedMeta<'_>) -> syn::Result<bool> {
-    let mut inner = Vec::new();
-    if meta.input.peek(syn::token::Paren) {
-        meta.parse_nested_meta(|meta| {
-            inner.push(evaluate(&meta)?);
-            Ok(())
-        })?;
+impl Cfg {
+    /// Replaces the predicate of each `cfg` on an item and its members with `true` or `false`, for
+    /// [`hold`] to read. Returns a warning for each option whose value had to be guessed.
+    pub(crate) fn apply(&self, item: &mut Item, file: usize) -> Vec<Diagnostic> {
+        let mut warnings = Vec::new();
+        let mut apply = |attributes: &mut Vec<Attribute>| {
+            for attribute in attributes.iter_mut().filter(|it| it.path().is_ident("cfg")) {
+                let span = Span::new(file, attribute.span().byte_range());
+                let Meta::List(list) = &mut attribute.meta else { continue };
+                let mut unknown = Vec::new();
+                list.tokens = self.evaluate_first(&list.tokens, &mut unknown).to_token_stream();
+                warnings.extend(unknown.iter().map(|option| warning(option, span)));
+            }
+        };
+        attributes_of(item).into_iter().for_each(&mut apply);
+        match item {
+            Item::Struct(item) => item.fields.iter_mut().for_each(|field| apply(&mut field.attrs)),
+            Item::Enum(item) => {
+                for variant in &mut item.variants {
+                    apply(&mut variant.attrs);
+                    variant.fields.iter_mut().for_each(|field| apply(&mut field.attrs));
+                }
+            }
+            Item::Trait(item) => {
+                for member in &mut item.items {
+                    if let TraitItem::Fn(function) = member {
+                        apply(&mut function.attrs);
+                    }
+                }
+            }
+            // These rarely affect the API.
+            Item::Fn(_) | Item::Impl(_) | Item::Macro(_) => warnings.clear(),
+            _ => {}
+        }
+        warnings
     }
-    let value = match meta.input.peek(Token![=]) {
-        true => Some(meta.value()?.parse::<LitStr>()?.value()),
-        false => None,
-    };
-    Ok(match (meta.path.get_ident().map(ToString::to_string).as_deref(), value) {
-        (Some("not"), _) => !inner.iter().all(|holds| *holds),
-        (Some("all"), _) => inner.iter().all(|holds| *holds),
-        (Some("any"), _) => inner.iter().any(|holds| *holds),
-        // The service is generated for the crate itself, never for its tests alone.
-        (Some("test" | "doctest"), _) => false,
-        (Some("feature"), Some(name)) => {
-            let variable = format!("CARGO_FEATURE_{}", name.to_uppercase().replace('-', "_"));
-            std::env::var_os(variable).is_some()
+
+    /// Returns the value of `#[path = "…"]` or of an active `#[cfg_attr(…, path = "…")]`.
+    pub(crate) fn path_attribute(&self, attributes: &[Attribute]) -> Option<String> {
+        let mut active = attributes.iter().flat_map(|attribute| match &attribute.meta {
+            Meta::NameValue(pair) => split(&pair.to_token_stream()),
+            Meta::List(list)
+                if list.path.is_ident("cfg_attr")
+                    && self.evaluate_first(&list.tokens, &mut Vec::new()) =>
+            {
+                split(&list.tokens).into_iter().skip(1).collect()
+            }
+            _ => Vec::new(),
+        });
+        active.find_map(|tokens| option(&tokens).filter(|(name, _)| name == "path")?.1)
+    }
+
+    /// Evaluates the first predicate of a list. Unknown options count as off and are added to
+    /// `unknown`.
+    fn evaluate_first(&self, list: &TokenStream, unknown: &mut Vec<String>) -> bool {
+        split(list).first().is_none_or(|predicate| self.evaluate(predicate, unknown))
+    }
+
+    fn evaluate(&self, predicate: &[TokenTree], unknown: &mut Vec<String>) -> bool {
+        if let [TokenTree::Ident(operator), TokenTree::Group(list)] = predicate
+            && list.delimiter() == Delimiter::Parenthesis
+        {
+            let mut values =
+                split(&list.stream()).into_iter().map(|it| self.evaluate(&it, unknown));
+            return match &*operator.to_string() {
+                "not" => !values.all(|value| value),
+                "any" => values.any(|value| value),
+                _ => values.all(|value| value),
+            };
         }
-        (Some(name), Some(value)) => {
-            let variable = format!("CARGO_CFG_{}", name.to_uppercase());
-            std::env::var(variable).is_ok_and(|values| values.split(',').any(|one| one == value))
+        // rustc reports a malformed predicate.
+        let Some((name, value)) = option(predicate) else { return true };
+        let text = spell(&name, value.as_deref());
+        let known = self.options.get(&text).copied();
+        known.or_else(|| self.reported(&name, value.as_deref())).unwrap_or_else(|| {
+            unknown.push(text);
+            false
+        })
+    }
+
+    /// Returns the value of an option according to cargo, or `None` if cargo can't know it.
+    fn reported(&self, name: &str, value: Option<&str>) -> Option<bool> {
+        let variable = |kind: &str, name: &str| {
+            std::env::var(format!("CARGO_{kind}_{}", name.to_uppercase().replace('-', "_"))).ok()
+        };
+        match (name, value) {
+            ("true", None) => Some(true),
+            ("false" | "test" | "doctest", None) => Some(false),
+            ("feature", Some(_)) if self.foreign => None,
+            ("feature", Some(feature)) => Some(variable("FEATURE", feature).is_some()),
+            _ => match variable("CFG", name) {
+                Some(set) => Some(value.is_none_or(|value| set.split(',').any(|it| it == value))),
+                None => (name.starts_with("target_") || WELL_KNOWN.split(' ').any(|it| it == name))
+                    .then_some(false),
+            },
         }
-        (Some(name), None) => {
-            std::env::var_os(format!("CARGO_CFG_{}", name.to_uppercase())).is_some()
+    }
+}
+
+/// Normalises `name` or `name = "value"`. Returns `None` for any other text.
+pub(crate) fn canonical(text: &str) -> Option<String> {
+    let tokens: Vec<TokenTree> = text.parse::<TokenStream>().ok()?.into_iter().collect();
+    option(&tokens).map(|(name, value)| spell(&name, value.as_deref()))
+}
+
+fn spell(name: &str, value: Option<&str>) -> String {
+    value.map_or_else(|| name.to_owned(), |value| format!("{name} = {value:?}"))
+}
+
+/// Parses `name` or `name = "value"`.
+fn option(tokens: &[TokenTree]) -> Option<(String, Option<String>)> {
+    match tokens {
+        [TokenTree::Ident(name)] => Some((name.to_string(), None)),
+        [TokenTree::Ident(name), TokenTree::Punct(sign), value] if sign.as_char() == '=' => {
+            let value: LitStr = syn::parse2(value.to_token_stream()).ok()?;
+            Some((name.to_string(), Some(value.value())))
         }
-        (None, _) => true,
+        _ => None,
+    }
+}
+
+/// Splits a list at its commas.
+fn split(list: &TokenStream) -> Vec<Vec<TokenTree>> {
+    let tokens: Vec<TokenTree> = list.clone().into_iter().collect();
+    let parts = tokens.split(|token| matches!(token, TokenTree::Punct(it) if it.as_char() == ','));
+    parts.filter(|part| !part.is_empty()).map(<[_]>::to_vec).collect()
+}
+
+fn warning(option: &str, span: Span) -> Diagnostic {
+    let message =
+        format!("the generator can't know whether `cfg({option})` is set, and assumes it isn't");
+    let help = format!("in build.rs, add `.cfg({option:?}, true)` or `.cfg({option:?}, false)`");
+    Diagnostic::warning(message, span, "").with_help(help)
+}
+
+/// Returns the attributes of an item, if it is of a kind that the generator reads.
+pub(crate) fn attributes_of(item: &mut Item) -> Option<&mut Vec<Attribute>> {
+    Some(match item {
+        Item::Const(item) => &mut item.attrs,
+        Item::Enum(item) => &mut item.attrs,
+        Item::ExternCrate(item) => &mut item.attrs,
+        Item::Fn(item) => &mut item.attrs,
+        Item::Impl(item) => &mut item.attrs,
+        Item::Macro(item) => &mut item.attrs,
+        Item::Mod(item) => &mut item.attrs,
+        Item::Struct(item) => &mut item.attrs,
+        Item::Trait(item) => &mut item.attrs,
+        Item::Type(item) => &mut item.attrs,
+        Item::Union(item) => &mut item.attrs,
+        Item::Use(item) => &mut item.attrs,
+        _ => return None,
     })
 }
 
@@ -67,9 +200,11 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_surely_left_out_is_left_out() {
+    fn predicates_are_evaluated() {
         assert!(kept("#[derive(Debug)]"));
         assert!(!kept("#[cfg(test)]"));
+        assert!(!kept("#[cfg(any())]") && kept("#[cfg(all())]"));
+        assert!(!kept("#[cfg(false)]") && kept("#[cfg(true)]"));
         assert!(kept("#[cfg(not(test))]"));
         assert!(!kept("#[cfg(feature = \"surely-not-there\")]"));
         assert!(kept("#[cfg(not(feature = \"surely-not-there\"))]"));

@@ -260,6 +260,9 @@ impl Types<'_> {
                 "write it as a JSON object: `ExternType::schema(r#\"{\"type\": \"string\"}\"#)`";
             return self.refuse(module, path.span(), message, Some(help.into()));
         }
+        if let Some((message, help)) = super::extern_check::problem(told, name) {
+            return self.refuse(module, path.span(), message, Some(help.into()));
+        }
         Some(Type::Extern(ExternType { name: name.to_owned(), ..told.clone() }))
     }
 

@@ -1,4 +1,4 @@
-//! From the text of svc.rs to the model, with every error on the way.
+//! Parses svc.rs into the model and collects all errors.
 
 pub(crate) mod attributes;
 pub(crate) mod cfg;
@@ -8,11 +8,13 @@ mod dives;
 mod enums;
 mod errors;
 pub(crate) mod example;
+mod extern_check;
 mod externs;
 mod fields;
 pub(crate) mod finding;
 mod garde;
 mod generics;
+pub(crate) mod links;
 pub(crate) mod modules;
 mod operation;
 mod param_rules;
@@ -28,20 +30,16 @@ mod types;
 mod unknown;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use syn::spanned::Spanned;
 
 pub use attributes::{ATTRIBUTES, AttributeSpec, Target};
-pub(crate) use modules::encoding;
 
-use crate::diagnostics::Diagnostic;
 use crate::model::{Case, ExternType, Package, Service, ident_text};
-use crate::source::{Sources, Unreadable};
-use modules::Modules;
+use modules::{ModuleId, Modules};
 use types::Types;
 
-/// What the build script chose.
+/// The builder options that affect parsing.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Options {
     pub(crate) case: Case,
@@ -49,39 +47,26 @@ pub(crate) struct Options {
     pub(crate) externs: BTreeMap<String, ExternType>,
 }
 
-/// How a path follows from the name of a method.
+/// The rule that derives a route's path from a method name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum RouteStyle {
     /// Each word is a segment: `page_users` is `/page/users`.
     #[default]
     Words,
-    /// The method is one segment behind the service: `page_users` of `Usersvc` is
+    /// The service name, then the method name: `page_users` of `Usersvc` is
     /// `/usersvc/pageusers`.
     Method,
 }
 
-/// What came of reading a file.
-pub(crate) struct Parsed {
-    pub(crate) sources: Sources,
-    pub(crate) diagnostics: Vec<Diagnostic>,
-    /// The service, as far as it is sound; `None` when there is none.
-    pub(crate) service: Option<Service>,
-    /// Whether a file couldn't be parsed: rustc says why, and what was generated before is better
-    /// than what could be generated now.
-    pub(crate) broken: bool,
-}
-
-/// Reads the service at `file`, a module whose path is `module` (`crate::svc`).
+/// Reads the service in the module `root`, without its invalid methods. Errors are added to the
+/// module tree, which is returned.
 pub(crate) fn parse(
-    sources: Sources,
-    crate_dir: &Path,
-    file: &Path,
-    module: &str,
+    modules: Modules,
+    root: ModuleId,
     package: Package,
     options: &Options,
-) -> Result<Parsed, (Sources, Unreadable)> {
-    let path: Vec<String> = module.split("::").map(str::to_owned).collect();
-    let (modules, root, description) = Modules::read(sources, crate_dir, file, &path)?;
+) -> (Modules, Option<Service>) {
+    let description = modules.docs(root).to_owned();
     let mut types = Types::new(modules, options);
     let mut service = None;
     if !types.modules.broken
@@ -108,10 +93,5 @@ pub(crate) fn parse(
     let Types { modules, mut defs, errors, ruled, .. } = types;
     defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled);
     let costly_types = crate::model::buffering::costly_types(&defs);
-    Ok(Parsed {
-        sources: modules.sources,
-        diagnostics: modules.diagnostics,
-        broken: modules.broken,
-        service: service.map(|service| Service { types: defs, errors, costly_types, ..service }),
-    })
+    (modules, service.map(|service| Service { types: defs, errors, costly_types, ..service }))
 }

@@ -1,0 +1,290 @@
+//! One run of the generator: locate, parse, check, compare, emit, write.
+
+mod output;
+mod paths;
+mod settings;
+mod shared;
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use output::Writer;
+use paths::Paths;
+pub(crate) use settings::Settings;
+
+use crate::compat::{self, compat};
+use crate::diagnostics::{Diagnostic, Diagnostics, Reporter, Severity};
+use crate::emit::{self, FileNames, Products, frame};
+use crate::error::{Error, copy_command};
+use crate::handover::{self, Entry};
+use crate::model::Service;
+use crate::parse::modules::{ModuleId, Modules};
+use crate::project::{Located, Locator, Manifest};
+use crate::{cargo, check, parse};
+
+const DOCUMENT: &str = "openapi.json";
+const YAML: &str = "openapi.yaml";
+const MOCK_DOCUMENT: &str = "mock.json";
+
+/// The result of a successful run.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Output {
+    /// The parsed service, without invalid methods. `None` if the file can't be parsed.
+    pub service: Option<Service>,
+    /// Warnings, and errors that rustc reports by itself.
+    pub diagnostics: Diagnostics,
+    /// The files that the result depends on, including missing files that would change it.
+    pub inputs: Vec<PathBuf>,
+    /// The generated files, each with whether its contents changed.
+    pub files: Vec<(PathBuf, bool)>,
+}
+
+impl Output {
+    /// Lists the warnings among the diagnostics.
+    pub fn warnings(&self) -> impl Iterator<Item = &Diagnostic> {
+        self.diagnostics.iter().filter(|diagnostic| diagnostic.severity == Severity::Warning)
+    }
+}
+
+/// Generates the service in `path`. `marked` says that the caller sets [`handover::MARKER`].
+pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Output, Error> {
+    settings.check()?;
+    let paths = Paths::new(settings, path)?;
+    let script = cargo::BuildScript::current();
+    let manifest = Manifest::read(script.as_ref().map_or(&paths.root, |script| &script.package));
+    let locator = Locator {
+        manifest: &manifest,
+        root: &paths.root,
+        file: &paths.source,
+        module: settings.module.as_deref(),
+        cfg: settings.checked_cfg()?,
+        extern_types: settings.options.externs.keys().cloned().collect(),
+    };
+    let Located { modules, module, foreign, undeclared } = locator.locate()?;
+    let (mut modules, service) = match module {
+        Some(module) => parse::parse(modules, module, cargo::package(), &settings.options),
+        None => (modules, None),
+    };
+    modules.diagnostics.extend(service.iter().flat_map(|it| check::check(it, settings.products.client)));
+    modules.forbidden.extend(manifest.forbidden_lints());
+    let products =
+        service.as_ref().map(|service| settings.checked_products(service)).transpose()?;
+    let run = Run {
+        settings,
+        products: products.as_ref().unwrap_or(&settings.products),
+        paths: &paths,
+        script,
+        marked,
+        foreign,
+        undeclared,
+        runtime: manifest.runtime_alias(),
+        lints: handover::allowed_lints(&modules.forbidden),
+    };
+    let compared = run.compare(service.as_ref(), &mut modules);
+    let code = service.as_ref().zip(module).map(|(it, module)| run.code(it, &mut modules, module));
+    let broken = modules.broken;
+    let diagnostics = finish(modules, &paths);
+    let files = run.write(service.as_ref().zip(code), broken, &diagnostics)?;
+    // Reported only now, because the message may refer to the document that was just written.
+    compared?;
+    if diagnostics.for_build().next().is_some() {
+        return Err(Error::Service(Box::new(diagnostics)));
+    }
+    let inputs = diagnostics.watched().map(Path::to_owned).collect();
+    Ok(Output { service, diagnostics, inputs, files })
+}
+
+fn has_errors(modules: &Modules) -> bool {
+    modules.diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error)
+}
+
+/// Settles which files to watch, and returns them with the diagnostics.
+fn finish(mut modules: Modules, paths: &Paths) -> Diagnostics {
+    // Cargo reruns the script at every build while a watched file is missing. That is wanted only
+    // if the build fails.
+    if has_errors(&modules) {
+        modules.missing.iter().for_each(|file| modules.sources.watch(file));
+    } else {
+        modules.sources.unwatch_missing();
+    }
+    // Watching the output, which a `#[path]` may lead to, would rerun the script needlessly.
+    modules.sources.unwatch(&paths.output("rs"));
+    Diagnostics::new(modules.sources, modules.diagnostics)
+}
+
+/// The facts that the steps after parsing need.
+struct Run<'a> {
+    settings: &'a Settings,
+    products: &'a Products,
+    paths: &'a Paths,
+    script: Option<cargo::BuildScript>,
+    marked: bool,
+    foreign: bool,
+    undeclared: Option<String>,
+    /// The name of the runtime if the package renames it.
+    runtime: Option<String>,
+    lints: Vec<String>,
+}
+
+/// The generated Rust code, and the separate document that its mock may need.
+struct Code {
+    text: String,
+    mock_document: Option<String>,
+}
+
+impl Run<'_> {
+    /// Reports the changes that break the clients of the baseline document.
+    fn compare(&self, service: Option<&Service>, modules: &mut Modules) -> Result<(), Error> {
+        let Some(baseline) = &self.settings.compatible_with else { return Ok(()) };
+        let (path, generated) = (self.paths.root.join(baseline), self.paths.output(DOCUMENT));
+        modules.sources.watch(&path);
+        let Some(service) = service.filter(|_| !has_errors(modules)) else { return Ok(()) };
+        let old = match std::fs::read_to_string(&path) {
+            Ok(old) => old,
+            Err(source) if source.kind() == io::ErrorKind::NotFound => {
+                return Err(Error::NothingToCompareWith { path, generated: Some(generated) });
+            }
+            Err(source) => return Err(Error::Read { path, source }),
+        };
+        let accept = format!("accept the change: `{}`", copy_command(&generated, &path));
+        let new = emit::document(service, self.products.version);
+        let changes = compat(old.trim_start_matches('\u{feff}'), &new)
+            .map_err(|source| Error::Compare { path, source })?;
+        modules.diagnostics.extend(compat::diagnostics(service, &changes, &accept));
+        Ok(())
+    }
+
+    fn code(&self, service: &Service, modules: &mut Modules, module: ModuleId) -> Code {
+        let Self { products, paths, .. } = *self;
+        let mock_document = emit::mock_document(service, products);
+        let mut implements = |error| match self.settings.errors {
+            Some(false) => false,
+            None if self.foreign => false,
+            forced => shared::claim(error, paths, modules) || forced.is_some(),
+        };
+        let errors: Vec<_> = service.errors.iter().filter(|error| implements(*error)).collect();
+        // The document keeps the links as they are written.
+        let mut linked = std::borrow::Cow::Borrowed(service);
+        for (index, method) in service.methods.iter().enumerate() {
+            if products.client && method.docs.contains('[') {
+                linked.to_mut().methods[index].docs =
+                    parse::links::qualify(&method.docs, modules, module);
+            }
+        }
+        let mock_name = paths.file_name(MOCK_DOCUMENT);
+        let names = FileNames {
+            source: &paths.source_name(),
+            document: &paths.file_name(DOCUMENT),
+            mock_document: mock_document.is_some().then_some(&mock_name),
+        };
+        let mut text = emit::rust(&linked, products, &errors, !has_errors(modules), names);
+        if let Some(runtime) = &self.runtime {
+            text = frame::rename_runtime(&text, runtime);
+        }
+        // A file outside `OUT_DIR` is usually a plain `mod`, which no macro wraps.
+        if self.script.as_ref().is_some_and(|script| !paths.out_dir.starts_with(&script.out_dir)) {
+            text = frame::allow_on_items(&text, &self.lints);
+        }
+        Code { text, mock_document }
+    }
+
+    /// Adds the service to the index for the macros. Returns whether the generator owns the
+    /// documents of this name, so that it may remove stale ones.
+    fn register(
+        &self,
+        service: Option<&Service>,
+        errors: &[&Diagnostic],
+        diagnostics: &Diagnostics,
+    ) -> Result<bool, Error> {
+        let Some(script) = &self.script else { return Ok(false) };
+        let output = self.paths.output("rs");
+        let entry = Entry {
+            name: self.paths.name.clone(),
+            alias: self.paths.alias.clone(),
+            source: self.paths.source.clone(),
+            output: output.strip_prefix(&script.out_dir).unwrap_or(&output).to_owned(),
+            lints: self.lints.clone(),
+            trait_name: service.map(|service| service.name.clone()).unwrap_or_default(),
+            errors: errors.iter().map(|error| handover::trait_error(diagnostics, error)).collect(),
+        };
+        let is_first = shared::register(&script.out_dir, entry, self.marked)?;
+        Ok(is_first && self.settings.out_dir.is_none())
+    }
+
+    fn write(
+        &self,
+        generated: Option<(&Service, Code)>,
+        broken: bool,
+        diagnostics: &Diagnostics,
+    ) -> Result<Vec<(PathBuf, bool)>, Error> {
+        let (service, source) = (generated.as_ref().map(|it| it.0), self.paths.source_name());
+        // `#[service]` underlines errors only if it runs after this build script.
+        let underlined = service.filter(|_| self.script.is_some() && !self.foreign);
+        // Errors in an incomplete module tree are mostly consequences of the missing part.
+        let (in_trait, elsewhere): (Vec<_>, Vec<_>) = diagnostics
+            .for_build()
+            .filter(|_| !broken)
+            .partition(|error| underlined.is_some_and(|it| handover::is_in_trait(error, it)));
+        let owns_documents = self.register(service, &in_trait, diagnostics)?;
+        let mut writer = Writer::new(self.paths);
+        // rustc reports syntax errors best. Keeping the last output avoids follow-up errors.
+        if broken && let Ok(last) = std::fs::read_to_string(self.paths.output("rs")) {
+            writer.write("rs", &(frame::without_errors(&last) + &self.guard(diagnostics)))?;
+            return Ok(writer.files);
+        }
+        let mut text = frame::header(&source);
+        if let Some((service, code)) = generated {
+            self.write_documents(service, &code, &mut writer)?;
+            text = code.text + &frame::error_count(service, in_trait.len(), &source);
+        }
+        let error_file = |number: usize| format!("error-{number}.txt");
+        for (number, error) in (1..).zip(&elsewhere) {
+            let message = diagnostics.render(error);
+            writer.write(&error_file(number), message.trim_start_matches("error: "))?;
+            text.push_str(&frame::error_from_file(&self.paths.file_name(&error_file(number))));
+        }
+        if broken {
+            text.push_str(&self.guard(diagnostics));
+        } else if let Some(message) = self.undeclared.as_ref().filter(|_| self.script.is_some()) {
+            text = frame::header(&source) + &frame::error(message);
+        }
+        writer.write("rs", &text)?;
+        let mut stale = elsewhere.len() + 1;
+        while writer.remove_stale(&error_file(stale))? {
+            stale += 1;
+        }
+        for extension in [DOCUMENT, YAML, MOCK_DOCUMENT].iter().filter(|_| owns_documents) {
+            writer.remove_stale(extension)?;
+        }
+        Ok(writer.files)
+    }
+
+    /// Fails the build if methods were left out because a file outside the service can't be read.
+    /// rustc normally rejects that file too, but incomplete code must never build.
+    fn guard(&self, diagnostics: &Diagnostics) -> String {
+        let cause = diagnostics.iter().find(|it| it.reporter == Reporter::Rustc);
+        let cause = cause.filter(|_| diagnostics.for_build().next().is_some());
+        cause.map_or_else(String::new, |cause| {
+            let (source, at) = (self.paths.source_name(), diagnostics.locate(cause.primary.0));
+            frame::error(&format!("can't generate code for {source}: {at}: {}", cause.message))
+        })
+    }
+
+    fn write_documents(
+        &self,
+        service: &Service,
+        code: &Code,
+        writer: &mut Writer<'_>,
+    ) -> Result<(), Error> {
+        let Products { openapi, yaml, version, .. } = *self.products;
+        // A change is accepted by copying the document, so a comparison needs the file too.
+        if openapi || self.settings.compatible_with.is_some() {
+            writer.write(DOCUMENT, &emit::document(service, version))?;
+        }
+        if yaml {
+            writer.write(YAML, &emit::document_yaml(service, version))?;
+        }
+        code.mock_document.iter().try_for_each(|document| writer.write(MOCK_DOCUMENT, document))
+    }
+}

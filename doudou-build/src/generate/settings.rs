@@ -1,0 +1,123 @@
+//! The values that the builder collects, and their validation.
+
+use std::path::PathBuf;
+
+use quote::ToTokens;
+use syn::parse::Parser;
+use syn::punctuated::Punctuated;
+use syn::{Attribute, Token};
+
+use crate::emit::{self, Products};
+use crate::error::Error;
+use crate::model::{Service, Type, closest};
+use crate::parse::Options;
+use crate::parse::cfg::{self, Cfg};
+
+/// Derives that need every field to implement the trait.
+const STRUCTURAL_DERIVES: [&str; 9] =
+    ["Copy", "Default", "Deserialize", "Eq", "Hash", "Ord", "PartialEq", "PartialOrd", "Serialize"];
+
+/// All options of the builder. Its methods document them.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Settings {
+    pub(crate) products: Products,
+    pub(crate) options: Options,
+    pub(crate) out_dir: Option<PathBuf>,
+    pub(crate) root: Option<PathBuf>,
+    pub(crate) module: Option<String>,
+    pub(crate) name: Option<String>,
+    pub(crate) errors: Option<bool>,
+    pub(crate) cfg: Vec<(String, bool)>,
+    pub(crate) compatible_with: Option<PathBuf>,
+}
+
+impl Settings {
+    /// Checks the options that don't depend on the service.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        if self.products.yaml && !self.products.openapi {
+            return Err(Error::YamlWithoutDocument);
+        }
+        let is_plain = |it: char| it.is_alphanumeric() || it == '_' || it == '-';
+        match &self.name {
+            Some(name) if name.is_empty() || !name.chars().all(is_plain) => Err(Error::option(
+                format!("`.name({name:?})` is invalid: use letters, digits, `_` and `-`"),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn checked_cfg(&self) -> Result<Cfg, Error> {
+        let options = self.cfg.iter().map(|(option, on)| match cfg::canonical(option) {
+            Some(option) => Ok((option, *on)),
+            None => Err(Error::option(format!(
+                "`{option}` is not a cfg option: pass `name` or `name = \"value\"` to `.cfg(…)`"
+            ))),
+        });
+        Ok(Cfg { options: options.collect::<Result<_, _>>()?, foreign: false })
+    }
+
+    /// Returns the products with validated type attributes.
+    pub(super) fn checked_products(&self, service: &Service) -> Result<Products, Error> {
+        let mut products = self.products.clone();
+        let generated = emit::generated_types(service, &products);
+        for (name, attributes) in &mut products.attributes {
+            if !generated.contains(name) {
+                let meant = closest(name, generated.iter().map(|name| &**name)).map(str::to_owned);
+                return Err(Error::NoSuchType { name: name.clone(), generated, meant });
+            }
+            for attribute in attributes {
+                *attribute = checked_attribute(attribute, name, service)?;
+            }
+        }
+        Ok(products)
+    }
+}
+
+/// Validates attributes for the generated type `name`. Removes the derives `Debug` and `Clone`,
+/// because every generated type implements both.
+fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String, Error> {
+    let parse = |text: &str| Attribute::parse_outer.parse_str(text);
+    let mut attributes = parse(text).map_err(|_| {
+        let inner = text.trim().trim_start_matches(['#', '!', '[']).trim_end_matches(']');
+        let valid = Some(format!("#[{inner}]")).filter(|it| parse(it).is_ok());
+        let valid = valid.as_deref().unwrap_or("#[name(…)]");
+        Error::option(format!("`{text}` is not an attribute: write `{valid}`"))
+    })?;
+    let mut changed = false;
+    for attribute in attributes.iter_mut().filter(|it| it.path().is_ident("derive")) {
+        let derives = attribute
+            .parse_args_with(Punctuated::<syn::Path, Token![,]>::parse_terminated)
+            .map_err(|error| {
+                Error::option(format!("`{text}` is not a list of derives: {error}"))
+            })?;
+        let mut kept = Vec::new();
+        for path in &derives {
+            let derive = path.segments.last().map(|it| it.ident.to_string()).unwrap_or_default();
+            if !can_derive(&derive, name, service) {
+                return Err(Error::option(format!(
+                    "`{name}` can't derive `{derive}` because its fields don't implement it: \
+                     remove it from `.type_attribute(…)` and write the `impl` in your crate"
+                )));
+            }
+            kept.extend((derive != "Debug" && derive != "Clone").then_some(path));
+        }
+        changed |= kept.len() < derives.len();
+        *attribute = syn::parse_quote!(#[derive(#(#kept),*)]);
+    }
+    if !changed {
+        return Ok(text.to_owned());
+    }
+    attributes.retain(|it| !matches!(&it.meta, syn::Meta::List(list) if list.tokens.is_empty()));
+    Ok(attributes.iter().map(|it| format!("#[{}]\n", it.meta.to_token_stream())).collect())
+}
+
+fn can_derive(derive: &str, name: &str, service: &Service) -> bool {
+    let mut outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
+    match name.strip_prefix(&service.name) {
+        // The server holds only `Arc`s of its type parameters.
+        Some("Server") => derive != "Copy",
+        // This mock has no fields.
+        Some("Mock") if outputs.all(|output| output.ty == Type::Download) => true,
+        _ => !STRUCTURAL_DERIVES.contains(&derive),
+    }
+}

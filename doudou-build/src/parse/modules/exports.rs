@@ -1,0 +1,39 @@
+//! The types that a glob import from another crate supplies. The sources of other crates are not
+//! read, so this lists the types that the service language knows.
+
+/// Modules that can be imported with `*`, and their types. The first module is the canonical one.
+const EXPORTS: &[(&[&str], &str)] = &[
+    (&["bytes"], "Bytes"),
+    (&["chrono", "chrono::prelude"], "DateTime"),
+    (&["chrono", "chrono::prelude", "chrono::naive"], "NaiveDate NaiveDateTime NaiveTime"),
+    (&["chrono", "chrono::prelude", "chrono::offset"], "FixedOffset Local Utc"),
+    (&["doudou_rt"], "Base64 Context Download Error EventStream Result Upload"),
+    (&["rust_decimal", "rust_decimal::prelude"], "Decimal"),
+    (&["serde_json", "serde_json::value"], "Map Number Value"),
+    (&["serde_json::value"], "RawValue"),
+    (&["std"], "borrow collections net num rc sync time"),
+    (&["std::borrow"], "Cow"),
+    (&["std::collections"], "BTreeMap BTreeSet BinaryHeap HashMap HashSet LinkedList VecDeque"),
+    (&["std::net", "core::net"], "IpAddr Ipv4Addr Ipv6Addr"),
+    (
+        &["std::num", "core::num"],
+        "NonZero NonZeroU8 NonZeroU16 NonZeroU32 NonZeroU64 NonZeroU128 NonZeroUsize \
+         NonZeroI8 NonZeroI16 NonZeroI32 NonZeroI64 NonZeroI128 NonZeroIsize",
+    ),
+    (&["std::rc"], "Rc"),
+    (&["std::sync"], "Arc"),
+    (&["std::time", "core::time"], "Duration"),
+    (&["url"], "Url"),
+    (&["uuid"], "Uuid"),
+];
+
+/// Lists the full paths of the known types of `module`. `configured` has the paths that the build
+/// script passed to `extern_type`.
+pub(super) fn of(module: &str, configured: &[String]) -> Vec<String> {
+    let in_module = |path: &&String| path.rsplit_once("::").is_some_and(|(of, _)| of == module);
+    let rows = EXPORTS.iter().filter(|(modules, _)| modules.contains(&module));
+    let known = rows.flat_map(|(modules, names)| {
+        names.split(' ').map(|name| format!("{}::{name}", modules[0]))
+    });
+    configured.iter().filter(in_module).cloned().chain(known).collect()
+}

@@ -1,0 +1,279 @@
+//! Reads files into the module tree.
+
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use syn::spanned::Spanned;
+use syn::{Item, ItemMod, UseTree};
+
+use super::syntax::{self, Visibility};
+use super::tree::{Binding, Dirs, Module, ModuleId, Modules, Namespace};
+use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::ident_text;
+use crate::parse::{attributes, cfg};
+use crate::source::{Span, Unreadable, same_file};
+
+impl Modules {
+    /// Reads the module in `file` and all its descendants. `path` starts with `crate`. Returns the
+    /// module and the doc comment of the file.
+    pub fn load(
+        &mut self,
+        file: &Path,
+        path: Vec<String>,
+        parent: Option<ModuleId>,
+    ) -> Result<(ModuleId, String), Unreadable> {
+        let is_root = path.len() == 1;
+        let id = self.read_file(file, path, parent, is_root)?;
+        self.enter(id);
+        Ok((id, self.docs(id).to_owned()))
+    }
+
+    /// Reads the root file of the crate, but none of its children.
+    pub(crate) fn load_root(&mut self, file: &Path) -> Option<ModuleId> {
+        self.read_file(file, vec!["crate".to_owned()], None, true).ok()
+    }
+
+    /// Makes a module the entry of the tree: reads all its descendants and reports their errors.
+    pub(crate) fn enter(&mut self, module: ModuleId) {
+        self.report_error(module);
+        let warnings = std::mem::take(&mut self.modules[module.0].warnings);
+        self.diagnostics.extend(warnings.into_values().flatten());
+        for index in 0..self.items(module).len() {
+            if let Some(child) = self.child((module, index)) {
+                self.enter(child);
+            }
+        }
+        self.entry = Some(module);
+    }
+
+    /// Reports that a module's file is missing or can't be parsed, if that is so.
+    pub(super) fn report_error(&mut self, module: ModuleId) {
+        if let Some(error) = self.modules[module.0].error.take() {
+            self.broken |= error.reporter == Reporter::Rustc;
+            self.diagnostics.push(error);
+        }
+    }
+
+    /// Reads one file. With `owns_dir`, its children are next to it, as they are for `mod.rs`.
+    fn read_file(
+        &mut self,
+        file: &Path,
+        path: Vec<String>,
+        parent: Option<ModuleId>,
+        owns_dir: bool,
+    ) -> Result<ModuleId, Unreadable> {
+        let number = self.sources.read(file)?;
+        let base = file.parent().map(Path::to_owned).unwrap_or_default();
+        let owns_dir = owns_dir || file.ends_with("mod.rs");
+        let children = if owns_dir { base.clone() } else { file.with_extension("") };
+        let dirs = Dirs { children, base };
+        let module = Module { path, file: Some(number), parent, dirs, ..Module::default() };
+        Ok(match parse_file(self.sources.text(number), number) {
+            Ok(file) => {
+                self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
+                self.add(Module { docs: attributes::docs(&file.attrs), ..module }, file.items)
+            }
+            Err(error) => self.insert(Module { error: Some(*error), ..module }),
+        })
+    }
+
+    fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
+        let id = self.insert(module);
+        for mut item in items {
+            let name = syntax::declaration(&item).map(|(name, _)| name).unwrap_or_default();
+            if let Some(cfg) = &self.cfg {
+                for warning in cfg.apply(&mut item, self.file(id)) {
+                    self.modules[id.0].warnings.entry(name.clone()).or_default().push(warning);
+                }
+            }
+            if cfg::attributes_of(&mut item).is_none_or(|attributes| cfg::hold(attributes)) {
+                self.declare(id, &item);
+                self.modules[id.0].items.push(Rc::new(item));
+            } else if matches!(item, Item::Mod(_)) {
+                self.modules[id.0].disabled.insert(name);
+            }
+        }
+        id
+    }
+
+    /// Binds the names that the next item of a module declares.
+    fn declare(&mut self, module: ModuleId, item: &Item) {
+        let (index, depth) = (self.items(module).len(), self.path(module).len());
+        if let Some((name, visibility)) = syntax::declaration(item) {
+            let binding = match item {
+                Item::Mod(_) => Binding::Module(index),
+                Item::Const(_) | Item::Fn(_) => Binding::Item(Namespace::Values, index),
+                _ => Binding::Item(Namespace::Types, index),
+            };
+            self.bind(module, name, binding, syntax::visibility(visibility, depth));
+        }
+        match item {
+            Item::Impl(item) => {
+                self.modules[module.0].by_hand.extend(syntax::implements_serde(item));
+            }
+            Item::Use(item) => {
+                let path = item.leading_colon.iter().map(|_| String::new()).collect();
+                self.add_use(module, path, &item.tree, syntax::visibility(&item.vis, depth));
+            }
+            Item::ExternCrate(item) => {
+                let name = ident_text(item.rename.as_ref().map_or(&item.ident, |(_, name)| name));
+                let path = match item.ident == "self" {
+                    true => vec!["crate".to_owned()],
+                    false => vec![String::new(), ident_text(&item.ident)],
+                };
+                let visibility = syntax::visibility(&item.vis, depth);
+                self.bind(module, name, Binding::Import(path), visibility);
+            }
+            _ => {}
+        }
+    }
+
+    fn add_use(
+        &mut self,
+        module: ModuleId,
+        mut path: Vec<String>,
+        tree: &UseTree,
+        vis: Visibility,
+    ) {
+        let (ident, alias) = match tree {
+            UseTree::Name(name) => (&name.ident, None),
+            UseTree::Rename(rename) => (&rename.ident, Some(ident_text(&rename.rename))),
+            UseTree::Glob(_) => return self.modules[module.0].pending_globs.push((path, vis)),
+            UseTree::Path(tree) => {
+                path.push(ident_text(&tree.ident));
+                return self.add_use(module, path, &tree.tree, vis);
+            }
+            UseTree::Group(group) => {
+                for tree in &group.items {
+                    self.add_use(module, path.clone(), tree, vis);
+                }
+                return;
+            }
+        };
+        if ident != "self" {
+            path.push(ident_text(ident));
+        }
+        let Some(name) = path.last().cloned() else { return };
+        match &alias {
+            Some(alias) if alias == "_" => return,
+            Some(alias) => _ = self.aliases.entry(name.clone()).or_default().insert(alias.clone()),
+            None => {}
+        }
+        self.bind(module, alias.unwrap_or(name), Binding::Import(path), vis);
+    }
+
+    /// Returns the module that an item declares, reading it if necessary. Returns `None` if the
+    /// item is not a `mod`.
+    pub(super) fn child(&mut self, (parent, index): (ModuleId, usize)) -> Option<ModuleId> {
+        let Item::Mod(item) = &*self.item((parent, index)) else { return None };
+        let name = ident_text(&item.ident);
+        let path = [self.path(parent), std::slice::from_ref(&name)].concat();
+        if let Some(known) = self.by_path.get(&path) {
+            return Some(*known);
+        }
+        let module = Module { path, parent: Some(parent), ..Module::default() };
+        let explicit = self.explicit_path(parent, item);
+        let dir = self.modules[parent.0].dirs.children.join(&name);
+        if let Some((_, items)) = &item.content {
+            let base = explicit.unwrap_or(dir);
+            let (file, dirs) = (Some(self.file(parent)), Dirs { children: base.clone(), base });
+            return Some(self.add(Module { file, dirs, ..module }, items.clone()));
+        }
+        let candidates =
+            explicit.as_ref().map_or_else(|| files_of(&dir), |file| [file.clone(), file.clone()]);
+        let span = self.span(parent, item.span());
+        let error = match self.sources.find(candidates.clone()) {
+            // rustc reports a module that contains its own file.
+            Some(file) if explicit.is_some() && self.is_inside(parent, &file) => return None,
+            Some(file) => {
+                match self.read_file(&file, module.path.clone(), Some(parent), explicit.is_some()) {
+                    Ok(child) => return Some(child),
+                    Err(Unreadable::Encoding(span)) => syntax::encoding(span),
+                    Err(Unreadable::Io(error)) => Diagnostic::error(
+                        format!("module `{name}` can't be read: {error}"),
+                        span,
+                        "",
+                    ),
+                }
+            }
+            None => {
+                let mut names = candidates.map(|file| self.sources.relative(&file)).to_vec();
+                names.dedup();
+                Diagnostic::error(format!("module `{name}` has no file"), span, "")
+                    .with_help(format!("create `{}`", names.join("` or `")))
+            }
+        };
+        Some(self.insert(Module { error: Some(error.by(Reporter::Rustc)), ..module }))
+    }
+
+    /// Returns the location that a `#[path]` attribute gives a child.
+    pub(super) fn explicit_path(&self, parent: ModuleId, item: &ItemMod) -> Option<PathBuf> {
+        let path = self.cfg.as_ref().unwrap_or(&cfg::Cfg::default()).path_attribute(&item.attrs)?;
+        Some(self.modules[parent.0].dirs.base.join(path))
+    }
+
+    /// Whether `file` is the file of a module or of one of its ancestors.
+    fn is_inside(&self, module: ModuleId, file: &Path) -> bool {
+        let mut files = self.ancestors(module).filter_map(|id| self.sources.path(self.file(id)));
+        files.any(|other| same_file(other, file))
+    }
+
+    /// Returns the root module. Reads `lib.rs` or `main.rs` unless the root is known already.
+    pub(super) fn root(&mut self) -> ModuleId {
+        let path = vec!["crate".to_owned()];
+        if let Some(root) = self.by_path.get(&path) {
+            return *root;
+        }
+        let dir = self.crate_dir.clone();
+        let root = ["lib.rs", "main.rs"].iter().find_map(|file| self.load_root(&dir.join(file)));
+        root.unwrap_or_else(|| self.add_directory(path, dir))
+    }
+
+    /// Finds a child by its file name alone. A macro may declare it, or the crate root may be
+    /// unknown.
+    pub(super) fn undeclared_child(&mut self, parent: ModuleId, name: &str) -> Option<ModuleId> {
+        let path = [self.path(parent), &[name.to_owned()]].concat();
+        if let Some(known) = self.by_path.get(&path) {
+            return Some(*known);
+        }
+        let dir = self.modules[parent.0].dirs.children.join(name);
+        // A module whose own file is missing has no directory.
+        if dir == Path::new(name) {
+            return None;
+        }
+        let candidates = files_of(&dir);
+        if let Some(file) = candidates.iter().find(|file| file.is_file()) {
+            return self.read_file(file, path, None, false).ok();
+        }
+        self.missing.extend(candidates);
+        let holds_entry = self.entry.is_some_and(|entry| self.path(entry).starts_with(&path));
+        (holds_entry || dir.is_dir()).then(|| self.add_directory(path, dir))
+    }
+
+    fn add_directory(&mut self, path: Vec<String>, dir: PathBuf) -> ModuleId {
+        let dirs = Dirs { children: dir.clone(), base: dir };
+        self.insert(Module { path, dirs, ..Module::default() })
+    }
+}
+
+/// Returns the two possible files of the module whose children are in `dir`.
+fn files_of(dir: &Path) -> [PathBuf; 2] {
+    [dir.with_extension("rs"), dir.join("mod.rs")]
+}
+
+fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
+    if let Some(at) = syntax::too_deep(text) {
+        let error =
+            Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");
+        return Err(Box::new(error.with_help("move an inner part into an item of its own")));
+    }
+    syn::parse_file(text).map_err(|error| {
+        let cause = match error.to_string() {
+            cause if cause.contains("token stream") => "unbalanced bracket or quote".to_owned(),
+            cause => cause,
+        };
+        let message = format!("this file can't be parsed: {cause}");
+        let span = Span::new(file, error.span().byte_range());
+        Box::new(Diagnostic::error(message, span, "").by(Reporter::Rustc))
+    })
+}

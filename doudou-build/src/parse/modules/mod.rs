@@ -1,0 +1,16 @@
+//! The crate's module tree as rustc sees it, and name resolution in it.
+//!
+//! The entry module (svc.rs, or a domain) and its descendants are read at once. Other modules of
+//! the crate are read only when a path leads through them.
+
+mod exports;
+mod load;
+mod reach;
+mod resolve;
+mod search;
+mod syntax;
+mod tree;
+
+pub(crate) use syntax::escape;
+pub use syntax::{encoding, segments_of};
+pub use tree::{ItemId, ModuleId, Modules, Resolved};

@@ -1,0 +1,81 @@
+//! The inverse of name resolution: a path by which generated code can refer to an item.
+
+use super::resolve::Query;
+use super::syntax::{declaration, escape};
+use super::tree::{ItemId, ModuleId, Modules, Namespace, Target};
+
+/// Maximum number of segments of a path. Protects the stack.
+const MAX_SEGMENTS: usize = 100;
+
+impl Modules {
+    /// Returns the most widely visible path to an item: its declaration or a re-export. Returns
+    /// `None` if the item is private.
+    pub(crate) fn reach(&mut self, id: ItemId) -> Option<String> {
+        let entry = self.path(self.entry?).to_vec();
+        // Generated code is included in another crate, in the root, or at most next to the service.
+        let widest = usize::from(self.crate_name.is_none());
+        let path = (widest..entry.len().max(2))
+            .find_map(|depth| self.visible_path(&Target::Item(id), &entry[..depth], 0));
+        // A restricted `pub` is enough if the service's own module includes the generated code.
+        path.or_else(|| {
+            let item = self.item(id);
+            let (_, visibility) = declaration(&item)?;
+            matches!(visibility, syn::Visibility::Restricted(_))
+                .then(|| self.visible_path(&Target::Item(id), &entry, 0))?
+        })
+    }
+
+    fn visible_path(&mut self, target: &Target, viewer: &[String], depth: usize) -> Option<String> {
+        let (home, name) = match *target {
+            Target::Item(id) => (id.0, declaration(&self.item(id))?.0),
+            Target::Module(module) => match self.modules[module.0].parent {
+                Some(parent) => (parent, self.path(module).last()?.clone()),
+                // The root, or a module whose declaration is unknown.
+                None => return Some(self.rust_path(module)),
+            },
+            Target::Extern(_) => return None,
+        };
+        let key = (target.clone(), viewer.len());
+        if let Some(known) = self.paths.get(&key) {
+            return known.clone();
+        }
+        if depth > MAX_SEGMENTS {
+            return None;
+        }
+        // Ends cycles of modules that re-export each other.
+        self.paths.insert(key.clone(), None);
+        let names = self.with_aliases(name);
+        // The ancestors are the likely places, then the modules that import the target by name.
+        let importers = names.iter().filter_map(|name| self.by_name.get(name)).flatten().copied();
+        let likely: Vec<ModuleId> = self.ancestors(home).chain(importers).collect();
+        // Any module can re-export an item with a glob. Private modules are too common to search
+        // the whole crate for each of them.
+        let others = if matches!(target, Target::Item(_)) { self.modules.len() } else { 0 };
+        let mut modules = likely.into_iter().chain((0..others).map(ModuleId));
+        let path = modules.find_map(|module| {
+            let name = names.iter().find(|name| {
+                let query = Query { name, namespace: Namespace::Types, viewer, depth: 0 };
+                self.lookup(module, query).as_ref() == Some(target)
+            })?;
+            let outer = self.visible_path(&Target::Module(module), viewer, depth + 1)?;
+            Some(format!("{outer}::{}", escape(name)))
+        });
+        self.paths.insert(key, path.clone());
+        path
+    }
+
+    /// Lists a name and all names that chains of `use … as …` give it.
+    fn with_aliases(&self, name: String) -> Vec<String> {
+        let mut names = vec![name];
+        let mut next = 0;
+        while let Some(name) = names.get(next) {
+            for alias in self.aliases.get(name).into_iter().flatten() {
+                if !names.contains(alias) {
+                    names.push(alias.clone());
+                }
+            }
+            next += 1;
+        }
+        names
+    }
+}

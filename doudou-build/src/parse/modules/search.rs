@@ -1,0 +1,118 @@
+//! Searches of the crate: for the module of a file, and for the inclusion of generated code.
+
+use std::collections::VecDeque;
+use std::path::Path;
+
+use syn::Item;
+
+use super::resolve::Query;
+use super::tree::{ModuleId, Modules, Namespace, Target};
+use crate::model::ident_text;
+use crate::source::same_file;
+
+/// Macros that are known to declare no modules of the user.
+const PLAIN_MACROS: [&str; 4] = ["include_service", "lazy_static", "macro_rules", "thread_local"];
+
+impl Modules {
+    /// Finds the module whose file is `file`. Unless `exhaustive`, only modules that have a
+    /// `#[path]` or are named like a part of the file's path are read.
+    pub(crate) fn find_file(&mut self, file: &Path, exhaustive: bool) -> Option<ModuleId> {
+        let stem = file.with_extension("");
+        self.search(
+            |tree, parent, item| {
+                let name = ident_text(&item.ident);
+                exhaustive
+                    || item.content.is_some()
+                    || stem.iter().any(|part| *part == *name)
+                    || tree.explicit_path(parent, item).is_some()
+            },
+            |tree, module| {
+                tree.sources.path(tree.file(module)).is_some_and(|path| same_file(path, file))
+            },
+        )
+    }
+
+    /// Whether the crate includes generated code by one of these names, with `include_service!`,
+    /// `include!` or `#[path]`.
+    pub(crate) fn includes(&mut self, names: &[&str], output: &Path) -> bool {
+        let is_inclusion = |tree: &Self, module, item: &Item| match item {
+            Item::Macro(item) => {
+                let text = item.mac.tokens.to_string();
+                let mut literals = text.split('"').skip(1).step_by(2);
+                literals.any(|literal| {
+                    let name = literal.trim_start_matches('/').trim_end_matches(".rs");
+                    names.contains(&&*name.replace('/', "_"))
+                })
+            }
+            Item::Mod(item) => {
+                tree.explicit_path(module, item).is_some_and(|path| same_file(&path, output))
+            }
+            _ => false,
+        };
+        let has_inclusion = |tree: &Self, module| {
+            tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
+        };
+        self.search(|_, _, _| true, has_inclusion).is_some()
+    }
+
+    /// Searches the crate breadth first. Reads only the modules that `descend` accepts.
+    fn search(
+        &mut self,
+        descend: impl Fn(&Self, ModuleId, &syn::ItemMod) -> bool,
+        is_match: impl Fn(&Self, ModuleId) -> bool,
+    ) -> Option<ModuleId> {
+        let root = self.root();
+        if is_match(self, root) {
+            return Some(root);
+        }
+        let mut queue = VecDeque::from([root]);
+        while let Some(parent) = queue.pop_front() {
+            for index in 0..self.items(parent).len() {
+                if let Item::Mod(item) = &*self.item((parent, index))
+                    && descend(self, parent, item)
+                    && let Some(child) = self.child((parent, index))
+                {
+                    if is_match(self, child) {
+                        return Some(child);
+                    }
+                    queue.push_back(child);
+                }
+            }
+        }
+        None
+    }
+
+    /// Finds the first segment of a module path (after `crate`) that is certainly not declared.
+    /// Returns it with the name of the file that should declare it.
+    ///
+    /// Returns `None` if the path exists, or if a macro, a glob or a `cfg` might declare it.
+    pub(crate) fn undeclared<'a>(&mut self, path: &'a [String]) -> Option<(&'a str, String)> {
+        let mut module = self.root();
+        for name in path {
+            let viewer = self.path(module).to_vec();
+            let query = Query { name, namespace: Namespace::Types, viewer: &viewer, depth: 0 };
+            match self.lookup(module, query) {
+                Some(Target::Module(inner)) => module = inner,
+                None if !self.may_declare(module, name) => {
+                    return Some((name, self.sources.name(self.file(module)).to_owned()));
+                }
+                _ => return None,
+            }
+        }
+        None
+    }
+
+    fn may_declare(&self, module: ModuleId, name: &str) -> bool {
+        let module = &self.modules[module.0];
+        let has_macro = module.items.iter().any(|item| {
+            let Item::Macro(item) = &**item else { return false };
+            let name = item.mac.path.segments.last();
+            name.is_none_or(|name| !PLAIN_MACROS.iter().any(|plain| name.ident == plain))
+        });
+        has_macro
+            || module.error.is_some()
+            || module.disabled.contains(name)
+            || module.bindings.contains_key(name)
+            || module.globs.keys().any(|source| self.modules[source.0].file.is_none())
+    }
+}

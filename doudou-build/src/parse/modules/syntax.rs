@@ -1,0 +1,125 @@
+//! Helpers that read single pieces of syntax.
+
+use syn::spanned::Spanned;
+use syn::{Attribute, Item};
+
+use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::ident_text;
+use crate::parse::finding::Finding;
+use crate::source::Span;
+
+/// The number of leading path segments that a module must share with the declaring module in
+/// order to see a name: 0 for `pub`, 1 for `pub(crate)`, all of them for a private name.
+pub(super) type Visibility = usize;
+
+/// Reads a visibility that is written in a module whose path has `depth` segments.
+pub(super) fn visibility(written: &syn::Visibility, depth: usize) -> Visibility {
+    match written {
+        syn::Visibility::Public(_) => 0,
+        syn::Visibility::Inherited => depth,
+        syn::Visibility::Restricted(scope) => {
+            segments_of(&scope.path).iter().fold(depth, |depth, segment| match &**segment {
+                "crate" => 1,
+                "self" => depth,
+                "super" => depth.saturating_sub(1),
+                _ => depth + 1,
+            })
+        }
+    }
+}
+
+/// Returns the name and the visibility of an item that paths can refer to.
+pub(super) fn declaration(item: &Item) -> Option<(String, &syn::Visibility)> {
+    let (ident, visibility) = match item {
+        Item::Struct(item) => (&item.ident, &item.vis),
+        Item::Enum(item) => (&item.ident, &item.vis),
+        Item::Type(item) => (&item.ident, &item.vis),
+        Item::Union(item) => (&item.ident, &item.vis),
+        Item::Trait(item) => (&item.ident, &item.vis),
+        Item::Mod(item) => (&item.ident, &item.vis),
+        Item::Const(item) => (&item.ident, &item.vis),
+        Item::Fn(item) => (&item.sig.ident, &item.vis),
+        _ => return None,
+    };
+    Some((ident_text(ident), visibility))
+}
+
+/// Adds `r#` to a name that is a keyword in any edition.
+pub(crate) fn escape(name: &str) -> String {
+    const KEYWORDS: [&str; 48] = [
+        "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "do",
+        "dyn", "else", "enum", "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in",
+        "let", "loop", "macro", "match", "mod", "move", "mut", "override", "priv", "pub", "ref",
+        "return", "static", "struct", "trait", "true", "try", "type", "typeof", "unsafe",
+        "unsized", "use", "virtual", "where", "while", "yield",
+    ];
+    if KEYWORDS.binary_search(&name).is_ok() { format!("r#{name}") } else { name.to_owned() }
+}
+
+pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -> Diagnostic {
+    let mut span = Span::new(file, finding.tokens.span().byte_range());
+    if let Some(within) = finding.within {
+        // Skips the opening quote of the literal.
+        span = span.part(within.start + 1..within.end + 1);
+    }
+    let diagnostic = Diagnostic::error(finding.message, span, finding.label);
+    Diagnostic { reporter, help: finding.help, ..diagnostic }
+}
+
+/// Returns the offset at which nesting is deep enough to overflow the parser's stack. Brackets in
+/// strings and comments count too, which is harmless at this depth.
+pub(super) fn too_deep(text: &str) -> Option<usize> {
+    const DEEPEST: usize = 100;
+    let (mut depth, mut angles, mut signs, mut before) = (0_usize, 0_usize, 0_usize, 0);
+    for (at, byte) in text.bytes().enumerate() {
+        signs = if b"&*!-".contains(&byte) { signs + 1 } else { 0 };
+        match byte {
+            b'(' | b'[' | b'{' => (depth, angles) = (depth + 1, 0),
+            b')' | b']' | b'}' => (depth, angles) = (depth.saturating_sub(1), 0),
+            b'<' => angles += 1,
+            b'>' if before != b'-' && before != b'=' => angles = angles.saturating_sub(1),
+            b';' => angles = 0,
+            _ => {}
+        }
+        // Comments often contain long rows of `-` or `*`.
+        if depth > DEEPEST || angles > DEEPEST || signs > 10 * DEEPEST {
+            return Some(at);
+        }
+        before = byte;
+    }
+    None
+}
+
+/// Returns the segments of a path, without generic arguments and without `r#`.
+pub fn segments_of(path: &syn::Path) -> Vec<String> {
+    path.segments.iter().map(|segment| ident_text(&segment.ident)).collect()
+}
+
+/// Creates the error for a file that isn't UTF-8.
+pub fn encoding(span: Span) -> Diagnostic {
+    Diagnostic::error("this file isn't UTF-8", span, "the first invalid byte")
+        .with_help("save the file as UTF-8")
+        .by(Reporter::Rustc)
+}
+
+/// Lists the lints in `#![forbid(…)]` attributes.
+pub(super) fn forbidden_lints(attributes: &[Attribute]) -> Vec<String> {
+    let mut lints = Vec::new();
+    for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("forbid")) {
+        // rustc reports a malformed attribute.
+        let _ = attribute.parse_nested_meta(|meta| {
+            lints.push(segments_of(&meta.path).join("::"));
+            Ok(())
+        });
+    }
+    lints
+}
+
+/// Returns the name of the type if this is an `impl` of `Serialize` or `Deserialize`.
+pub(super) fn implements_serde(item: &syn::ItemImpl) -> Option<String> {
+    let (path, _) = item.trait_.as_ref()?;
+    let name = &path.segments.last()?.ident;
+    let syn::Type::Path(ty) = &*item.self_ty else { return None };
+    let ours = name == "Serialize" || name == "Deserialize";
+    ty.path.segments.last().filter(|_| ours).map(|segment| ident_text(&segment.ident))
+}

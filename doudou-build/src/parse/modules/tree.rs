@@ -1,0 +1,229 @@
+//! The data of the module tree, and its accessors.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use proc_macro2::Span as SynSpan;
+use syn::Item;
+
+use super::syntax::{Visibility, escape, to_diagnostic};
+use crate::diagnostics::{Diagnostic, Reporter};
+use crate::parse::cfg::Cfg;
+use crate::parse::finding::Finding;
+use crate::source::{Sources, Span};
+
+/// The index of a module.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ModuleId(pub(super) usize);
+
+/// An item: its module, and its index in that module.
+pub type ItemId = (ModuleId, usize);
+
+/// The target of a path.
+#[derive(Debug)]
+pub enum Resolved {
+    /// An item of the user's crate.
+    Item(ItemId),
+    /// A path that begins with the name of another crate, or a name of the prelude.
+    Extern(Vec<String>),
+}
+
+/// Like [`Resolved`], but can also be a module.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Target {
+    Module(ModuleId),
+    Item(ItemId),
+    Extern(Vec<String>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Namespace {
+    /// Types, traits and modules.
+    Types,
+    /// Constants and functions.
+    Values,
+}
+
+/// The declaration that brings a name into a module.
+#[derive(Debug, Clone)]
+pub(super) enum Binding {
+    /// The item with this index.
+    Item(Namespace, usize),
+    /// The `mod` item with this index.
+    Module(usize),
+    /// The path of a `use`. A leading `::` is an empty first segment.
+    Import(Vec<String>),
+}
+
+/// The directories in which the files of a module's children are found.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Dirs {
+    /// Holds `child.rs` or `child/mod.rs`.
+    pub(super) children: PathBuf,
+    /// The base of `#[path]` attributes.
+    pub(super) base: PathBuf,
+}
+
+#[derive(Default)]
+pub(super) struct Module {
+    /// For example `["crate", "svc", "vo"]`, without `r#`.
+    pub(super) path: Vec<String>,
+    /// `None` for a plain directory and for a module of another crate.
+    pub(super) file: Option<usize>,
+    /// The module whose `mod` item declares this one, if that item was seen.
+    pub(super) parent: Option<ModuleId>,
+    pub(super) dirs: Dirs,
+    /// The inner doc comment of the file.
+    pub(super) docs: String,
+    pub(super) items: Vec<Rc<Item>>,
+    pub(super) bindings: BTreeMap<String, Vec<(Binding, Visibility)>>,
+    /// Glob imports that are not resolved yet.
+    pub(super) pending_globs: Vec<(Vec<String>, Visibility)>,
+    pub(super) globs: BTreeMap<ModuleId, Visibility>,
+    /// Types that implement serde's traits without the derives.
+    pub(super) by_hand: BTreeSet<String>,
+    /// Names of the children that a `cfg` disables.
+    pub(super) disabled: BTreeSet<String>,
+    /// The parse error of the file. Reported only if the module turns out to be needed.
+    pub(super) error: Option<Diagnostic>,
+    /// Warnings about unknown `cfg`s by item name. Reported only if the name is looked up.
+    pub(super) warnings: BTreeMap<String, Vec<Diagnostic>>,
+}
+
+/// The modules that have been read so far.
+#[derive(Default)]
+pub struct Modules {
+    /// The files that were read.
+    pub sources: Sources,
+    /// The errors and warnings found in them.
+    pub diagnostics: Vec<Diagnostic>,
+    /// Whether a required file is missing or can't be parsed, so that the tree is incomplete.
+    pub broken: bool,
+    /// Overrides the environment when `#[cfg]` is evaluated.
+    pub(crate) cfg: Option<Cfg>,
+    /// The name of `doudou_rt` in this crate, if Cargo.toml renames it.
+    pub(crate) runtime: Option<String>,
+    /// Paths of extern types that the build script describes. Glob imports can supply them.
+    pub(crate) extern_types: Vec<String>,
+    /// The name by which generated code refers to this crate, if it isn't `crate`.
+    pub(crate) crate_name: Option<String>,
+    /// Lints that the crate root forbids.
+    pub(crate) forbidden: Vec<String>,
+    /// Files of undeclared modules that were looked for and don't exist.
+    pub(crate) missing: BTreeSet<PathBuf>,
+    pub(super) modules: Vec<Module>,
+    /// The directory of the crate root.
+    pub(super) crate_dir: PathBuf,
+    /// The module of the service.
+    pub(super) entry: Option<ModuleId>,
+    pub(super) by_path: BTreeMap<Vec<String>, ModuleId>,
+    /// For each name, the modules that declare it or import it by name.
+    pub(super) by_name: BTreeMap<String, BTreeSet<ModuleId>>,
+    /// For each name, the names that `use … as …` gives it.
+    pub(super) aliases: BTreeMap<String, BTreeSet<String>>,
+    /// Resolved imports. `None` also marks an import that is being resolved, which ends cycles.
+    pub(super) imports: BTreeMap<(ModuleId, Vec<String>, Namespace), Option<Target>>,
+    /// While globs are being resolved: modules whose globs must be resolved too.
+    pub(super) glob_queue: Option<Vec<ModuleId>>,
+    /// Cached paths for generated code, by target and by depth of the viewing module.
+    pub(super) paths: BTreeMap<(Target, usize), Option<String>>,
+}
+
+impl std::fmt::Debug for Modules {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.modules.iter().map(|module| &module.path)).finish()
+    }
+}
+
+impl Modules {
+    /// Creates an empty tree for the crate whose root file is in `crate_dir`.
+    pub fn new(sources: Sources, crate_dir: &Path) -> Self {
+        Self { sources, crate_dir: crate_dir.to_owned(), ..Self::default() }
+    }
+
+    /// Records a finding in a module's file.
+    pub(crate) fn found(&mut self, module: ModuleId, finding: Finding, reporter: Reporter) {
+        self.diagnostics.push(to_diagnostic(self.file(module), finding, reporter));
+    }
+
+    /// Lists the modules that have a file, parents before their children.
+    pub fn ids(&self) -> impl Iterator<Item = ModuleId> + use<> {
+        let with_file = self.modules.iter().enumerate().filter(|(_, module)| module.file.is_some());
+        with_file.map(|(index, _)| ModuleId(index)).collect::<Vec<_>>().into_iter()
+    }
+
+    /// Returns the index of a module's file in [`Self::sources`].
+    pub fn file(&self, module: ModuleId) -> usize {
+        self.modules[module.0].file.unwrap_or(usize::MAX)
+    }
+
+    /// Converts a span of a module's syntax tree to a source location.
+    pub fn span(&self, module: ModuleId, span: SynSpan) -> Span {
+        Span::new(self.file(module), span.byte_range())
+    }
+
+    /// Returns the items of a module in source order, without those that a `cfg` disables.
+    pub fn items(&self, module: ModuleId) -> &[Rc<Item>] {
+        &self.modules[module.0].items
+    }
+
+    /// Returns one item.
+    pub fn item(&self, (module, index): ItemId) -> Rc<Item> {
+        Rc::clone(&self.modules[module.0].items[index])
+    }
+
+    /// Returns the inner doc comment of a module's file.
+    pub(crate) fn docs(&self, module: ModuleId) -> &str {
+        &self.modules[module.0].docs
+    }
+
+    /// Returns the path at which an item is declared, such as `crate::svc::r#type::User`.
+    pub(crate) fn path_to(&self, module: ModuleId, name: &str) -> String {
+        format!("{}::{}", self.rust_path(module), escape(name))
+    }
+
+    /// Returns the path of a module as Rust code.
+    pub(crate) fn rust_path(&self, module: ModuleId) -> String {
+        let root = self.crate_name.as_deref().unwrap_or("crate").to_owned();
+        self.path(module).iter().skip(1).fold(root, |path, name| path + "::" + &escape(name))
+    }
+
+    /// Lists the types that a module declares, then the names that it imports.
+    pub fn names_in_scope(&self, module: ModuleId) -> impl Iterator<Item = &str> {
+        let names = |wanted: fn(&Binding) -> bool| {
+            let all = self.modules[module.0].bindings.iter();
+            all.filter(move |(_, bindings)| bindings.iter().any(|(binding, _)| wanted(binding)))
+                .map(|(name, _)| &**name)
+        };
+        names(|binding| matches!(binding, Binding::Item(Namespace::Types, _)))
+            .chain(names(|binding| matches!(binding, Binding::Import(_))))
+    }
+
+    /// Whether a type implements serde's traits without the derives.
+    pub(crate) fn is_by_hand(&self, module: ModuleId, name: &str) -> bool {
+        self.modules[module.0].by_hand.contains(name)
+    }
+
+    /// Returns the segments of a module's path, such as `["crate", "svc", "vo"]`.
+    pub(crate) fn path(&self, module: ModuleId) -> &[String] {
+        &self.modules[module.0].path
+    }
+
+    /// Lists a module and the modules that declare it, innermost first.
+    pub(super) fn ancestors(&self, module: ModuleId) -> impl Iterator<Item = ModuleId> {
+        std::iter::successors(Some(module), |module| self.modules[module.0].parent)
+    }
+
+    pub(super) fn insert(&mut self, module: Module) -> ModuleId {
+        let id = ModuleId(self.modules.len());
+        self.by_path.insert(module.path.clone(), id);
+        self.modules.push(module);
+        id
+    }
+
+    pub(super) fn bind(&mut self, module: ModuleId, name: String, to: Binding, vis: Visibility) {
+        self.by_name.entry(name.clone()).or_default().insert(module);
+        self.modules[module.0].bindings.entry(name).or_default().push((to, vis));
+    }
+}

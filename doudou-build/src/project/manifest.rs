@@ -1,0 +1,121 @@
+//! The facts of Cargo.toml that cargo doesn't pass to a build script.
+
+use std::path::{Path, PathBuf};
+
+use super::toml::{self, Entry};
+
+/// The manifest of a package, with the `[workspace]` table that it inherits from.
+#[derive(Debug, Default)]
+pub(crate) struct Manifest {
+    pub(crate) dir: PathBuf,
+    /// The manifest files that were read.
+    pub(crate) files: Vec<PathBuf>,
+    entries: Vec<Entry>,
+}
+
+impl Manifest {
+    /// Reads the manifest in `dir`. A missing manifest counts as empty.
+    pub(crate) fn read(dir: &Path) -> Self {
+        let read = |dir: &Path| {
+            let file = dir.join("Cargo.toml");
+            std::fs::read_to_string(&file).ok().map(|text| (file, toml::entries(&text)))
+        };
+        let Some((file, entries)) = read(dir) else {
+            return Self { dir: dir.to_owned(), ..Self::default() };
+        };
+        let mut manifest = Self { dir: dir.to_owned(), files: vec![file], entries };
+        let is_shared = |(key, _): &Entry| key.first().is_some_and(|it| it == "workspace");
+        let inherits = |(key, _): &Entry| key.last().is_some_and(|it| it == "workspace");
+        if manifest.entries.iter().any(inherits) && !manifest.entries.iter().any(is_shared) {
+            let explicit = manifest.values(&["package", "workspace"]).next().map(|it| dir.join(it));
+            let mut outer = explicit.as_deref().unwrap_or(dir).ancestors().filter_map(read);
+            if let Some((file, entries)) = outer.find(|(_, all)| all.iter().any(is_shared)) {
+                manifest.files.push(file);
+                manifest.entries.extend(entries.into_iter().filter(is_shared));
+            }
+        }
+        manifest
+    }
+
+    fn values<'a>(&'a self, key: &[&str]) -> impl Iterator<Item = &'a str> {
+        self.entries.iter().filter(move |(it, _)| it == key).map(|(_, value)| &**value)
+    }
+
+    /// Returns the key under which this package depends on `package`.
+    fn dependency(&self, package: &str) -> Option<&str> {
+        let mut keys: Vec<(&str, Option<&str>)> = Vec::new();
+        for (key, value) in &self.entries {
+            let skip = if key.first().is_some_and(|it| it == "target") { 2 } else { 0 };
+            if let Some([table, name, field @ ..]) = key.get(skip..)
+                && (table == "dependencies" || table == "dev-dependencies")
+            {
+                let original = match field {
+                    [field] if field == "package" => Some(&**value),
+                    [field] if field == "workspace" => {
+                        self.values(&["workspace", "dependencies", name, "package"]).next()
+                    }
+                    _ => None,
+                };
+                keys.push((name, original));
+            }
+        }
+        let plain = keys.iter().find(|(name, _)| *name == package);
+        let found = plain.or_else(|| keys.iter().find(|(_, original)| *original == Some(package)));
+        found.map(|(name, _)| *name)
+    }
+
+    /// Returns the name of the runtime in Rust code if the dependency is renamed.
+    pub(crate) fn runtime_alias(&self) -> Option<String> {
+        Some(self.dependency("doudou-rt")?.replace('-', "_")).filter(|name| name != "doudou_rt")
+    }
+
+    /// Returns the name of another package's library in Rust code, if this package depends on it.
+    pub(crate) fn name_of(&self, other: &Self) -> Option<String> {
+        let package = other.values(&["package", "name"]).next()?;
+        let key = self.dependency(package)?;
+        let library = other.values(&["lib", "name"]).next().filter(|_| key == package);
+        Some(library.unwrap_or(key).replace('-', "_"))
+    }
+
+    /// Whether Rust code can use `name` for this package's library or for a dependency.
+    pub(crate) fn has_crate(&self, name: &str) -> bool {
+        let mut own = self.values(&["package", "name"]).chain(self.values(&["lib", "name"]));
+        own.any(|it| it.replace('-', "_") == name)
+            || [name, &name.replace('_', "-")].iter().any(|it| self.dependency(it).is_some())
+    }
+
+    /// Lists the lints that `[lints]` forbids.
+    pub(crate) fn forbidden_lints(&self) -> impl Iterator<Item = String> {
+        self.entries.iter().filter(|(_, level)| level == "forbid").filter_map(|(key, _)| {
+            let mut key = key.iter().skip_while(|it| *it != "lints").skip(1);
+            let (tool, lint) = (key.next()?, key.next()?.replace('-', "_"));
+            Some(if tool == "rust" { lint } else { format!("{tool}::{lint}") })
+        })
+    }
+
+    /// Lists the root files of the package's crates, library first. Examples, tests and benchmarks
+    /// are listed only with `auxiliary`, or if `file` is in their directory.
+    pub(crate) fn crate_roots(&self, file: &Path, auxiliary: bool) -> Vec<PathBuf> {
+        let library = self.values(&["lib", "path"]).next().unwrap_or("src/lib.rs");
+        let mut roots = vec![self.dir.join(library), self.dir.join("src/main.rs")];
+        let kinds =
+            [("bin", "src/bin"), ("example", "examples"), ("test", "tests"), ("bench", "benches")];
+        for (kind, dir) in kinds {
+            let dir = self.dir.join(dir);
+            if kind == "bin" || auxiliary || file.starts_with(&dir) {
+                roots.extend(self.values(&[kind, "path"]).map(|path| self.dir.join(path)));
+                let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+                let mut found: Vec<PathBuf> = entries
+                    .map(|entry| entry.path())
+                    .map(|path| if path.is_dir() { path.join("main.rs") } else { path })
+                    .filter(|path| path.extension().is_some_and(|it| it == "rs"))
+                    .collect();
+                // tests/svc.rs is more likely a module of its neighbour than a crate of its own.
+                found.sort_by_key(|path| (path == file, path.clone()));
+                roots.extend(found);
+            }
+        }
+        roots.retain(|root| root.is_file());
+        roots
+    }
+}

@@ -1,0 +1,9 @@
+//! The user's project: the manifest, and the crate and module that a source file belongs to.
+
+pub(crate) mod files;
+mod locate;
+mod manifest;
+mod toml;
+
+pub(crate) use locate::{Located, Locator};
+pub(crate) use manifest::Manifest;

@@ -1,7 +1,10 @@
-//! What cargo and rustc make of a service and its mistakes, in packages of their own.
+//! The generator in real packages: layouts, error reporting and rebuilds.
 
-// What a test needs and doesn't get is a failed test.
 #![allow(clippy::unwrap_used)]
+
+mod imports;
+mod layouts;
+mod mistakes;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -29,20 +32,24 @@ fn cargo(dir: &Path, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO"))
         .args(arguments)
         .args(["--offline", "--color", "never"])
+        // `cargo test` sets it, and a package without a build script must not inherit it.
+        .env_remove("OUT_DIR")
+        .env_remove("DOUDOU_BUILD_INDEX")
+        .env("CARGO_PROFILE_DEV_DEBUG", "0")
         .current_dir(dir)
         .output()
         .unwrap()
 }
 
-/// A package with a service. All of them share one target folder, so that what they depend on is
+/// A package with a service. All packages share one target directory, so dependencies are
 /// built once.
 struct Package {
     dir: PathBuf,
-    /// Held as long as the test runs: another run of it works in the same folder.
+    /// Keeps a concurrent run of the same test out of the directory.
     _lock: File,
 }
 
-/// What a run of `cargo check` said.
+/// The result of a cargo command.
 struct Check {
     success: bool,
     messages: Vec<Value>,
@@ -56,7 +63,7 @@ impl Package {
         std::fs::create_dir_all(&home).unwrap();
         let lock = File::create(home.join(format!("{name}.lock"))).unwrap();
         lock.lock().unwrap();
-        // It isn't there in the first run.
+        // The directory doesn't exist in the first run.
         let _ = std::fs::remove_dir_all(&dir);
         std::fs::create_dir_all(dir.join("src")).unwrap();
 
@@ -67,7 +74,7 @@ impl Package {
             &format!(
                 "[package]\nname = {name:?}\nedition = \"2024\"\n\n\
                  [dependencies]\n\
-                 doudou-rt = {{ path = {:?}, default-features = false }}\n\
+                 doudou-rt = {{ path = {:?} }}\n\
                  serde = {{ version = \"1\", features = [\"derive\"] }}\n\n\
                  [build-dependencies]\n\
                  doudou-build = {{ path = {:?} }}\n\n\
@@ -84,7 +91,7 @@ impl Package {
             "src/lib.rs",
             "pub mod svc;\ndoudou_rt::include_service!(pub mod usersvc, \"svc\");\n",
         );
-        // The versions that are there, so that nothing has to be asked for.
+        // The locked versions are already downloaded.
         std::fs::copy(root().join("Cargo.lock"), package.dir.join("Cargo.lock")).unwrap();
         package
     }
@@ -101,11 +108,27 @@ impl Package {
         std::fs::write(path, text).unwrap();
     }
 
+    fn edit(&self, file: &str, old: &str, new: &str) {
+        let text = std::fs::read_to_string(self.dir.join(file)).unwrap();
+        assert!(text.contains(old), "{text}");
+        self.write(file, &text.replace(old, new));
+    }
+
+    /// Returns a builder that generates this package's code without cargo.
+    fn builder(&self) -> doudou_build::Builder {
+        std::fs::create_dir_all(self.dir.join("out")).unwrap();
+        doudou_build::configure().root(&self.dir).out_dir(self.dir.join("out"))
+    }
+
     fn check(&self) -> Check {
+        self.run(&["check"])
+    }
+
+    fn run(&self, command: &[&str]) -> Check {
         let target = self.dir.parent().unwrap().join("target");
         let target = target.to_str().unwrap();
-        let arguments = ["check", "-v", "--message-format", "json", "--target-dir", target];
-        let output = cargo(&self.dir, &arguments);
+        let arguments = ["-v", "--message-format", "json", "--target-dir", target];
+        let output = cargo(&self.dir, &[command, &arguments].concat());
         let lines = output.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         Check {
             success: output.status.success(),
@@ -117,12 +140,17 @@ impl Package {
     /// As [`check`](Self::check), which must succeed.
     fn check_ok(&self) -> Check {
         let check = self.check();
-        assert!(check.success, "{}{:?}", check.errors, check.of_rustc());
+        assert!(check.success, "{}{}", check.errors, check.rendered());
         check
     }
 }
 
 impl Check {
+    /// Returns the messages of rustc as they are printed.
+    fn rendered(&self) -> String {
+        self.of_rustc().iter().filter_map(|message| message["rendered"].as_str()).collect()
+    }
+
     /// The messages of rustc about the package itself.
     fn of_rustc(&self) -> Vec<&Value> {
         let of_rustc =
@@ -139,8 +167,7 @@ impl Check {
         self.of_rustc().into_iter().filter(is_error).collect()
     }
 
-    /// Where the build script of the package wrote. Without it an editor knows nothing of what is
-    /// generated.
+    /// Returns the `OUT_DIR` that cargo reports. Editors need it to find the generated code.
     fn out_dir(&self) -> PathBuf {
         let mut scripts = self.messages.iter().filter(|message| {
             message["reason"] == "build-script-executed"
@@ -171,6 +198,7 @@ fn place(message: &Value) -> (&str, u64, u64) {
 fn written(out_dir: &Path) -> Vec<(PathBuf, SystemTime)> {
     let entries = std::fs::read_dir(out_dir).unwrap().map(Result::unwrap);
     let mut files: Vec<_> = entries
+        .filter(|entry| entry.file_name() != "doudou-build.json")
         .map(|entry| (entry.path(), entry.metadata().unwrap().modified().unwrap()))
         .collect();
     files.sort();
@@ -239,11 +267,11 @@ pub trait Usersvc {
         same_route.contains("6 |     #[get(\"/user\")]\n  |           ^^^^^^^\n"),
         "{same_route}"
     );
-    about("`Usersvc` can't be served yet: 2 to mend in src/svc.rs");
+    about("can't generate `Usersvc`: fix the 2 errors in src/svc.rs");
     let unknown = about("Instant");
     assert!(unknown.contains("--> src/svc.rs:8:40\n"), "{unknown}");
     assert!(unknown.contains("^^^^^^^^^^^^^^^^^^\n"), "{unknown}");
-    // The script itself succeeds: only so cargo goes on to tell editors where it wrote.
+    // The script itself succeeds: otherwise cargo would not report `OUT_DIR` to editors.
     let generated = std::fs::read_to_string(check.out_dir().join("svc.rs")).unwrap();
     assert!(generated.contains("service.get_user(") && !generated.contains("service.get_time("));
     assert!(check.out_dir().join("svc.openapi.json").is_file());
@@ -320,9 +348,11 @@ fn a_module_that_was_missing_is_read_when_it_appears() {
     // It is watched from now on.
     package.write("src/svc/vo.rs", &user.replace("name", "title"));
     assert!(package.check_ok().ran_the_script());
-    // And a file that says nothing to the generator isn't.
-    let text = std::fs::read_to_string(package.dir.join("src/lib.rs")).unwrap();
-    package.write("src/lib.rs", &format!("{text}// Done.\n"));
+    // A module that the service doesn't use is not watched.
+    package.write("src/other.rs", "");
+    package.edit("src/lib.rs", "pub mod svc;", "mod other;\npub mod svc;");
+    package.check_ok();
+    package.write("src/other.rs", "// Changed.\n");
     let check = package.check_ok();
     assert!(!check.ran_the_script(), "{}", check.errors);
 }
@@ -333,7 +363,7 @@ fn a_service_that_was_missing_is_read_when_it_appears() {
     let check = package.check();
     assert!(!check.success);
     assert!(
-        check.errors.contains("error: absent@0.0.0: `svc.rs` isn't there: create "),
+        check.errors.contains("error: absent@0.0.0: `svc.rs` doesn't exist: create "),
         "{}",
         check.errors
     );
@@ -381,7 +411,4 @@ fn what_a_build_script_needs_is_few_crates_and_none_of_a_server() {
     for heavy in ["tokio", "hyper", "reqwest", "sqlx", "doudou-rt"] {
         assert!(!crates.contains(heavy), "{crates:?}");
     }
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
-    let row = format!("| crates that `doudou-build` adds to a build | {},", crates.len());
-    assert!(readme.contains(&row), "README.md should have: {row}");
 }

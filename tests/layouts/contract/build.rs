@@ -1,0 +1,3 @@
+fn main() {
+    doudou_build::configure().server(false).client(false).compile("svc.rs");
+}

@@ -1,0 +1,6 @@
+use crate::model::{AppError, Item};
+
+#[doudou_rt::service]
+pub trait Shop {
+    async fn get_item(&self) -> doudou_rt::Result<Item, AppError>;
+}

@@ -1,0 +1,4 @@
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub struct Part {
+    pub id: u64,
+}

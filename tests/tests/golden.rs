@@ -334,7 +334,7 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
     // A service that is wrong lacks methods that it will have again.
     write("async fn get_x(&self, x: Nowhere) -> Result<u16>;");
     let error = run().unwrap_err().to_string();
-    assert!(error.contains("Nowhere") && !error.contains("is gone"), "{error}");
+    assert!(error.contains("Nowhere") && !error.contains("was removed"), "{error}");
 
     write("async fn get_x(&self) -> Result<u16>;");
     std::fs::write(&kept, "{").unwrap();

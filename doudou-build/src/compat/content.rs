@@ -1,11 +1,11 @@
-//! Bodies: their content types and what those hold.
+//! Compares the content types of bodies and their schemas.
 
 use std::collections::BTreeMap;
 
 use super::document::Node;
 use super::{ChangeKind, Comparison, Direction, Impact};
 
-/// Compares the content of two bodies. `owner` is what the new one is called.
+/// Compares the content of two bodies. `owner` names the new body in messages.
 pub(super) fn compare<'a>(
     comparison: &mut Comparison<'a>,
     old: &Node<'a>,
@@ -16,7 +16,7 @@ pub(super) fn compare<'a>(
     let (old_types, new_types) = (types(old), types(new));
     for (name, content) in &old_types {
         let Some(other) = new_types.get(name) else {
-            let message = format!("{owner} is no `{name}` any more");
+            let message = format!("{owner} can no longer be `{name}`");
             let at = (&content.at, &new.at);
             comparison.push(ChangeKind::ContentRemoved, Impact::Breaking, at, name, message);
             continue;
@@ -25,7 +25,7 @@ pub(super) fn compare<'a>(
         if let Some((a, b)) = schemas
             && (is_structured(name) || comparison.same_version())
         {
-            // The data of an event is JSON: what it holds has a schema of its own.
+            // The data of an event is JSON with a schema of its own.
             if let Some((a, b)) = data_schema(&a).zip(data_schema(&b)) {
                 comparison.enqueue(vec![a], vec![b], direction);
             }
@@ -33,7 +33,7 @@ pub(super) fn compare<'a>(
         }
     }
     for (name, content) in new_types.iter().filter(|(name, _)| !old_types.contains_key(*name)) {
-        let message = format!("{owner} may be `{name}` now");
+        let message = format!("{owner} can now be `{name}`");
         let at = (&old.at, &content.at);
         comparison.push(ChangeKind::ContentAdded, Impact::Compatible, at, name, message);
     }
@@ -50,14 +50,14 @@ fn types<'a>(body: &Node<'a>) -> BTreeMap<String, Node<'a>> {
         .collect()
 }
 
-/// The schema of the data of events, under its name in either version.
+/// Returns the schema of an event's data, in either OpenAPI version.
 fn data_schema<'a>(event: &Node<'a>) -> Option<Node<'a>> {
     let data = event.get("properties")?.get("data")?;
     data.get("contentSchema").or_else(|| data.get("x-contentSchema"))
 }
 
-/// Whether schemas describe such content. The versions of OpenAPI say in different ways that
-/// anything else is a row of bytes.
+/// Whether schemas describe this content type. Other types are raw bytes, which the OpenAPI
+/// versions describe differently.
 fn is_structured(name: &str) -> bool {
     ["json", "xml", "yaml", "form", "text/"].iter().any(|part| name.contains(part))
 }

@@ -1,4 +1,4 @@
-//! A document as it is walked: nodes with their pointers, and where references lead.
+//! Navigation in an OpenAPI document: nodes, pointers and references.
 
 use std::fmt;
 use std::rc::Rc;
@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::{CompatError, Side};
 
-/// Longer chains of references lead nowhere.
+/// Maximum length of a chain of references. Longer chains count as unresolved.
 const LONGEST_CHAIN: usize = 64;
 
 /// A JSON pointer (RFC 6901).
@@ -15,13 +15,13 @@ const LONGEST_CHAIN: usize = 64;
 pub(super) struct Pointer(Rc<str>);
 
 impl Pointer {
-    /// The pointer with one step more.
+    /// Appends a segment.
     pub(super) fn join(&self, step: &str) -> Self {
         let step = step.replace('~', "~0").replace('/', "~1");
         Self(format!("{}/{step}", self.0).into())
     }
 
-    /// The name of the schema, if one of the document's schemas stands here.
+    /// Returns the schema's name if this points to an entry of `components/schemas`.
     pub(super) fn schema_name(&self) -> Option<String> {
         match &self.steps()[..] {
             [components, schemas, name] if components == "components" && schemas == "schemas" => {
@@ -42,12 +42,12 @@ impl fmt::Display for Pointer {
     }
 }
 
-/// The steps of a pointer, as the names that they stand for.
+/// Splits a pointer into unescaped segments.
 pub(super) fn steps(pointer: &str) -> Vec<String> {
     pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")).collect()
 }
 
-/// A value of a document and where it stands.
+/// A JSON value and its location in the document.
 #[derive(Debug, Clone)]
 pub(super) struct Node<'a> {
     pub(super) value: &'a Value,
@@ -55,7 +55,7 @@ pub(super) struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
-    /// A number that no other value of the two documents has.
+    /// Returns an id that is unique across both documents.
     pub(super) fn id(&self) -> usize {
         std::ptr::from_ref(self.value).addr()
     }
@@ -73,32 +73,32 @@ impl<'a> Node<'a> {
         self.value.get(name).and_then(Value::as_bool).unwrap_or(false)
     }
 
-    /// What it refers to, when it says nothing else.
+    /// Returns the `$ref` if it is the node's only member.
     pub(super) fn reference(&self) -> Option<&'a str> {
         let alone = self.value.as_object().is_some_and(|members| members.len() == 1);
         self.text("$ref").filter(|_| alone)
     }
 
-    /// The members of an object; none of anything else.
+    /// Lists the members of an object. Other values have none.
     pub(super) fn members(&self) -> impl Iterator<Item = (&'a str, Self)> + use<'a> {
         let at = self.at.clone();
         let members = self.value.as_object().into_iter().flatten();
         members.map(move |(name, value)| (name.as_str(), Self { value, at: at.join(name) }))
     }
 
-    /// The items of a list; none of anything else.
+    /// Lists the items of an array. Other values have none.
     pub(super) fn items(&self) -> impl Iterator<Item = Self> + use<'a> {
         let at = self.at.clone();
         let items = self.value.as_array().into_iter().flatten().enumerate();
         items.map(move |(number, value)| Self { value, at: at.join(&number.to_string()) })
     }
 
-    /// The members of a member.
+    /// Lists the members of the object under `name`.
     pub(super) fn members_of(&self, name: &str) -> impl Iterator<Item = (&'a str, Self)> + use<'a> {
         self.get(name).into_iter().flat_map(|node| node.members())
     }
 
-    /// The items of a member.
+    /// Lists the items of the array under `name`.
     pub(super) fn items_of(&self, name: &str) -> impl Iterator<Item = Self> + use<'a> {
         self.get(name).into_iter().flat_map(|node| node.items())
     }
@@ -108,8 +108,7 @@ impl<'a> Node<'a> {
 #[derive(Debug, Clone)]
 pub(super) struct Document<'a> {
     pub(super) root: Node<'a>,
-    /// Whether its schemas are those of JSON Schema, with lists of types and members beside a
-    /// `$ref`, as since 3.1.
+    /// Whether schemas can have lists of types and keywords next to `$ref`, as in OpenAPI 3.1.
     pub(super) lists_types: bool,
 }
 
@@ -125,7 +124,7 @@ impl<'a> Document<'a> {
         Ok(Self { root: Node { value, at: Pointer("".into()) }, lists_types })
     }
 
-    /// The value that a reference within the document leads to.
+    /// Returns the target of a reference within the document.
     pub(super) fn find(&self, reference: &str) -> Option<Node<'a>> {
         let pointer = reference.strip_prefix('#')?;
         let pointer = percent_decoded(pointer);
@@ -133,7 +132,7 @@ impl<'a> Document<'a> {
         Some(Node { value, at: Pointer(pointer.into()) })
     }
 
-    /// The node itself, or what it refers to; `None` when that leads nowhere.
+    /// Follows a node's references. Returns `None` if one of them is unresolved.
     pub(super) fn resolve(&self, node: Node<'a>) -> Option<Node<'a>> {
         let mut node = node;
         for _ in 0..LONGEST_CHAIN {
@@ -149,12 +148,12 @@ impl<'a> Document<'a> {
     }
 }
 
-/// Whether a value says nothing: an object without members, or `true`.
+/// Whether a schema has no constraints: `{}` or `true`.
 pub(super) fn is_empty(value: &Value) -> bool {
     value.as_object().map_or(value == &Value::Bool(true), Map::is_empty)
 }
 
-/// A pointer in a reference is part of a URI (RFC 6901 §6).
+/// Decodes the pointer in a reference, which is a URI fragment (RFC 6901 §6).
 fn percent_decoded(text: &str) -> String {
     if !text.contains('%') {
         return text.to_owned();

@@ -1,4 +1,4 @@
-//! From the nodes of a document to a shape.
+//! Normalises schema nodes into a shape.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 
@@ -7,10 +7,10 @@ use serde_json::Value;
 use super::document::{Document, Node, is_empty};
 use super::limits::{Limits, Number};
 use super::shape::{Shape, Types, Unknown};
-use super::variants::Union;
+use super::union::Union;
 
-/// What is compared as it stands.
-const NOT_UNDERSTOOD: [&str; 14] = [
+/// Keywords that are compared only for equality.
+const OPAQUE_KEYWORDS: [&str; 14] = [
     "$dynamicRef",
     "contains",
     "dependencies",
@@ -27,11 +27,11 @@ const NOT_UNDERSTOOD: [&str; 14] = [
     "unevaluatedItems",
 ];
 
-/// The one among them that both versions of OpenAPI have.
+/// The only such keyword that both OpenAPI versions have.
 pub(super) const IN_BOTH_VERSIONS: &str = "not";
 
-/// What may stand around a reference without making a schema of its own.
-const AROUND: [&str; 14] = [
+/// Keywords that can wrap a reference without defining a new schema.
+const WRAPPER_KEYWORDS: [&str; 14] = [
     "$comment",
     "allOf",
     "anyOf",
@@ -48,10 +48,10 @@ const AROUND: [&str; 14] = [
     "writeOnly",
 ];
 
-/// The shape of schemas that hold together; without any, every value has it.
+/// Returns the shape of the intersection of schemas. An empty list allows every value.
 pub(super) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Option<Shape<'a>> {
     let mut flattening = Flattening::new(document, nodes.first()?);
-    flattening.find_home(nodes.first()?.clone());
+    flattening.find_declaration(nodes.first()?.clone());
     flattening.queue.extend(nodes.iter().cloned());
     let mut seen = HashSet::new();
     let mut nulls = Vec::new();
@@ -61,8 +61,8 @@ pub(super) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Option<S
         }
     }
     let mut shape = flattening.shape;
-    // What stands around a reference says whether there is a value at all: OpenAPI 3.0 has no
-    // other way to write that, although `allOf` taken by the letter doesn't allow it.
+    // The wrapper of a reference decides nullability. Strictly, `allOf` doesn't allow that, but
+    // OpenAPI 3.0 has no other way to express it.
     let outermost = nulls.first().is_some_and(|null| *null && nodes.len() == 1);
     shape.null = outermost || nulls.iter().all(|null| *null);
     shape.cost = seen.len();
@@ -112,8 +112,8 @@ impl<'d, 'a> Flattening<'d, 'a> {
         Self { document, shape, queue: VecDeque::new() }
     }
 
-    /// Follows references, and what only surrounds one, to where the schema is declared.
-    fn find_home(&mut self, first: Node<'a>) {
+    /// Follows references and their wrappers to the schema's declaration.
+    fn find_declaration(&mut self, first: Node<'a>) {
         let (mut node, mut seen) = (first, HashSet::new());
         self.shape.name = node.at.schema_name();
         while seen.insert(node.id()) {
@@ -125,7 +125,7 @@ impl<'d, 'a> Flattening<'d, 'a> {
                 continue;
             }
             let Some(members) = node.value.as_object() else { return };
-            if !members.keys().all(|name| AROUND.contains(&&**name)) {
+            if !members.keys().all(|name| WRAPPER_KEYWORDS.contains(&&**name)) {
                 return;
             }
             let parts = ["allOf", "anyOf", "oneOf"].into_iter().flat_map(|of| node.items_of(of));
@@ -135,7 +135,7 @@ impl<'d, 'a> Flattening<'d, 'a> {
         }
     }
 
-    /// Takes in what one node says; tells whether it allows `null`, when it speaks of that.
+    /// Merges the constraints of one node. Returns whether it allows `null`, if it specifies that.
     fn add(&mut self, node: &Node<'a>) -> Option<bool> {
         if let Some(reference) = node.text("$ref") {
             match self.document.find(reference) {
@@ -158,10 +158,10 @@ impl<'d, 'a> Flattening<'d, 'a> {
         self.add_fields(node);
         self.shape.read_only |= node.flag("readOnly");
         self.shape.write_only |= node.flag("writeOnly");
-        NOT_UNDERSTOOD.iter().for_each(|keyword| self.add_keyword(keyword, node));
+        OPAQUE_KEYWORDS.iter().for_each(|keyword| self.add_keyword(keyword, node));
         let mut said = nulls.into_iter().flatten();
         let first = said.next()?;
-        // `nullable` beside `oneOf` speaks for both.
+        // `nullable` next to `oneOf` applies to the variants too.
         Some(first || said.any(|null| null))
     }
 
@@ -197,7 +197,7 @@ impl<'d, 'a> Flattening<'d, 'a> {
             match &variants[..] {
                 [only] => {
                     self.queue.push_back(only.clone());
-                    // The only variant speaks for itself unless `null` stands beside it.
+                    // A single variant decides nullability, unless `null` is listed next to it.
                     said = said.filter(|null| *null);
                 }
                 [] if !nulls.is_empty() => self.shape.types = Types::NONE,
@@ -229,7 +229,7 @@ impl<'d, 'a> Flattening<'d, 'a> {
             self.shape.steps = Some(step);
         }
         let encoding = node.text("contentEncoding");
-        // Bytes as they are have no type since 3.1.
+        // Raw bytes have no type in OpenAPI 3.1.
         let binary =
             node.text("contentMediaType") == Some("application/octet-stream") && encoding.is_none();
         if binary {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::document::Node;
 
-/// A number of JSON, exact as long as it is whole.
+/// A JSON number. Integers are exact.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Number {
     Whole(i128),
@@ -20,7 +20,7 @@ impl Number {
         whole.map(Self::Whole).or_else(|| value.as_f64().map(Self::from_float))
     }
 
-    /// `1.0` is whole.
+    /// Converts a float. `1.0` counts as an integer.
     fn from_float(float: f64) -> Self {
         const EXACT: f64 = 9_007_199_254_740_992.0; // 2^53
         if float.fract() == 0.0 && float.abs() <= EXACT {
@@ -43,7 +43,7 @@ impl Number {
         }
     }
 
-    /// Whether this is so many times the other.
+    /// Whether this number is a multiple of `other`.
     pub(super) fn is_multiple_of(self, other: Self) -> bool {
         match (self, other) {
             (Self::Whole(a), Self::Whole(b)) => a.checked_rem(b) == Some(0),
@@ -67,16 +67,16 @@ impl fmt::Display for Number {
     }
 }
 
-/// One end of a range.
+/// A bound of a range.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limit {
     pub(super) number: Number,
-    /// Whether the number itself lies outside.
+    /// Whether the bound itself is excluded.
     pub(super) exclusive: bool,
 }
 
 impl Limit {
-    /// Which of two ends leaves more out, for an upper end: less when `self` does.
+    /// Orders bounds by strictness: `Less` if `self` excludes more values.
     fn order(&self, other: &Self, upper: bool) -> Ordering {
         let order = self.number.order(other.number);
         let order = if upper { order } else { order.reverse() };
@@ -90,27 +90,27 @@ impl fmt::Display for Limit {
     }
 }
 
-/// The ends that a schema can set: what they are called, and whether they are upper ones.
+/// The bounds that a schema can set: keyword, name in messages, and whether it is an upper bound.
 pub(super) const LIMITS: [(&str, &str, bool); 8] = [
     ("minimum", "the minimum", false),
     ("maximum", "the maximum", true),
-    ("minLength", "the least length", false),
-    ("maxLength", "the greatest length", true),
-    ("minItems", "the least number of items", false),
-    ("maxItems", "the greatest number of items", true),
-    ("minProperties", "the least number of fields", false),
-    ("maxProperties", "the greatest number of fields", true),
+    ("minLength", "the minimum length", false),
+    ("maxLength", "the maximum length", true),
+    ("minItems", "the minimum number of items", false),
+    ("maxItems", "the maximum number of items", true),
+    ("minProperties", "the minimum number of fields", false),
+    ("maxProperties", "the maximum number of fields", true),
 ];
 
-/// The number of limits that are about numbers themselves; the others are counts, at least zero.
+/// The number of leading limits that bound a numeric value. The others bound counts.
 const OF_NUMBERS: usize = 2;
 
-/// All ends that hold for a value, in the order of [`LIMITS`].
+/// All bounds of a value, in the order of [`LIMITS`].
 #[derive(Debug, Clone, Default)]
 pub(super) struct Limits([Option<Limit>; LIMITS.len()]);
 
 impl Limits {
-    /// Takes in what a schema says.
+    /// Merges the bounds of a schema.
     pub(super) fn add(&mut self, node: &Node<'_>) {
         for (index, (keyword, _, upper)) in LIMITS.into_iter().enumerate() {
             let number = node.value.get(keyword).and_then(Number::of);
@@ -120,14 +120,14 @@ impl Limits {
                 continue;
             }
             let exclusive = if upper { "exclusiveMaximum" } else { "exclusiveMinimum" };
-            // A flag beside the number in 3.0, a number of its own since 3.1.
+            // Exclusiveness is a flag in OpenAPI 3.0, and a separate number in 3.1.
             self.tighten(index, number, node.flag(exclusive));
             let own = node.value.get(exclusive).and_then(Number::of);
             self.tighten(index, own, true);
         }
     }
 
-    /// Takes in the range that the format of a whole number stands for; tells whether it does.
+    /// Merges the range of an integer format. Returns whether the format is one.
     pub(super) fn add_format(&mut self, format: &str) -> bool {
         let (signed, bits) = match format.strip_prefix("uint") {
             Some(bits) => (false, bits),
@@ -149,7 +149,7 @@ impl Limits {
         true
     }
 
-    /// Among whole numbers, more than 0 is at least 1.
+    /// Makes integer bounds inclusive: `> 0` becomes `>= 1`.
     pub(super) fn settle_whole(&mut self) {
         for (limit, step) in self.0.iter_mut().take(OF_NUMBERS).zip([1, -1]) {
             if let Some(Limit { number: Number::Whole(number), exclusive, .. }) = limit
@@ -169,7 +169,7 @@ impl Limits {
         }
     }
 
-    /// The ends that aren't the same: what they are called, both, and which leaves more out.
+    /// Lists the bounds that differ: the name, both values, and their order by strictness.
     pub(super) fn differences<'l>(
         &'l self,
         new: &'l Self,

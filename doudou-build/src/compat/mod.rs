@@ -1,176 +1,180 @@
-//! What the clients of a service notice when it changes: two OpenAPI documents compared.
+//! Compares two OpenAPI documents and reports the changes that affect clients.
 //!
-//! One rule decides: *requests must not narrow, answers must not widen.* What a client sent before
-//! must still be taken, and what it receives must be what it was told to expect. A schema is
-//! therefore compared for each direction in which it is used; a field that is `readOnly` isn't part
-//! of requests, and one that is `writeOnly` isn't part of answers.
+//! The rule is: *requests must not narrow, responses must not widen.* The server must accept every
+//! request that was valid before, and send only responses that were valid before. A schema is
+//! therefore compared once for each direction in which it is used. Requests exclude `readOnly`
+//! fields, and responses exclude `writeOnly` fields.
 //!
-//! | | in a request | in an answer |
+//! | | in a request | in a response |
 //! |---|---|---|
 //! | a field is new | breaks when it is required | breaks when the object was closed |
-//! | a field is gone | breaks when the object is closed, or a form | breaks |
+//! | a field was removed | breaks when the object is closed, or a form | breaks |
 //! | a field is required now, or no longer | required now breaks | no longer breaks |
 //! | a type, a range, a length, a pattern, an enum, `null`, a variant | narrower breaks | wider breaks |
 //! | unknown fields are refused now, or no longer | now breaks | no longer breaks |
-//! | a pattern, a format that is another | breaks | breaks |
-//! | a content type is gone | breaks | breaks |
+//! | a pattern or a format changes | breaks | breaks |
+//! | a content type was removed | breaks | breaks |
 //!
-//! A range that grows breaks answers as well: who reads a number of 8 bits can't read one of 16.
-//! The formats of whole numbers are ranges: from `int32` to `int64` is a range that grows.
+//! A wider range breaks responses, because a client may store the number in a small type. Integer
+//! formats count as ranges, so `int64` is wider than `int32`.
 //!
-//! For the operation itself, this breaks: it is gone, or stands at another path or verb; a
-//! parameter is gone, renamed, moved, required now, or written in another style; a new one is
-//! required; a success has another status, beyond `206` and `304`, which only those get who ask for
-//! them; an error's status or a header of an answer is gone; more is asked of the caller's
-//! credentials or roles (`x-roles`). The name of a path's parameter isn't on the wire, and neither
-//! are the names of operations and schemas.
+//! These changes of an operation are breaking:
 //!
-//! Both versions of OpenAPI have one normal form here: `nullable` and `"type": [.., "null"]`, the
-//! two kinds of exclusive bounds, `const` and an enum of one value, `format: byte` and
-//! `contentEncoding: base64`. Members of `allOf` are taken together. The variants of `oneOf` and
-//! `anyOf` are matched by the value of their discriminator or of a constant field, else by the name
-//! of their schema, the only value or field that they have, their type, and at last their position.
+//! - It is removed, or its path or method changes.
+//! - A parameter is removed, renamed or moved, changes its style, or becomes required.
+//! - A required parameter is added.
+//! - The success status changes. `206` and `304` are exempt, because clients opt in to them.
+//! - An error status or a response header is removed.
+//! - It requires more credentials or roles (`x-roles`).
 //!
-//! What isn't understood (`not`, `if`, `patternProperties`, …) counts as changed in both
-//! directions when it isn't the same JSON. Callbacks, webhooks, links and servers aren't compared.
+//! The names of path parameters, operations and schemas are not on the wire and may change.
+//!
+//! Both OpenAPI versions are normalised to one form: `nullable` and `"type": [.., "null"]`, both
+//! kinds of exclusive bounds, `const` and a single-value enum, `format: byte` and `contentEncoding:
+//! base64`. The members of `allOf` are merged. Variants of `oneOf` and `anyOf` are matched by, in
+//! this order: discriminator or constant field, schema name, single value or field, type, position.
+//!
+//! Unsupported keywords (`not`, `if`, `patternProperties`, …) break both directions if their JSON
+//! differs. Callbacks, webhooks, links and servers aren't compared.
 
 mod content;
 mod document;
+mod endpoint;
 mod flatten;
 mod limits;
+mod locate;
 mod operation;
 mod parameters;
-mod places;
 mod responses;
 mod schema;
 mod security;
 mod shape;
+mod union;
 mod variants;
 mod words;
 
 use std::collections::{HashSet, VecDeque};
 use std::fmt;
 
-pub(crate) use places::diagnostics;
+pub(crate) use locate::diagnostics;
 
 use document::{Document, Node, Pointer};
 
-/// More than any document needs that isn't made to be confusing; some seconds of an unoptimised
-/// build script.
-const MOST_STEPS: usize = 500_000;
+/// The work limit of a comparison. Only pathological documents reach it.
+const MAX_STEPS: usize = 500_000;
 
 /// One difference between two documents that a client can notice.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Change {
-    /// Where it is in the new document, as a JSON pointer (RFC 6901): the thing itself, or what it
-    /// is missing from. A place behind a `$ref` is where the reference leads.
+    /// The JSON pointer (RFC 6901) of the element in the new document, or of its parent if it was
+    /// removed. References are followed.
     pub new: String,
-    /// Where it is in the old document, in the same way.
+    /// The corresponding pointer in the old document.
     pub old: String,
-    /// What has changed.
+    /// The kind of change.
     pub kind: ChangeKind,
     /// Whether clients break.
     pub impact: Impact,
-    /// The operation that it belongs to; for a schema, the first one that uses it.
+    /// The affected operation. For a schema, the first operation that uses it.
     pub operation_id: Option<String>,
-    /// The name of what has changed: a path, a parameter, a field, a status, a content type.
+    /// The name of the changed path, parameter, field, status or content type.
     pub subject: String,
-    /// What has changed, in one line.
+    /// A one-line description.
     pub message: String,
-    /// What to do about it.
+    /// A suggestion for keeping compatibility.
     pub help: Option<String>,
 }
 
-/// What a change means for clients that know the old document.
+/// The effect of a change on clients of the old document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Impact {
-    /// They can fail.
+    /// Existing clients can fail.
     Breaking,
-    /// They go on as before.
+    /// Existing clients keep working.
     Compatible,
 }
 
-/// What has changed.
+/// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ChangeKind {
-    /// A path with all its operations is gone.
+    /// A path was removed with all its operations.
     PathRemoved,
-    /// An operation is gone.
+    /// An operation was removed.
     OperationRemoved,
-    /// An operation is new.
+    /// An operation was added.
     OperationAdded,
-    /// An operation stands at another path or verb.
+    /// The path or the HTTP method of an operation changed.
     RouteChanged,
-    /// A parameter is gone.
+    /// A parameter was removed.
     ParameterRemoved,
-    /// A parameter has another name.
+    /// A parameter was renamed.
     ParameterRenamed,
-    /// A parameter is taken from another place.
+    /// A parameter moved, for example from the query to a header.
     ParameterMoved,
-    /// A parameter is new.
+    /// A parameter was added.
     ParameterAdded,
-    /// A parameter must be there now, or no longer.
+    /// A parameter became required or optional.
     ParameterRequired,
-    /// A parameter is written in another way.
+    /// The serialisation style of a parameter changed.
     ParameterStyle,
-    /// Requests have a body now.
+    /// A request body was added.
     BodyAdded,
-    /// Requests have no body any more.
+    /// The request body was removed.
     BodyRemoved,
-    /// The body must be there now, or no longer.
+    /// The request body became required or optional.
     BodyRequired,
-    /// A content type is gone.
+    /// A content type was removed.
     ContentRemoved,
-    /// A content type is new.
+    /// A content type was added.
     ContentAdded,
-    /// A success answers with another status.
+    /// The success status changed.
     SuccessChanged,
-    /// A status is gone.
+    /// A status was removed.
     StatusRemoved,
-    /// A status is new.
+    /// A status was added.
     StatusAdded,
-    /// A header of an answer is gone.
+    /// A response header was removed.
     HeaderRemoved,
-    /// A header of an answer is new.
+    /// A response header was added.
     HeaderAdded,
-    /// A header of an answer is always there now, or no longer.
+    /// A response header became required or optional.
     HeaderRequired,
-    /// Other credentials are asked for.
+    /// The required credentials changed.
     Security,
-    /// Other roles are asked for.
+    /// The required roles changed.
     Roles,
-    /// A field is gone.
+    /// A field was removed.
     FieldRemoved,
-    /// A field is new.
+    /// A field was added.
     FieldAdded,
-    /// A field must be there now, or no longer.
+    /// A field became required or optional.
     FieldRequired,
-    /// Unknown fields are refused now, or no longer.
+    /// Unknown fields became allowed or forbidden.
     UnknownFields,
-    /// Another type.
+    /// The type changed.
     Type,
-    /// `null` is a value now, or no longer.
+    /// `null` became allowed or forbidden.
     Null,
-    /// Other values of an enum.
+    /// The values of an enum changed.
     Enum,
-    /// Another range, length, number of items or fields, or step.
+    /// A range, a length, a count of items or fields, or `multipleOf` changed.
     Bound,
-    /// Another pattern.
+    /// The pattern changed.
     Pattern,
-    /// Another format.
+    /// The format changed.
     Format,
-    /// A variant is gone.
+    /// A variant was removed.
     VariantRemoved,
-    /// A variant is new.
+    /// A variant was added.
     VariantAdded,
-    /// A part of a schema that isn't understood is another.
+    /// A keyword that is compared only for equality changed.
     Keyword,
 }
 
 impl fmt::Display for ChangeKind {
-    /// The name in words joined by hyphens: `field-removed`.
+    /// Formats the kind in kebab case, such as `field-removed`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, c) in format!("{self:?}").chars().enumerate() {
             if number > 0 && c.is_uppercase() {
@@ -182,12 +186,12 @@ impl fmt::Display for ChangeKind {
     }
 }
 
-/// Which of the two documents.
+/// One of the two compared documents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// The one that clients know.
+    /// The document that existing clients use.
     Old,
-    /// The one that is to take its place.
+    /// The document that replaces it.
     New,
 }
 
@@ -200,25 +204,25 @@ impl fmt::Display for Side {
     }
 }
 
-/// Why two documents can't be compared.
+/// An error that prevents the comparison.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum CompatError {
-    /// A text isn't JSON.
+    /// A document isn't JSON.
     Json {
-        /// Which one.
+        /// The invalid document.
         side: Side,
-        /// What is wrong with it.
+        /// The parse error.
         source: serde_json::Error,
     },
-    /// A text is no document of OpenAPI 3.0 or 3.1.
+    /// A document isn't OpenAPI 3.0 or 3.1.
     Version {
-        /// Which one.
+        /// The invalid document.
         side: Side,
-        /// What it says of its version, if anything.
+        /// The version that it declares, if any.
         found: Option<String>,
     },
-    /// The schemas refer to each other in more ways than can be followed.
+    /// The references between schemas exceed the work limit.
     Tangled,
 }
 
@@ -250,14 +254,13 @@ impl std::error::Error for CompatError {
     }
 }
 
-/// What breaks clients when one OpenAPI document takes the place of another, in the order of the
-/// new document's pointers. Both are JSON, of version 3.0 or 3.1.
+/// Returns the breaking changes between two OpenAPI documents, sorted by their pointers in the new
+/// one. Both must be JSON, of version 3.0 or 3.1.
 ///
-/// Requests must not narrow and answers must not widen; `doudou-build`'s README says where that
-/// leads.
+/// Requests must not narrow and responses must not widen. The crate's README has examples.
 ///
 /// # Errors
-/// A text isn't JSON or no such document, or its schemas can't be followed.
+/// A text isn't an OpenAPI document in JSON, or its schemas exceed the work limit.
 ///
 /// ```
 /// let document = |path: &str| {
@@ -278,10 +281,10 @@ pub fn compat(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
     Ok(changes)
 }
 
-/// As [`compat`], with the changes that break nobody.
+/// Like [`compat`], but also returns compatible changes.
 ///
 /// # Errors
-/// Those of [`compat`].
+/// See [`compat`].
 pub fn compat_all(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
     let parse = |side, text| {
         serde_json::from_str(text).map_err(|source| CompatError::Json { side, source })
@@ -299,7 +302,7 @@ pub fn compat_all(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
     Ok(changes)
 }
 
-/// Which way a value goes.
+/// The direction in which a value is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum Direction {
     Request,
@@ -310,12 +313,12 @@ impl Direction {
     fn senders(self) -> &'static str {
         match self {
             Self::Request => "requests",
-            Self::Response => "answers",
+            Self::Response => "responses",
         }
     }
 }
 
-/// What becomes of the set of values that a place takes. Both: some are gone, others are new.
+/// The change in the set of valid values. A set can narrow and widen at once.
 #[derive(Debug, Clone, Copy, Default)]
 struct Effect {
     narrower: bool,
@@ -339,7 +342,7 @@ fn breaking_if(breaks: bool) -> Impact {
     if breaks { Impact::Breaking } else { Impact::Compatible }
 }
 
-/// A pair of schemas that is still to be compared. Several nodes hold at once.
+/// A pending pair of schemas. Each side is the intersection of its nodes.
 #[derive(Debug)]
 struct Pair<'a> {
     old: Vec<Node<'a>>,
@@ -348,19 +351,19 @@ struct Pair<'a> {
     operation: Option<&'a str>,
 }
 
-/// Two documents, what was found so far and what is left to do.
+/// The state of a comparison.
 ///
-/// Nothing recurses along references: pairs wait in a list, and each is looked at once.
+/// References are followed without recursion: pairs are queued, and each is compared once.
 #[derive(Debug)]
 struct Comparison<'a> {
     old: Document<'a>,
     new: Document<'a>,
     changes: Vec<Change>,
-    told: HashSet<(ChangeKind, String, String, String)>,
+    reported: HashSet<(ChangeKind, String, String, String)>,
     steps: usize,
     queue: VecDeque<Pair<'a>>,
     seen: HashSet<(Vec<usize>, Vec<usize>, Direction)>,
-    /// The operation that is being compared, or the first that uses the schemas that are.
+    /// The current operation, or the first operation that uses the current schemas.
     operation: Option<&'a str>,
 }
 
@@ -370,7 +373,7 @@ impl<'a> Comparison<'a> {
             old,
             new,
             changes: Vec::new(),
-            told: HashSet::new(),
+            reported: HashSet::new(),
             steps: 0,
             queue: VecDeque::new(),
             seen: HashSet::new(),
@@ -378,15 +381,15 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Whether the documents are of the same version of OpenAPI. If not, what only one of them can
-    /// say isn't compared.
+    /// Whether both documents have the same OpenAPI version. If not, features of only one version
+    /// aren't compared.
     fn same_version(&self) -> bool {
         self.old.lists_types == self.new.lists_types
     }
 
-    /// Puts two schemas on the list, unless they are there already or were.
+    /// Queues a pair of schemas, unless it was queued before.
     fn enqueue(&mut self, mut old: Vec<Node<'a>>, mut new: Vec<Node<'a>>, direction: Direction) {
-        // Most pairs are references to one name: all of them are one pair.
+        // Many references have the same target, so they are deduplicated by target.
         if let ([a], [b]) = (&mut old[..], &mut new[..])
             && a.reference().is_some_and(|name| b.reference() == Some(name))
             && let Some((found, other)) =
@@ -406,18 +409,18 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Counts what is done; tells whether more may be.
+    /// Counts work steps. Returns `false` once the limit is exceeded.
     fn spend(&mut self, steps: usize) -> bool {
         self.steps = self.steps.saturating_add(steps);
-        self.steps <= MOST_STEPS
+        self.steps <= MAX_STEPS
     }
 
-    /// Counts that each of some things is held against each of others, which is done quickly.
+    /// Counts the work of a cheap pairwise comparison of two lists.
     fn spend_product(&mut self, some: usize, others: usize) -> bool {
         self.spend(some.saturating_mul(others) / 16)
     }
 
-    /// Takes a change down: where it is in each document, and what is to be said about it.
+    /// Records a change with its location in both documents.
     fn push(
         &mut self,
         kind: ChangeKind,
@@ -429,7 +432,7 @@ impl<'a> Comparison<'a> {
         self.push_with_help(kind, impact, at, (subject, message), words::help(kind));
     }
 
-    /// As [`push`](Self::push), with a help of its own for what breaks.
+    /// Like [`push`](Self::push), with a specific help text for a breaking change.
     fn push_with_help(
         &mut self,
         kind: ChangeKind,
@@ -439,8 +442,8 @@ impl<'a> Comparison<'a> {
         help: Option<&str>,
     ) {
         let (old, new) = (old.to_string(), new.to_string());
-        // A schema that several operations use is told of once, with the first of them.
-        if self.told.insert((kind, old.clone(), new.clone(), message.clone())) {
+        // A change in a shared schema is reported once, for the first operation that uses it.
+        if self.reported.insert((kind, old.clone(), new.clone(), message.clone())) {
             self.changes.push(Change {
                 new,
                 old,

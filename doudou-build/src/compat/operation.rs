@@ -1,55 +1,14 @@
-//! Operations: which of the new ones is which of the old, and what has changed in it.
+//! Matches old and new operations and compares each pair.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::document::{Document, Node};
-use super::{
-    ChangeKind, Comparison, Direction, Impact, content, parameters, responses, security, words,
-};
+use super::endpoint::{Operation, without_names};
+use super::{ChangeKind, Comparison, Direction, Impact, content, parameters, responses, security};
 
 const VERBS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "patch", "trace"];
 
-/// An operation and where it stands.
-#[derive(Debug, Clone)]
-pub(super) struct Operation<'a> {
-    pub(super) path: &'a str,
-    pub(super) verb: &'static str,
-    /// The path's entry, with what holds for all its operations.
-    pub(super) item: Node<'a>,
-    pub(super) node: Node<'a>,
-    pub(super) id: Option<&'a str>,
-}
-
-impl Operation<'_> {
-    /// What it is called in a message.
-    pub(super) fn name(&self) -> String {
-        words::operation_name(&self.node, self.verb, self.path)
-    }
-
-    fn route(&self) -> String {
-        words::route(self.verb, self.path)
-    }
-
-    /// The verb and the path without the names of its parameters: what is on the wire.
-    fn wire(&self) -> (&'static str, String) {
-        (self.verb, without_names(self.path))
-    }
-}
-
-/// `/users/{id}` as `/users/{}`.
-fn without_names(path: &str) -> String {
-    let mut bare = String::new();
-    let mut rest = path;
-    while let Some((before, tail)) = rest.split_once('{') {
-        let Some((_, behind)) = tail.split_once('}') else { break };
-        bare.push_str(before);
-        bare.push_str("{}");
-        rest = behind;
-    }
-    bare + rest
-}
-
-/// Compares all operations; their schemas are put on the list.
+/// Compares all operations and queues their schemas.
 pub(super) fn compare(comparison: &mut Comparison<'_>) {
     let (old, new) = (operations(&comparison.old), operations(&comparison.new));
     let by_wire: HashMap<_, _> = new
@@ -62,7 +21,7 @@ pub(super) fn compare(comparison: &mut Comparison<'_>) {
         old.iter().map(|operation| by_wire.get(&operation.wire()).copied()).collect();
     let mut is_free = vec![true; new.len()];
     partner.iter().flatten().for_each(|number| is_free[*number] = false);
-    // Only what stands nowhere else is looked for by its name.
+    // Only operations without a matching route are matched by id.
     let by_id = new.iter().enumerate().rev().filter(|(number, _)| is_free[*number]);
     let by_id: HashMap<_, _> =
         by_id.filter_map(|(number, operation)| Some((operation.id?, number))).collect();
@@ -88,7 +47,7 @@ pub(super) fn compare(comparison: &mut Comparison<'_>) {
     }
 }
 
-/// Tells of what is gone: a path as a whole when nothing of it is left.
+/// Reports removed operations. A path with no remaining operation is reported once.
 fn removed<'a>(
     comparison: &mut Comparison<'a>,
     old: &[Operation<'a>],
@@ -106,7 +65,7 @@ fn removed<'a>(
             paths_gone.entry(operation.path).or_default().push(operation);
             continue;
         }
-        let message = format!("{} is gone: {}", operation.name(), operation.route());
+        let message = format!("{} was removed: {}", operation.name(), operation.route());
         let at = (&operation.node.at, &to);
         comparison.operation = operation.id;
         comparison.push(
@@ -120,7 +79,7 @@ fn removed<'a>(
     for (path, operations) in paths_gone {
         let [first, others @ ..] = &operations[..] else { continue };
         let names: Vec<String> = operations.iter().map(|operation| operation.name()).collect();
-        let message = format!("the path `{path}` is gone, and with it {}", names.join(", "));
+        let message = format!("the path `{path}` was removed, including {}", names.join(", "));
         comparison.operation = first.id.filter(|_| others.is_empty());
         let at = (&first.item.at, &to);
         comparison.push(ChangeKind::PathRemoved, Impact::Breaking, at, path, message);
@@ -178,31 +137,19 @@ fn body<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new: &Operatio
             comparison.push(ChangeKind::BodyAdded, impact, at, "body", message);
         }
         (Some(body), None) => {
-            let message = format!("requests of {name} have no body any more");
+            let message = format!("requests of {name} no longer have a body");
             let at = (&body.at, &new.node.at);
             comparison.push(ChangeKind::BodyRemoved, Impact::Breaking, at, "body", message);
         }
         (Some(a), Some(b)) => {
             if is_required(&a) != is_required(&b) {
                 let impact = super::breaking_if(is_required(&b));
-                let now = if is_required(&b) { "must be there now" } else { "may be missing now" };
+                let now = if is_required(&b) { "is now required" } else { "is now optional" };
                 let message = format!("the body of {name} {now}");
                 comparison.push(ChangeKind::BodyRequired, impact, (&a.at, &b.at), "body", message);
             }
             let owner = format!("the body of {name}");
             content::compare(comparison, &a, &b, Direction::Request, &owner);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::without_names;
-
-    #[test]
-    fn the_names_of_parameters_are_not_on_the_wire() {
-        assert_eq!(without_names("/a/{b}/c/{d}"), "/a/{}/c/{}");
-        assert_eq!(without_names("/a/{b"), "/a/{b");
-        assert_eq!(without_names("}/{"), "}/{");
     }
 }

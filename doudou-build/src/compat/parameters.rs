@@ -1,14 +1,14 @@
-//! Parameters: what stands in the path, the query, headers and cookies.
+//! Compares path, query, header and cookie parameters.
 
 use super::document::{Document, Node};
-use super::operation::Operation;
+use super::endpoint::Operation;
 use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content};
 
 #[derive(Debug, Clone)]
 struct Parameter<'a> {
     place: &'a str,
     name: &'a str,
-    /// What it is found by in a request: the name, or its position in the path.
+    /// The identity on the wire: the name, or the position in the path.
     key: String,
     node: Node<'a>,
 }
@@ -18,7 +18,7 @@ impl<'a> Parameter<'a> {
         self.place == "path" || self.node.flag("required")
     }
 
-    /// How values are written: the style, and whether each item of a list stands alone.
+    /// Returns the serialisation: `style`, `explode`, and whether `content` is used.
     fn style(&self) -> (&'a str, bool, bool) {
         let usual = if matches!(self.place, "query" | "cookie") { "form" } else { "simple" };
         let style = self.node.text("style").unwrap_or(usual);
@@ -35,8 +35,8 @@ impl<'a> Parameter<'a> {
     }
 }
 
-/// Compares the parameters of two operations. When both have the same path, its parameters are
-/// known by their position.
+/// Compares the parameters of two operations. If their paths are equal, path parameters are matched
+/// by position.
 pub(super) fn compare<'a>(
     comparison: &mut Comparison<'a>,
     old: &Operation<'a>,
@@ -63,7 +63,7 @@ pub(super) fn compare<'a>(
     };
     let name = new.name();
     for old in left {
-        let message = format!("the parameter `{}` of {name} is gone", old.name);
+        let message = format!("the parameter `{}` of {name} was removed", old.name);
         let at = (&old.node.at, &new.node.at);
         comparison.push(ChangeKind::ParameterRemoved, Impact::Breaking, at, old.name, message);
     }
@@ -71,7 +71,7 @@ pub(super) fn compare<'a>(
         compare_parameters(comparison, &a, &b, &name);
     }
     for b in added {
-        let must = if b.is_required() { " and must be there" } else { "" };
+        let must = if b.is_required() { " and required" } else { "" };
         let message = format!("the parameter `{}` of {name} is new{must}", b.name);
         let at = (&old.node.at, &b.node.at);
         let impact = breaking_if(b.is_required());
@@ -87,22 +87,26 @@ fn compare_parameters<'a>(
 ) {
     let at = (&a.node.at, &b.node.at);
     let what = format!("the parameter `{}` of {owner}", b.name);
-    let mut tell = |kind, impact, text: String| {
+    let mut report = |kind, impact, text: String| {
         comparison.push(kind, impact, at, b.name, format!("{what} {text}"));
     };
     if a.place != b.place {
         let text = format!("is in the {} now, it was in the {}", b.place, a.place);
-        tell(ChangeKind::ParameterMoved, Impact::Breaking, text);
+        report(ChangeKind::ParameterMoved, Impact::Breaking, text);
     } else if a.key != b.key {
         let text = format!("was called `{}`", a.name);
-        tell(ChangeKind::ParameterRenamed, Impact::Breaking, text);
+        report(ChangeKind::ParameterRenamed, Impact::Breaking, text);
     }
     if a.is_required() != b.is_required() {
-        let text = if b.is_required() { "must be there now" } else { "may be missing now" };
-        tell(ChangeKind::ParameterRequired, breaking_if(b.is_required()), text.to_owned());
+        let text = if b.is_required() { "is now required" } else { "is now optional" };
+        report(ChangeKind::ParameterRequired, breaking_if(b.is_required()), text.to_owned());
     }
     if a.place == b.place && a.style() != b.style() {
-        tell(ChangeKind::ParameterStyle, Impact::Breaking, "is written in another way now".into());
+        report(
+            ChangeKind::ParameterStyle,
+            Impact::Breaking,
+            "has a different serialisation style".into(),
+        );
     }
     match a.node.get("schema").zip(b.node.get("schema")) {
         Some((a, b)) => comparison.enqueue(vec![a], vec![b], Direction::Request),
@@ -110,7 +114,7 @@ fn compare_parameters<'a>(
     }
 }
 
-/// The parameters of an operation, those of its path among them unless it has its own.
+/// Lists the parameters of an operation, including those inherited from its path item.
 fn parameters<'a>(
     document: &Document<'a>,
     operation: &Operation<'a>,

@@ -1,4 +1,4 @@
-//! Schemas: what one takes that the other doesn't.
+//! Compares the sets of values that two schemas allow.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -9,13 +9,14 @@ use super::document::{Document, Node, Pointer};
 use super::flatten::{IN_BOTH_VERSIONS, shape};
 use super::limits::Limit;
 use super::shape::{Shape, Types, Unknown};
-use super::variants::{Union, Variant, pairs};
+use super::union::Union;
+use super::variants::{Variant, pairs};
 use super::{ChangeKind, Comparison, Direction, Effect, Impact, Pair, breaking_if, words};
 
-/// The schema that takes everything, for where a document has none.
+/// The schema that allows every value. It replaces a missing schema.
 static ANY: Value = Value::Bool(true);
 
-/// Compares the pairs that wait, and those that come up meanwhile.
+/// Compares queued pairs until the queue is empty.
 pub(super) fn compare_queued(comparison: &mut Comparison<'_>) {
     while comparison.spend(1)
         && let Some(pair) = comparison.queue.pop_front()
@@ -43,18 +44,22 @@ impl<'a> Schemas<'_, '_, 'a> {
     fn compare(&mut self) {
         let (old, new) = (self.old, self.new);
         self.null();
-        let alone = [(old, new), (new, old)].map(|(one, other)| chooses(one) && is_single(other));
+        let alone =
+            [(old, new), (new, old)].map(|(one, other)| is_plain_union(one) && is_single(other));
         if alone.contains(&true) {
-            // A schema that stands alone is the only variant of a choice.
+            // A plain schema counts as a union with one variant.
             return self.variants(old.unions.first(), new.unions.first());
         }
         let (old_types, new_types) = (old.types, new.types);
         if old_types != new_types {
             let effect =
                 Effect { narrower: new_types.lacks(old_types), wider: old_types.lacks(new_types) };
-            let text = format!("was {}, is {}", old_types.words(), new_types.words());
-            self.tell(ChangeKind::Type, effect, &text);
-            if old_types.and(new_types) == Types::NONE || [old, new].into_iter().any(says_nothing) {
+            let text =
+                format!("the type changed from {} to {}", old_types.words(), new_types.words());
+            self.report(ChangeKind::Type, effect, &text);
+            if old_types.and(new_types) == Types::NONE
+                || [old, new].into_iter().any(is_unconstrained)
+            {
                 return;
             }
         }
@@ -68,7 +73,8 @@ impl<'a> Schemas<'_, '_, 'a> {
         self.unions();
     }
 
-    /// Where to look: at the declaration if both are of one name, else where another is used now.
+    /// Returns the locations to report: the declarations if both have the same name, otherwise the
+    /// uses.
     fn place(&self) -> (Pointer, Pointer) {
         let (old, new) = (self.old, self.new);
         if old.name == new.name {
@@ -78,12 +84,12 @@ impl<'a> Schemas<'_, '_, 'a> {
         }
     }
 
-    fn tell(&mut self, kind: ChangeKind, effect: Effect, text: &str) {
+    fn report(&mut self, kind: ChangeKind, effect: Effect, text: &str) {
         let place = self.place();
-        self.tell_at(kind, effect.impact(self.pair.direction), &place, text);
+        self.report_at(kind, effect.impact(self.pair.direction), &place, text);
     }
 
-    fn tell_at(
+    fn report_at(
         &mut self,
         kind: ChangeKind,
         impact: Impact,
@@ -104,18 +110,18 @@ impl<'a> Schemas<'_, '_, 'a> {
 
     fn null(&mut self) {
         let (old, new) = (self.old, self.new);
-        // Without any type, `null` isn't worth a word of its own.
-        let untyped = [old, new].map(|shape| shape.types == Types::ALL && !chooses(shape));
+        // An untyped schema allows `null` anyway, so that isn't reported separately.
+        let untyped = [old, new].map(|shape| shape.types == Types::ALL && !is_plain_union(shape));
         if old.null == new.null || untyped.contains(&true) {
             return;
         }
         let (effect, text) = if new.null {
-            (Effect::WIDER, "`null` is a value now")
+            (Effect::WIDER, "`null` is now allowed")
         } else {
-            (Effect::NARROWER, "`null` is no value any more")
+            (Effect::NARROWER, "`null` is no longer allowed")
         };
         let place = (old.outer.clone(), new.outer.clone());
-        self.tell_at(ChangeKind::Null, effect.impact(self.pair.direction), &place, text);
+        self.report_at(ChangeKind::Null, effect.impact(self.pair.direction), &place, text);
     }
 
     fn values(&mut self) {
@@ -128,21 +134,21 @@ impl<'a> Schemas<'_, '_, 'a> {
                 let gone: Vec<_> = old.keys().filter(|value| !new.contains_key(*value)).collect();
                 let added: Vec<_> = new.keys().filter(|value| !old.contains_key(*value)).collect();
                 if !gone.is_empty() {
-                    let text = format!("no value any more: {}", list(gone));
-                    self.tell(ChangeKind::Enum, Effect::NARROWER, &text);
+                    let text = format!("values removed: {}", list(gone));
+                    self.report(ChangeKind::Enum, Effect::NARROWER, &text);
                 }
                 if !added.is_empty() {
-                    let text = format!("a value now: {}", list(added));
-                    self.tell(ChangeKind::Enum, Effect::WIDER, &text);
+                    let text = format!("values added: {}", list(added));
+                    self.report(ChangeKind::Enum, Effect::WIDER, &text);
                 }
             }
             (None, Some(new)) => {
-                let text = format!("no other values any more than {}", list(new.keys().collect()));
-                self.tell(ChangeKind::Enum, Effect::NARROWER, &text);
+                let text = format!("now restricted to {}", list(new.keys().collect()));
+                self.report(ChangeKind::Enum, Effect::NARROWER, &text);
             }
             (Some(old), None) => {
-                let text = format!("other values now than {}", list(old.keys().collect()));
-                self.tell(ChangeKind::Enum, Effect::WIDER, &text);
+                let text = format!("no longer restricted to {}", list(old.keys().collect()));
+                self.report(ChangeKind::Enum, Effect::WIDER, &text);
             }
             (None, None) => {}
         }
@@ -156,7 +162,7 @@ impl<'a> Schemas<'_, '_, 'a> {
             if !numbers && ["the minimum", "the maximum"].contains(&called) {
                 continue;
             }
-            self.tell(ChangeKind::Bound, effect_of(order), &limit_words(called, ends));
+            self.report(ChangeKind::Bound, effect_of(order), &limit_words(called, ends));
         }
         if old.steps != new.steps {
             let (effect, text) = match (old.steps, new.steps) {
@@ -167,21 +173,21 @@ impl<'a> Schemas<'_, '_, 'a> {
                         narrower: !old.is_multiple_of(new),
                         wider: !new.is_multiple_of(old),
                     };
-                    (effect, format!("multiples of {new} now, they were of {old}"))
+                    (effect, format!("must now be a multiple of {new} instead of {old}"))
                 }
             };
-            self.tell(ChangeKind::Bound, effect, &text);
+            self.report(ChangeKind::Bound, effect, &text);
         }
         if old.unique != new.unique {
             let (effect, text) = match new.unique {
-                true => (Effect::NARROWER, "no two items are alike any more"),
-                false => (Effect::WIDER, "items may be alike now"),
+                true => (Effect::NARROWER, "items must now be unique"),
+                false => (Effect::WIDER, "duplicate items are now allowed"),
             };
-            self.tell(ChangeKind::Bound, effect, text);
+            self.report(ChangeKind::Bound, effect, text);
         }
     }
 
-    /// Patterns and formats.
+    /// Compares patterns and formats.
     fn texts(&mut self) {
         let (old, new) = (self.old, self.new);
         let patterns =
@@ -202,11 +208,11 @@ impl<'a> Schemas<'_, '_, 'a> {
             let (gone, added) = (gone.join("`, `"), added.join("`, `"));
             let text = match (effect.narrower || effect.wider, &*gone, &*added) {
                 (false, ..) => continue,
-                (_, gone, "") => format!("the {called} `{gone}` is gone"),
+                (_, gone, "") => format!("the {called} `{gone}` was removed"),
                 (_, "", added) => format!("the {called} `{added}` is new"),
                 (_, gone, added) => format!("the {called} is `{added}` now, it was `{gone}`"),
             };
-            self.tell(kind, effect, &text);
+            self.report(kind, effect, &text);
         }
     }
 
@@ -218,8 +224,8 @@ impl<'a> Schemas<'_, '_, 'a> {
         for keyword in keywords {
             let comparable = both || [IN_BOTH_VERSIONS, "$ref"].contains(&keyword);
             if comparable && old.keywords.get(keyword) != new.keywords.get(keyword) {
-                let text = format!("`{keyword}` isn't what it was");
-                self.tell(ChangeKind::Keyword, Effect::OTHER, &text);
+                let text = format!("`{keyword}` changed");
+                self.report(ChangeKind::Keyword, Effect::OTHER, &text);
             }
         }
     }
@@ -265,7 +271,7 @@ impl<'a> Schemas<'_, '_, 'a> {
                     let closed = matches!(new.unknown, Unknown::Closed);
                     let lost = closed || words::is_form(&place.0);
                     let impact = breaking_if(lost || direction == Direction::Response);
-                    self.tell_at(ChangeKind::FieldRemoved, impact, &at, "it is gone");
+                    self.report_at(ChangeKind::FieldRemoved, impact, &at, "field removed");
                     if let Unknown::Like(nodes) = &new.unknown {
                         self.comparison.enqueue(a_nodes.to_vec(), nodes.clone(), direction);
                     }
@@ -276,10 +282,10 @@ impl<'a> Schemas<'_, '_, 'a> {
                         Direction::Response => matches!(old.unknown, Unknown::Closed),
                     });
                     let text = match (direction, b.required) {
-                        (Direction::Request, true) => "it is new and must be there",
-                        _ => "it is new",
+                        (Direction::Request, true) => "added as a required field",
+                        _ => "field added",
                     };
-                    self.tell_at(ChangeKind::FieldAdded, impact, &at, text);
+                    self.report_at(ChangeKind::FieldAdded, impact, &at, text);
                     if let Unknown::Like(nodes) = &old.unknown {
                         self.comparison.enqueue(nodes.clone(), b_nodes.to_vec(), direction);
                     }
@@ -294,11 +300,11 @@ impl<'a> Schemas<'_, '_, 'a> {
         }
         let direction = self.pair.direction;
         let (effect, text) = match (new, direction) {
-            (true, Direction::Request) => (Effect::NARROWER, "it must be there now"),
-            (true, Direction::Response) => (Effect::NARROWER, "it is always there now"),
-            (false, _) => (Effect::WIDER, "it may be missing now"),
+            (true, Direction::Request) => (Effect::NARROWER, "it is now required"),
+            (true, Direction::Response) => (Effect::NARROWER, "it is now always present"),
+            (false, _) => (Effect::WIDER, "it is now optional"),
         };
-        self.tell_at(ChangeKind::FieldRequired, effect.impact(direction), at, text);
+        self.report_at(ChangeKind::FieldRequired, effect.impact(direction), at, text);
     }
 
     fn unknown_fields(&mut self) {
@@ -306,7 +312,7 @@ impl<'a> Schemas<'_, '_, 'a> {
         let (effect, text) = match (&self.old.unknown, &self.new.unknown) {
             (Unknown::Closed, Unknown::Closed) | (Unknown::Open, Unknown::Open) => return,
             (_, Unknown::Closed) => (Effect::NARROWER, "unknown fields are refused now"),
-            (Unknown::Closed, _) => (Effect::WIDER, "unknown fields may be there now"),
+            (Unknown::Closed, _) => (Effect::WIDER, "unknown fields are now allowed"),
             (old, new) => {
                 let nodes = |unknown: &Unknown<'a>, at| match unknown {
                     Unknown::Like(nodes) => nodes.clone(),
@@ -316,7 +322,7 @@ impl<'a> Schemas<'_, '_, 'a> {
                 return self.comparison.enqueue(old, new, self.pair.direction);
             }
         };
-        self.tell(ChangeKind::UnknownFields, effect, text);
+        self.report(ChangeKind::UnknownFields, effect, text);
     }
 
     fn unions(&mut self) {
@@ -326,21 +332,17 @@ impl<'a> Schemas<'_, '_, 'a> {
         }
         match old.unions.len().cmp(&new.unions.len()) {
             Ordering::Less => {
-                self.tell(
-                    ChangeKind::Keyword,
-                    Effect::NARROWER,
-                    "it is one of several variants now",
-                );
+                self.report(ChangeKind::Keyword, Effect::NARROWER, "it is now a union of variants");
             }
             Ordering::Greater => {
-                let text = "it is none of several variants any more";
-                self.tell(ChangeKind::Keyword, Effect::WIDER, text);
+                let text = "it is no longer a union of variants";
+                self.report(ChangeKind::Keyword, Effect::WIDER, text);
             }
             Ordering::Equal => {}
         }
     }
 
-    /// Without a union, the schema itself is the only variant.
+    /// Compares variants. A plain schema counts as its own single variant.
     fn variants(&mut self, old: Option<&Union<'a>>, new: Option<&Union<'a>>) {
         if let Some((old, new)) = old.zip(new).filter(|(old, new)| old.lists_as(new)) {
             for (a, b) in old.variants.iter().zip(&new.variants) {
@@ -377,21 +379,21 @@ impl<'a> Schemas<'_, '_, 'a> {
         let direction = self.pair.direction;
         for (variant, _) in old_variants.iter().zip(old_left).filter(|(_, left)| *left) {
             let at = (variant.at.clone(), place.1.clone());
-            let text = format!("{} is no variant any more", variant.words());
+            let text = format!("{} is no longer a variant", variant.words());
             let impact = Effect::NARROWER.impact(direction);
-            self.tell_at(ChangeKind::VariantRemoved, impact, &at, &text);
+            self.report_at(ChangeKind::VariantRemoved, impact, &at, &text);
         }
         for (variant, _) in new_variants.iter().zip(new_left).filter(|(_, left)| *left) {
             let text = format!("{} is a variant now", variant.words());
             let impact = Effect::WIDER.impact(direction);
-            self.tell_at(ChangeKind::VariantAdded, impact, &place, &text);
+            self.report_at(ChangeKind::VariantAdded, impact, &place, &text);
         }
     }
 }
 
-/// A field as one direction sees it.
+/// A field in requests or in responses.
 struct Field<'s, 'a> {
-    /// Its schemas; `None` when it isn't named, or isn't part of this direction.
+    /// The field's schemas. `None` if it is undeclared or excluded from this direction.
     nodes: Option<&'s [Node<'a>]>,
     required: bool,
     at: Pointer,
@@ -421,8 +423,8 @@ impl<'s, 'a> Field<'s, 'a> {
     }
 }
 
-/// Whether a schema is a choice and nothing else.
-fn chooses(shape: &Shape<'_>) -> bool {
+/// Whether a schema is a union without further constraints.
+fn is_plain_union(shape: &Shape<'_>) -> bool {
     shape.unions.len() == 1
         && shape.fields.is_empty()
         && shape.required.is_empty()
@@ -433,8 +435,8 @@ fn is_single(shape: &Shape<'_>) -> bool {
     shape.unions.is_empty() && shape.types != Types::ALL
 }
 
-/// Whether it is any value, as far as this module understands.
-fn says_nothing(shape: &Shape<'_>) -> bool {
+/// Whether a schema has none of the supported constraints.
+fn is_unconstrained(shape: &Shape<'_>) -> bool {
     shape.types == Types::ALL
         && shape.fields.is_empty()
         && shape.values.is_none()
@@ -459,7 +461,7 @@ fn effect_of(order: Ordering) -> Effect {
 fn limit_words(called: &str, ends: [Option<&Limit>; 2]) -> String {
     match ends {
         [Some(old), Some(new)] => format!("{called} is {new} now, it was {old}"),
-        [Some(old), None] => format!("{called}, {old}, is gone"),
+        [Some(old), None] => format!("{called}, {old}, was removed"),
         [None, Some(new)] => format!("{called} is {new} now, there was none"),
         [None, None] => String::new(),
     }

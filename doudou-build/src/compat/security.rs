@@ -1,16 +1,16 @@
-//! Who may call an operation: credentials and roles.
+//! Compares the credentials and roles that an operation requires.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::document::{Document, Node};
-use super::operation::Operation;
+use super::endpoint::Operation;
 use super::{ChangeKind, Comparison, Impact, breaking_if};
 
-/// Credentials that are asked for together: the schemes by what they are on the wire, each with
-/// its scopes. Empty: nobody is asked.
+/// Schemes that are required together, keyed by wire format, with their scopes. Empty for anonymous
+/// access.
 type Credentials<'a> = BTreeMap<String, BTreeSet<&'a str>>;
 
-/// Compares what two operations ask of their callers.
+/// Compares the security requirements of two operations.
 pub(super) fn compare<'a>(
     comparison: &mut Comparison<'a>,
     old: &Operation<'a>,
@@ -25,12 +25,12 @@ pub(super) fn compare<'a>(
     if was != is {
         let (was_words, is_words) = (in_words(&was), in_words(&is));
         let shut_out = was.iter().any(|known| !is.iter().any(|needs| suffices(known, needs)));
-        let message = format!("{name} asks for {is_words} now, it was {was_words}");
+        let message = format!("{name} now requires {is_words} instead of {was_words}");
         comparison.push(ChangeKind::Security, breaking_if(shut_out), at, "security", message);
     }
     let (was, is) = (roles(&comparison.old, old), roles(&comparison.new, new));
     if was != is {
-        // Any one of the roles suffices, and without any nobody is asked.
+        // Any one role is sufficient. An empty list admits every caller.
         let impact = match (was.is_empty(), is.is_empty()) {
             (_, true) => Impact::Compatible,
             (true, false) => Impact::Breaking,
@@ -40,24 +40,24 @@ pub(super) fn compare<'a>(
             0 => "no role".to_owned(),
             _ => roles.iter().map(|role| format!("`{role}`")).collect::<Vec<_>>().join(" or "),
         };
-        let message = format!("{name} asks for {} now, it was {}", list(&is), list(&was));
+        let message = format!("{name} now requires {} instead of {}", list(&is), list(&was));
         comparison.push(ChangeKind::Roles, impact, at, "roles", message);
     }
 }
 
-/// Whether credentials that were enough are so for what is needed now.
+/// Whether the old credentials satisfy the new requirement.
 fn suffices(known: &Credentials<'_>, needs: &Credentials<'_>) -> bool {
     needs
         .iter()
         .all(|(scheme, scopes)| known.get(scheme).is_some_and(|known| scopes.is_subset(known)))
 }
 
-/// What holds for an operation: its own word, or else the document's.
+/// Returns a setting of the operation, or else of the document.
 fn setting<'a>(document: &Document<'a>, operation: &Operation<'a>, name: &str) -> Option<Node<'a>> {
     operation.node.get(name).or_else(|| document.root.get(name))
 }
 
-/// The alternatives; nothing said is one that asks for nothing.
+/// Lists the alternative requirements. The default is anonymous access.
 fn credentials<'a>(
     document: &Document<'a>,
     operation: &Operation<'a>,
@@ -80,7 +80,7 @@ fn credentials<'a>(
     found
 }
 
-/// A scheme by what it is on the wire: its name in the document isn't.
+/// Identifies a scheme by its wire format, because its name in the document may change.
 fn scheme(document: &Document<'_>, name: &str) -> String {
     let schemes = document.root.get("components").and_then(|all| all.get("securitySchemes"));
     let Some(scheme) = schemes.and_then(|schemes| document.member(&schemes, name)) else {

@@ -1,4 +1,4 @@
-//! What a schema says in the end: one form for both versions of OpenAPI.
+//! The normal form of a schema, common to both OpenAPI versions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,16 +6,16 @@ use serde_json::Value;
 
 use super::document::{Node, Pointer};
 use super::limits::{Limits, Number};
-use super::variants::Union;
+use super::union::Union;
 
-/// The types of JSON that a value may have, without `null`, as bits.
+/// A bit set of JSON types, excluding `null`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Types(u8);
 
 const NAMES: [(&str, u8); 6] = [
     ("boolean", 1),
     ("integer", 2),
-    // Every whole number is a number.
+    // Every integer is a number.
     ("number", 2 | 4),
     ("string", 8),
     ("array", 16),
@@ -26,7 +26,7 @@ impl Types {
     pub(super) const ALL: Self = Self(63);
     pub(super) const NONE: Self = Self(0);
 
-    /// `None` for `null` and for what is no type.
+    /// Parses a type name. Returns `None` for `null` and for unknown names.
     pub(super) fn named(name: &str) -> Option<Self> {
         NAMES.iter().find(|(known, _)| *known == name).map(|(_, bits)| Self(*bits))
     }
@@ -52,7 +52,7 @@ impl Types {
         Self(self.0 & other.0)
     }
 
-    /// Whether the other has types that this hasn't.
+    /// Whether `other` has a type that `self` lacks.
     pub(super) fn lacks(self, other: Self) -> bool {
         other.0 & !self.0 != 0
     }
@@ -63,7 +63,7 @@ impl Types {
         }
         let mut left = self.0;
         let mut names = Vec::new();
-        // The widest first: a number covers the integer.
+        // Widest first, because `number` includes `integer`.
         for (name, bits) in NAMES.iter().rev() {
             if left & bits == *bits {
                 left &= !bits;
@@ -75,25 +75,25 @@ impl Types {
     }
 }
 
-/// The fields that aren't named.
+/// The rule for undeclared fields.
 #[derive(Debug, Clone)]
 pub(super) enum Unknown<'a> {
-    /// Any.
+    /// All are allowed.
     Open,
-    /// None.
+    /// None are allowed.
     Closed,
-    /// Those whose values are of these schemas.
+    /// Their values must match these schemas.
     Like(Vec<Node<'a>>),
 }
 
-/// A schema with its references followed and the members of `allOf` taken together.
+/// A schema with its references resolved and its `allOf` merged.
 #[derive(Debug, Clone)]
 pub(super) struct Shape<'a> {
-    /// Where the schema is used.
+    /// The location of the schema's use.
     pub(super) outer: Pointer,
-    /// Where it is declared: behind references, and behind what only surrounds one.
+    /// The location of its declaration, after references and their wrappers.
     pub(super) home: Pointer,
-    /// Its name among the schemas of the document, when it has one.
+    /// The name in `components/schemas`, if any.
     pub(super) name: Option<String>,
     pub(super) null: bool,
     pub(super) types: Types,
@@ -103,9 +103,9 @@ pub(super) struct Shape<'a> {
     pub(super) steps: Option<Number>,
     pub(super) patterns: BTreeSet<&'a str>,
     pub(super) formats: BTreeSet<String>,
-    /// Whether no two items are alike.
+    /// Whether the items must be unique.
     pub(super) unique: bool,
-    /// The first items of a list, each with its schemas.
+    /// The schemas of `prefixItems`.
     pub(super) first_items: Vec<Node<'a>>,
     pub(super) items: Vec<Node<'a>>,
     pub(super) fields: BTreeMap<&'a str, Vec<Node<'a>>>,
@@ -116,6 +116,6 @@ pub(super) struct Shape<'a> {
     pub(super) write_only: bool,
     /// The number of nodes that were read for it.
     pub(super) cost: usize,
-    /// What isn't understood.
+    /// Keywords that are compared only for equality.
     pub(super) keywords: BTreeMap<&'static str, &'a Value>,
 }

@@ -1,4 +1,4 @@
-//! The variants of `oneOf` and `anyOf`, and which of the old ones is which of the new.
+//! Matches the old and new variants of `oneOf` and `anyOf`.
 
 use std::collections::BTreeMap;
 
@@ -7,46 +7,17 @@ use serde_json::Value;
 use super::document::{Document, Node, Pointer};
 use super::flatten::shape;
 use super::shape::{Shape, Types};
-
-/// A choice between schemas.
-#[derive(Debug, Clone)]
-pub(super) struct Union<'a> {
-    pub(super) variants: Vec<Node<'a>>,
-    /// The field whose value tells the variants apart.
-    discriminator: Option<&'a str>,
-    /// The value of that field for what a reference leads to.
-    mapping: BTreeMap<&'a str, &'a str>,
-}
+use super::union::Union;
 
 impl<'a> Union<'a> {
-    /// `owner` is the schema that the list of variants stands in.
-    pub(super) fn new(owner: &Node<'a>, variants: Vec<Node<'a>>) -> Self {
-        let discriminator = owner.get("discriminator");
-        let mapping = discriminator.iter().flat_map(|found| found.members_of("mapping"));
-        let mapping = mapping.filter_map(|(value, to)| Some((to.value.as_str()?, value)));
-        Self {
-            variants,
-            mapping: mapping.collect(),
-            discriminator: discriminator.and_then(|found| found.text("propertyName")),
-        }
-    }
-
-    /// Whether both list the same variants in the same order.
-    pub(super) fn lists_as(&self, other: &Self) -> bool {
-        let values =
-            |union: &Self| union.variants.iter().map(|node| node.value).collect::<Vec<_>>();
-        values(self) == values(other)
-            && (self.discriminator, &self.mapping) == (other.discriminator, &other.mapping)
-    }
-
-    /// Everything that tells the variants apart.
+    /// Reads the identifying features of each variant.
     pub(super) fn read(&self, document: &Document<'a>) -> Vec<Variant<'a>> {
         let variants = self.variants.iter();
         variants.filter_map(|node| Variant::new(document, self, node)).collect()
     }
 }
 
-/// One of several schemas, with what it may be known by.
+/// A variant, with the features that identify it.
 #[derive(Debug)]
 pub(super) struct Variant<'a> {
     pub(super) nodes: Vec<Node<'a>>,
@@ -57,7 +28,7 @@ pub(super) struct Variant<'a> {
     /// The only value, or the only field.
     outline: Option<(&'static str, &'a str)>,
     types: Types,
-    /// What it cost to read it.
+    /// The number of nodes that were read for it.
     pub(super) cost: usize,
 }
 
@@ -78,7 +49,7 @@ impl<'a> Variant<'a> {
         Some(variant)
     }
 
-    /// A schema that stands alone.
+    /// Treats a plain schema as a variant.
     pub(super) fn of(shape: &Shape<'a>, nodes: Vec<Node<'a>>) -> Self {
         let single = |(name, nodes): (&&'a str, &Vec<Node<'a>>)| {
             let mut values = nodes.iter().filter_map(|node| only_value(node.value));
@@ -106,7 +77,7 @@ impl<'a> Variant<'a> {
         }
     }
 
-    /// What it is called in a message.
+    /// Returns the name for messages.
     pub(super) fn words(&self) -> String {
         match (self.tags.iter().next(), self.outline, &self.name) {
             (Some((field, value)), ..) => format!("`{value}` of `{field}`"),
@@ -116,7 +87,7 @@ impl<'a> Variant<'a> {
         }
     }
 
-    /// Whether the two can't be one: what goes over the wire tells them apart.
+    /// Whether the wire format proves that these are different variants.
     fn contradicts(&self, other: &Self) -> bool {
         let mut shared = self.tags.iter().filter_map(|(name, a)| Some((a, other.tags.get(name)?)));
         let outlines = self.outline.zip(other.outline);
@@ -138,7 +109,7 @@ fn only_value(schema: &Value) -> Option<&str> {
     schema.get("const").or(listed)?.as_str()
 }
 
-/// The pairs of an old and a new variant that are one, as indices, the surest first.
+/// Returns the indices of matching old and new variants, most certain first.
 pub(super) fn pairs<'a>(old: &[Variant<'a>], new: &[Variant<'a>]) -> Vec<(usize, usize)> {
     let is_same: [fn(&Variant<'a>, &Variant<'a>) -> bool; 5] = [
         Variant::shares_a_tag,

@@ -1,16 +1,16 @@
-//! What places are called in messages, and what to do about a change.
+//! Names of locations, and help texts, for messages.
 
 use super::document::{Document, Node, Pointer};
 use super::{ChangeKind, Direction};
 
-/// A place in words.
+/// A description of a location.
 pub(super) struct Named {
     pub(super) text: String,
-    /// The name of the thing alone.
+    /// The bare name of the element.
     pub(super) subject: String,
 }
 
-/// The schema at a pointer, or the field, the item, the parameter.
+/// Describes the schema, field, item or parameter at a pointer.
 pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction) -> Named {
     let steps = at.steps();
     let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
@@ -39,11 +39,11 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
         }
         ["paths", path, verb, "responses", status, "headers", name, ..] => {
             let owner = owner(document, path, verb);
-            let text = format!("the header `{name}` of the answer {status} of {owner}");
+            let text = format!("the header `{name}` of the {status} response of {owner}");
             Named { text, subject: (*name).to_owned() }
         }
         ["paths", path, verb, "responses", status, rest @ ..] => {
-            let of = format!("the answer {status} of {}", owner(document, path, verb));
+            let of = format!("the {status} response of {}", owner(document, path, verb));
             within(rest, &of)
         }
         ["components", _, name, rest @ ..] => {
@@ -62,7 +62,7 @@ fn within(rest: &[&str], of: &str) -> Named {
     Named { text, subject: last_field(rest).unwrap_or(of).to_owned() }
 }
 
-/// The way from a schema to a part of it, as code would say it.
+/// Formats a pointer into a schema as an access path, such as `.tags[]`.
 fn tail(steps: &[&str]) -> String {
     let mut tail = String::new();
     let mut steps = steps.iter();
@@ -87,7 +87,7 @@ fn last_field<'s>(steps: &[&'s str]) -> Option<&'s str> {
     steps.get(at + 1).copied()
 }
 
-/// The name that the object at these steps gives itself.
+/// Returns the `name` member of the object at a pointer.
 fn name_of(document: &Document<'_>, steps: &[&str]) -> String {
     let mut node = Some(document.root.clone());
     for step in steps {
@@ -107,7 +107,7 @@ fn owner(document: &Document<'_>, path: &str, verb: &str) -> String {
     operation.map_or_else(|| route(verb, path), |operation| operation_name(&operation, verb, path))
 }
 
-/// An operation by its id, or else by its route.
+/// Names an operation by its id, or else by its route.
 pub(super) fn operation_name(operation: &Node<'_>, verb: &str, path: &str) -> String {
     operation.text("operationId").map_or_else(|| route(verb, path), |id| format!("`{id}`"))
 }
@@ -116,7 +116,7 @@ pub(super) fn route(verb: &str, path: &str) -> String {
     format!("`{} {path}`", verb.to_uppercase())
 }
 
-/// What to do about a change of a schema that breaks clients.
+/// Returns the help text for a breaking change of a schema.
 pub(super) fn schema_help(kind: ChangeKind, direction: Direction) -> Option<&'static str> {
     use ChangeKind as Kind;
     Some(match (kind, direction) {
@@ -124,23 +124,23 @@ pub(super) fn schema_help(kind: ChangeKind, direction: Direction) -> Option<&'st
             "make it an `Option`, or give it `#[serde(default)]`"
         }
         (Kind::FieldAdded, Direction::Response) => {
-            "clients refuse fields that they don't know here: answer another type, by another method"
+            "clients reject unknown fields here: add a new method with a new type"
         }
-        (Kind::FieldRequired, Direction::Response) => "keep it there: not as an `Option`",
+        (Kind::FieldRequired, Direction::Response) => "don't make it an `Option`",
         (Kind::FieldRemoved, _) => {
             "keep the field; `#[serde(rename = \"…\")]` keeps the name of one that was renamed"
         }
         (Kind::UnknownFields, _) => "`#[serde(deny_unknown_fields)]` must stay as it was",
         (Kind::Enum | Kind::VariantRemoved, Direction::Request) => "keep the variant",
         (Kind::Enum | Kind::VariantAdded, Direction::Response) => {
-            "answers must not gain variants: answer another type, by another method"
+            "responses must not gain variants: add a new method with a new type"
         }
         (_, Direction::Request) => "requests must not narrow: keep the type",
-        (_, Direction::Response) => "answers must not widen: keep the type",
+        (_, Direction::Response) => "responses must not widen: keep the type",
     })
 }
 
-/// What to do about a change of an operation that breaks clients.
+/// Returns the help text for a breaking change of an operation.
 pub(super) fn help(kind: ChangeKind) -> Option<&'static str> {
     Some(match kind {
         ChangeKind::PathRemoved | ChangeKind::OperationRemoved => {
@@ -151,18 +151,22 @@ pub(super) fn help(kind: ChangeKind) -> Option<&'static str> {
         }
         ChangeKind::ParameterRemoved => "keep the parameter, as an `Option`",
         ChangeKind::ParameterRenamed => "keep the old name on the wire",
-        ChangeKind::ParameterMoved => "keep the place with `#[query]`, `#[header]` or `#[cookie]`",
+        ChangeKind::ParameterMoved => {
+            "keep the location with `#[query]`, `#[header]` or `#[cookie]`"
+        }
         ChangeKind::ParameterAdded | ChangeKind::ParameterRequired | ChangeKind::BodyRequired => {
             "make it an `Option`"
         }
         ChangeKind::SuccessChanged => "keep the status with `#[status(…)]`",
         ChangeKind::StatusRemoved => "keep the variant of the error",
-        ChangeKind::Security | ChangeKind::Roles => "add a method for those who are let in now",
+        ChangeKind::Security | ChangeKind::Roles => {
+            "add a new method with the stricter requirement"
+        }
         _ => return None,
     })
 }
 
-/// Whether a place is the schema of a form, whose fields are parameters.
+/// Whether a pointer leads to the schema of a form, whose fields are parameters.
 pub(super) fn is_form(at: &Pointer) -> bool {
     let steps = at.steps();
     let steps: Vec<&str> = steps.iter().map(String::as_str).collect();

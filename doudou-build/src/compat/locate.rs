@@ -1,4 +1,4 @@
-//! From a change to the line of svc.rs that caused it.
+//! Maps a change to the line of svc.rs that caused it.
 
 use std::collections::HashSet;
 
@@ -7,11 +7,11 @@ use super::{Change, ChangeKind};
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Field, Method, Param, Place, Service, Type, TypeKind};
 
-/// What breaks clients, as findings. `accept` says how to go on with it.
+/// Converts breaking changes to diagnostics. `accept` is the advice on how to accept a change.
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
     let required = changes.iter().filter(|change| change.kind == ChangeKind::FieldRequired);
     let required: HashSet<&str> = required.map(|change| &*change.new).collect();
-    // From `Option<T>` to `T` or back is one change to who reads svc.rs.
+    // Adding or removing `Option` changes two keywords, but is one change in svc.rs.
     let twice =
         |change: &&Change| change.kind == ChangeKind::Null && required.contains(&*change.new);
     let changes = changes.iter().filter(|change| !twice(change));
@@ -20,12 +20,12 @@ pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -
             let help = change.help.iter().map(|help| format!("{help}; or "));
             let help = help.collect::<String>() + accept;
             let place = place(service, change);
-            Diagnostic::error(&change.message, place, "clients break").with_help(help)
+            Diagnostic::error(&change.message, place, "breaks existing clients").with_help(help)
         })
         .collect()
 }
 
-/// Where the thing stands, or what it is missing from; the trait's name when nothing else is left.
+/// Locates the changed element, or its parent if it was removed. Falls back to the trait's name.
 fn place(service: &Service, change: &Change) -> Span {
     let steps = steps(&change.new);
     let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
@@ -88,7 +88,7 @@ fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change)
     found.unwrap_or(method.span)
 }
 
-/// The place of a parameter of an operation: a parameter of the method, or a field of one.
+/// Locates an operation's parameter: a parameter of the method, or a field of one.
 fn parameter(service: &Service, param: &Param, wire: &str) -> Option<Span> {
     match (param.place, &param.ty.ty) {
         (Place::Body | Place::Form, _) => None,
@@ -104,7 +104,7 @@ fn named(fields: &[Field], wire: Option<&str>) -> Option<Span> {
     fields.iter().find(|field| Some(&*field.wire) == wire).map(|field| field.span)
 }
 
-/// The outermost field on the way to a part of a schema.
+/// Returns the outermost field in a pointer into a schema.
 fn first_field<'s>(steps: &[&'s str]) -> Option<&'s str> {
     let at = steps.iter().position(|step| *step == "properties")?;
     steps.get(at + 1).copied()

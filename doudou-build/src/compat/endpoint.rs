@@ -1,0 +1,56 @@
+//! An operation of a document and its route.
+
+use super::document::Node;
+use super::words;
+
+/// An operation and its location in the document.
+#[derive(Debug, Clone)]
+pub(super) struct Operation<'a> {
+    pub(super) path: &'a str,
+    pub(super) verb: &'static str,
+    /// The path item, whose settings apply to all its operations.
+    pub(super) item: Node<'a>,
+    pub(super) node: Node<'a>,
+    pub(super) id: Option<&'a str>,
+}
+
+impl Operation<'_> {
+    /// Returns the name for messages.
+    pub(super) fn name(&self) -> String {
+        words::operation_name(&self.node, self.verb, self.path)
+    }
+
+    pub(super) fn route(&self) -> String {
+        words::route(self.verb, self.path)
+    }
+
+    /// Returns the route as it is on the wire: the method, and the path without parameter names.
+    pub(super) fn wire(&self) -> (&'static str, String) {
+        (self.verb, without_names(self.path))
+    }
+}
+
+/// Turns `/users/{id}` into `/users/{}`.
+pub(super) fn without_names(path: &str) -> String {
+    let mut bare = String::new();
+    let mut rest = path;
+    while let Some((before, tail)) = rest.split_once('{') {
+        let Some((_, behind)) = tail.split_once('}') else { break };
+        bare.push_str(before);
+        bare.push_str("{}");
+        rest = behind;
+    }
+    bare + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_names;
+
+    #[test]
+    fn the_names_of_parameters_are_not_on_the_wire() {
+        assert_eq!(without_names("/a/{b}/c/{d}"), "/a/{}/c/{}");
+        assert_eq!(without_names("/a/{b"), "/a/{b");
+        assert_eq!(without_names("}/{"), "}/{");
+    }
+}

@@ -59,7 +59,7 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         file: &paths.source,
         module: settings.module.as_deref(),
         cfg: settings.checked_cfg()?,
-        extern_types: settings.options.externs.keys().cloned().collect(),
+        extern_types: settings.options.externs.keys().map(|path| path.replace("r#", "")).collect(),
     };
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
     let (mut modules, service) = match module {

@@ -339,10 +339,7 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
     write("async fn get_x(&self) -> Result<u16>;");
     std::fs::write(&kept, "{").unwrap();
     let error = run().unwrap_err().to_string();
-    assert!(
-        error.contains("api.json: the old document isn't JSON"),
-        "{error}"
-    );
+    assert!(error.contains("api.json: the old document isn't JSON"), "{error}");
 }
 
 #[test]

@@ -146,7 +146,7 @@ fn answer(service: &Service, method: &Method) -> String {
     }
     match &output.ty {
         Type::Download => "::doudou_rt::mock::download()".to_owned(),
-        Type::Events(_) => format!("::doudou_rt::EventStream::from_iter([self.{ident}.get()])"),
+        Type::Events(_) => format!("::core::iter::FromIterator::from_iter([self.{ident}.get()])"),
         _ => format!("self.{ident}.get()"),
     }
 }

@@ -58,6 +58,7 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         root: &paths.root,
         file: &paths.source,
         module: settings.module.as_deref(),
+        output: ([&paths.name, &paths.alias], paths.output("rs")),
         cfg: settings.checked_cfg()?,
         extern_types: settings.options.externs.keys().map(|path| path.replace("r#", "")).collect(),
     };

@@ -18,6 +18,8 @@ pub(crate) struct Locator<'a> {
     pub(crate) file: &'a Path,
     /// The value of `Builder::module`.
     pub(crate) module: Option<&'a str>,
+    /// The names by which the generated file can be included, and its path.
+    pub(crate) output: ([&'a str; 2], PathBuf),
     pub(crate) cfg: Cfg,
     pub(crate) extern_types: Vec<String>,
 }
@@ -53,7 +55,8 @@ impl Locator<'_> {
         let is_crate = named_crate.is_some_and(|name| self.manifest.has_crate(name));
         if !is_crate && let Some((mut tree, module)) = self.find(self.manifest, false, searched) {
             let Some(path) = explicit.as_deref().filter(|path| path[0] == "crate") else {
-                return Ok(found(tree, module, None));
+                let library = self.library_for_program(&mut tree, module, searched);
+                return Ok(found(tree, module, library.as_deref()));
             };
             if tree.undeclared(&path[1..]).is_none() {
                 return Ok(found(tree, module, None));
@@ -82,6 +85,28 @@ impl Locator<'_> {
         let undeclared = self.undeclared(&path, searched);
         let (modules, module) = self.load(path)?;
         Ok(Located { modules, module, foreign, undeclared })
+    }
+
+    /// Returns the name of the library if it declares the service but only a program of the package
+    /// includes the generated code.
+    fn library_for_program(
+        &self,
+        tree: &mut Modules,
+        module: ModuleId,
+        searched: &mut Vec<Modules>,
+    ) -> Option<String> {
+        let library = self.manifest.library_at(tree.sources.paths().next()?)?;
+        let (names, output) = &self.output;
+        if tree.includes(names, output) {
+            return None;
+        }
+        for root in self.manifest.crate_roots(self.file, false).iter().skip(1) {
+            let program = searched.push_mut(self.open(root, self.manifest, false)?);
+            if program.includes(names, output) {
+                return program.undeclared(&tree.path(module)[1..]).map(|_| library);
+            }
+        }
+        None
     }
 
     /// Reads the manifest of the package whose directory contains the file.

@@ -77,6 +77,16 @@ impl Manifest {
         Some(library.unwrap_or(key).replace('-', "_"))
     }
 
+    /// Returns the name of this package's library in Rust code, if `root` is its root file.
+    pub(crate) fn library_at(&self, root: &Path) -> Option<String> {
+        let name = self.values(&["lib", "name"]).chain(self.values(&["package", "name"])).next()?;
+        (root == self.library()).then(|| name.replace('-', "_"))
+    }
+
+    fn library(&self) -> PathBuf {
+        self.dir.join(self.values(&["lib", "path"]).next().unwrap_or("src/lib.rs"))
+    }
+
     /// Whether Rust code can use `name` for this package's library or for a dependency.
     pub(crate) fn has_crate(&self, name: &str) -> bool {
         let mut own = self.values(&["package", "name"]).chain(self.values(&["lib", "name"]));
@@ -96,8 +106,7 @@ impl Manifest {
     /// Lists the root files of the package's crates, library first. Examples, tests and benchmarks
     /// are listed only with `auxiliary`, or if `file` is in their directory.
     pub(crate) fn crate_roots(&self, file: &Path, auxiliary: bool) -> Vec<PathBuf> {
-        let library = self.values(&["lib", "path"]).next().unwrap_or("src/lib.rs");
-        let mut roots = vec![self.dir.join(library), self.dir.join("src/main.rs")];
+        let mut roots = vec![self.library(), self.dir.join("src/main.rs")];
         let kinds =
             [("bin", "src/bin"), ("example", "examples"), ("test", "tests"), ("bench", "benches")];
         for (kind, dir) in kinds {

@@ -55,6 +55,11 @@ impl Modules {
         self.search(|_, _, _| true, has_inclusion).is_some()
     }
 
+    /// Reads every module of the crate. Files that can't be read are skipped without an error.
+    pub fn load_all(&mut self) {
+        self.search(|_, _, _| true, |_, _| false);
+    }
+
     /// Searches the crate breadth first. Reads only the modules that `descend` accepts.
     fn search(
         &mut self,

@@ -1,0 +1,3 @@
+fn main() {
+    doudou_build::compile("svc.rs");
+}

@@ -1,0 +1,3 @@
+doudou_rt::include_service!(mod shop, "svc");
+
+fn main() {}

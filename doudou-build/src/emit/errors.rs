@@ -1,5 +1,4 @@
-//! What joins the user's error enums to problem details: the server writes by it, the client
-//! reads by it.
+//! Implements `ProblemType` for error enums: the conversion to and from problem details.
 
 use super::code::{Code, lines};
 use crate::model::{ErrorDef, ErrorVariant, Service};
@@ -54,7 +53,7 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
         .collect();
     let pattern = match (variant.braces, fields.len() == variant.fields.len()) {
         (false, _) => String::new(),
-        (true, true) if fields.is_empty() => " { .. }".to_owned(),
+        (true, _) if fields.is_empty() => " { .. }".to_owned(),
         (true, true) => format!(" {{ {} }}", fields.join(", ")),
         (true, false) => format!(" {{ {}, .. }}", fields.join(", ")),
     };
@@ -69,7 +68,7 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
     code.dedent();
 }
 
-/// Makes the variant out of the members of a problem, when they are there.
+/// Emits code that returns the variant if the problem has all its fields.
 fn push_read(service: &Service, variant: &ErrorVariant, code: &mut Code) {
     let ident = &variant.ident;
     if variant.fields.is_empty() {

@@ -137,12 +137,12 @@ fn context_type(caller: &str) -> String {
     }
 }
 
-/// The path of a type without its arguments, as an expression that makes one has it.
+/// Strips the generic arguments from a type, for use in a struct expression.
 fn without_arguments(rust: &str) -> &str {
     rust.split_once('<').map_or(rust, |(path, _)| path)
 }
 
-/// An identifier of generated code that no parameter of the method has.
+/// Returns a variable name that collides with no parameter of the method.
 fn fresh(name: &str, taken: &[crate::model::Param]) -> String {
     let mut fresh = name.to_owned();
     while taken.iter().any(|param| param.name == fresh) {
@@ -151,7 +151,7 @@ fn fresh(name: &str, taken: &[crate::model::Param]) -> String {
     fresh
 }
 
-/// Lets generated code use what the user deprecated for others.
+/// Allows generated code to use the user's deprecated items.
 fn push_deprecation(service: &Service, method: &Method, code: &mut Code) {
     if method.deprecated || service.is_deprecated() {
         code.push("#[allow(deprecated)]");

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quote::ToTokens;
 use syn::{Attribute, Ident, Item};
 
-use super::modules::{ItemId, ModuleId, Resolved, segments_of};
+use super::modules::{ItemId, Resolved, segments_of};
 use super::types::{Impls, Types, derives, last_name};
 use crate::model::{Type, TypeId, TypeRef, ident_text};
 
@@ -21,7 +21,7 @@ impl Types<'_> {
             .collect();
         let mut is_manual = self.modules.is_by_hand(id.0, &name);
         for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|it| it == name)) {
-            is_manual = is_manual || self.impls(id.0).traits.contains(&(id, missing.to_owned()));
+            is_manual = is_manual || self.impls().traits.contains(&(id, missing.to_owned()));
         }
         let (cause, kind) = match derived.iter().find(|derive| !SERDE.contains(&derive.as_str())) {
             Some(derive) if derive.ends_with("_repr") => (format!("derives `{derive}`"), "integer"),
@@ -79,25 +79,20 @@ impl Types<'_> {
         if attrs.flat_map(words).any(|word| traits.contains(&&*word)) {
             return true;
         }
-        let impls = self.impls(id.0);
+        let impls = self.impls();
         impls.macro_words.contains(&name)
             || traits.iter().any(|name| impls.traits.contains(&(id, (*name).to_owned())))
     }
 
     /// Returns the crate's trait implementations. The first call loads every module.
-    fn impls(&mut self, from: ModuleId) -> &Impls {
+    fn impls(&mut self) -> &Impls {
         let modules = &mut self.modules;
         self.impls.get_or_insert_with(|| {
-            // Looking up any name in a module loads it.
-            modules.resolve(from, &["crate".to_owned(), "_".to_owned()]);
-            let (mut impls, mut visited) = (Impls::default(), 0);
-            while let Some(module) = modules.ids().nth(visited) {
-                visited += 1;
+            modules.load_all();
+            let mut impls = Impls::default();
+            for module in modules.ids() {
                 for at in 0..modules.items(module).len() {
                     match &*modules.item((module, at)) {
-                        Item::Mod(item) => {
-                            modules.resolve(module, &[ident_text(&item.ident), "_".to_owned()]);
-                        }
                         Item::Macro(item) => impls.macro_words.extend(words(&item.mac.tokens)),
                         Item::Impl(item) => {
                             if let Some((path, _)) = &item.trait_

@@ -56,7 +56,7 @@ impl Modules {
     }
 
     /// Reads every module of the crate. Files that can't be read are skipped without an error.
-    pub fn load_all(&mut self) {
+    pub(crate) fn load_all(&mut self) {
         self.search(|_, _, _| true, |_, _| false);
     }
 

@@ -5,49 +5,48 @@ use std::sync::Arc;
 
 use crate::syntax::redact_url;
 
-/// What is known of the endpoints of a service.
+/// The discovery result for a service.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub enum Endpoints {
-    /// Nothing yet: the provider hasn't found out. Calls wait for it.
+    /// The provider has no result yet. Calls wait.
     #[default]
     Unknown,
-    /// These, each once. Without one, calls fail.
+    /// The endpoints, without duplicates. Calls fail if the list is empty.
     Known(Arc<[Endpoint]>),
 }
 
-/// A place where a service is served.
+/// One instance of a service.
 #[derive(Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Endpoint {
-    /// What tells it from others, and from what was there before it was started anew: what a
-    /// client has learned of an endpoint counts as long as this stays.
+    /// Identifies the instance and should change on restart. Clients keep latency and failure
+    /// statistics per id.
     pub id: Arc<str>,
-    /// `http://host:port`, with the root path, without a slash at its end.
+    /// `http://host:port` plus the root path, without a trailing slash.
     pub base_url: Arc<str>,
-    /// Its share of the requests in relation to that of others. With 0 it gets none, unless
-    /// nobody has more. Default: 1.
+    /// Relative share of requests. An endpoint with weight 0 is only a fallback. Default: 1.
     pub weight: u32,
-    /// Where it is, in the words of whoever runs it. Default: empty, unknown.
+    /// Zone label chosen by the operator. Default: empty.
     pub zone: Arc<str>,
-    /// What the provider thinks of it. Default: alive.
+    /// State reported by the provider. Default: alive.
     pub state: EndpointState,
 }
 
-/// What a provider thinks of an endpoint.
+/// The state of an endpoint as reported by its provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum EndpointState {
-    /// Nothing speaks against it.
+    /// Available for requests.
     #[default]
     Alive,
-    /// It may be dead. It is asked when the others are worse.
+    /// Possibly dead. Gets a tenth of its usual share.
     Suspect,
-    /// It is about to end and is asked only when there is no other.
+    /// Shutting down. Used only if no other endpoint is available.
     Draining,
 }
 
 impl Endpoint {
-    /// An endpoint at a base URL, which is also its id.
+    /// Creates an endpoint whose id is its base URL.
     #[must_use]
     pub fn new(base_url: &str) -> Self {
         let base_url: Arc<str> = base_url.trim_end_matches('/').into();
@@ -61,11 +60,16 @@ impl Endpoint {
     }
 }
 
-/// A user and a password in the base URL aren't shown.
+/// Omits credentials and queries from the URLs.
 impl fmt::Debug for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let base_url = redact_url(&self.base_url);
-        let id = if self.id.contains("://") { redact_url(&self.id) } else { self.id.to_string() };
+        // Other ids have the form `name#generation`.
+        let id = if self.id.contains([':', '@', '?']) {
+            redact_url(&self.id)
+        } else {
+            self.id.to_string()
+        };
         f.debug_struct("Endpoint")
             .field("id", &id)
             .field("base_url", &base_url)

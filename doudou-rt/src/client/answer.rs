@@ -1,4 +1,4 @@
-//! The answer of a service, as far as it doesn't depend on what the method returns.
+//! Reads response bodies and converts error responses to problems.
 
 use super::ClientError;
 use crate::Problem;
@@ -9,20 +9,20 @@ use reqwest::Response;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-/// The most that is read of an error's body, in bytes.
+/// Maximum bytes read from the body of an error response.
 const PROBLEM_LIMIT: usize = 64 * 1024;
 
-/// The most that memory is taken for before it comes, in bytes.
-const MOST_AT_ONCE: u64 = 256 * 1024;
+/// Maximum bytes preallocated from `Content-Length`.
+const MAX_PREALLOCATION: u64 = 256 * 1024;
 
-/// The most text of a body that becomes the detail of a problem, in bytes.
+/// Maximum bytes of a plain error body used as the problem's detail.
 const DETAIL_LIMIT: usize = 1024;
 
-/// All of a body. Most come in one piece.
+/// Reads the whole body, without copying if it arrives in one chunk.
 pub(super) async fn body(response: &mut Response) -> reqwest::Result<Bytes> {
     let Some(first) = response.chunk().await? else { return Ok(Bytes::new()) };
     let Some(second) = response.chunk().await? else { return Ok(first) };
-    let rest = response.content_length().unwrap_or_default().min(MOST_AT_ONCE);
+    let rest = response.content_length().unwrap_or_default().min(MAX_PREALLOCATION);
     let mut body = BytesMut::with_capacity(first.len() + second.len() + rest as usize);
     body.extend_from_slice(&first);
     body.extend_from_slice(&second);
@@ -32,14 +32,14 @@ pub(super) async fn body(response: &mut Response) -> reqwest::Result<Bytes> {
     Ok(body.freeze())
 }
 
-/// What an answer says that is no success.
+/// Converts an unsuccessful response to an error.
 pub(super) async fn refusal(mut response: Response) -> ClientError<Problem> {
     let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
     let body = beginning(response).await;
     ClientError::Problem(problem(status, &headers, &body))
 }
 
-/// The status says enough, so a body that breaks off is taken as far as it came.
+/// Reads the start of an error body. A truncated body is fine, since the status is known.
 async fn beginning(mut response: Response) -> Vec<u8> {
     let mut body = Vec::new();
     while let Ok(Some(chunk)) = response.chunk().await {
@@ -56,7 +56,7 @@ fn problem(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Problem {
     if is_problem(headers)
         && let Ok(mut members) = serde_json::from_slice::<Map<String, Value>>(body)
     {
-        // The status of the answer is the true one; the member may be absent or stale.
+        // The HTTP status is authoritative; the JSON member may be absent or stale.
         members.insert("status".to_owned(), Value::from(status.as_u16()));
         if let Ok(problem) = Problem::deserialize(Value::Object(members)) {
             return problem;

@@ -1,105 +1,97 @@
-//! A call of a service at several nodes: from attempt to attempt, until one succeeds or none is
-//! left.
+//! The retry loop of a load-balanced call.
 //!
-//! # When a request is sent again
+//! [`ClientBuilder`](super::ClientBuilder) documents the rules. A request is also retried, whatever
+//! its method, if its pooled connection closed before it was written.
 //!
-//! What may be carried out twice ([`Request::idempotent`](super::Request::idempotent)) goes to
-//! another node when there was no connection, when the connection or the answer broke, when the
-//! time of the attempt was over, and after a 502, 503 or 504; after a 429 that says when to come
-//! again, if that is in time. Everything else only when the node can't have begun with it: there
-//! was no connection, the pooled one was closed before the request was written, or the node says
-//! so over HTTP/2.
-//!
-//! A node that ends closes its idle connections, and may do so just when a request is being written
-//! on one. Whether it has read that request can't be told, so a request that mustn't be carried
-//! out twice then fails with [`ClientError::Transport`]. Nodes make it rare: they say that they
-//! are about to end before they do, and clients leave them alone from then on.
+//! A stopping node may close an idle connection while a request is being written. The client cannot
+//! know whether the node read it, so a non-idempotent request fails with
+//! [`ClientError::Transport`]. This is rare, because nodes announce that they are draining first.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use doudou_cluster::syntax::redact_url;
 use tokio::time::{sleep, timeout_at};
 
 use super::balance::{NodeId, Outcome, Pick};
-use super::exchange::{self, Extent};
+use super::exchange::{self, ReadMode};
 use super::failure::{self, Failure};
-use super::metrics::{AttemptEnding, Ending, UnderWay};
+use super::metrics::{AttemptResult, CallResult, InFlight};
 use super::nodes::Nodes;
 use super::request::{Prepared, Request};
-use super::{Answer, ClientError, without_password};
+use super::{Answer, ClientError};
 use crate::Problem;
 
-/// How long an attempt may take after which there can be another, if nobody has said how long the
-/// attempt or the call may take.
+/// Default timeout of a retryable attempt, used unless the attempt or the call has its own.
 pub(super) const ATTEMPT: Duration = Duration::from_secs(15);
 
-/// The time in which a node should have answered. One that didn't because less was left isn't to
-/// blame.
+/// An attempt that the call's deadline cuts shorter than this does not count against the node.
 const FAIR: Duration = Duration::from_secs(1);
 
-/// The wait before a node is asked again is drawn below the first, which doubles each time up to
-/// the second.
+/// Initial and maximum backoff before retrying on the same node.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
 
-/// What doesn't change from attempt to attempt.
-pub(super) struct Terms {
+/// The parts of a call that all attempts share.
+pub(super) struct CallSpec {
     pub(super) nodes: Arc<Nodes>,
     request: Prepared,
-    /// The limit that is written into it.
-    told: Duration,
-    extent: Extent,
+    /// The value already in the request's timeout header.
+    header_timeout: Duration,
+    mode: ReadMode,
     pub(super) key: Option<u64>,
     pub(super) deadline: Instant,
-    /// Whether it may be carried out twice.
+    /// Whether the request is safe to repeat.
     pub(super) idempotent: bool,
-    /// How long an attempt may take after which there can be another.
+    /// Timeout of an attempt that can be retried.
     attempt_timeout: Option<Duration>,
 }
 
-/// How far a call has come.
+/// The attempts made so far.
 #[derive(Default)]
 pub(super) struct Progress {
     /// Nodes that another attempt should avoid.
     pub(super) tried: Vec<NodeId>,
-    /// How often it was sent.
+    /// Number of attempts started.
     pub(super) attempts: u32,
 }
 
-/// What came of an attempt.
+/// The result of one attempt.
 pub(super) struct Attempt {
     pub(super) answer: Result<Answer, ClientError<Problem>>,
-    /// Why another attempt may end otherwise.
+    /// The cause, if the failure may be retryable.
     pub(super) failure: Option<Failure>,
     outcome: Option<Outcome>,
 }
 
 impl Nodes {
-    /// What a call is to keep to.
-    pub(super) fn terms(
+    /// Prepares a request and computes its deadline and retry rules.
+    pub(super) fn spec(
         self: Arc<Self>,
         request: Request,
-        extent: Extent,
+        mode: ReadMode,
         start: Instant,
-    ) -> Result<Terms, ClientError<Problem>> {
+    ) -> Result<CallSpec, ClientError<Problem>> {
         let (options, given) = (request.options(), request.deadline());
         let own = start + options.timeout.unwrap_or(self.limits.timeout).min(exchange::NO_LIMIT);
         let mut request = request.prepare().map_err(ClientError::Request)?;
         let deadline = given.map_or(own, |given| given.min(own));
-        let told = deadline.saturating_duration_since(start);
+        let header_timeout = deadline.saturating_duration_since(start);
         let by_method = failure::is_idempotent(&request.method);
-        let unless_said = options.timeout.is_none().then_some(ATTEMPT);
+        let default_timeout = options.timeout.is_none().then_some(ATTEMPT);
         let idempotent = options.idempotent.unwrap_or(by_method);
-        let attempt_timeout = self.limits.attempt_timeout.or(unless_said).filter(|_| idempotent);
-        let told = attempt_timeout.map_or(told, |limit| limit.min(told));
-        self.tell(request.headers_mut(), told).inspect_err(|_| {
-            UnderWay::begin(self.metrics.as_ref(), start).end(Ending::TimedOut);
+        let attempt_timeout =
+            self.limits.attempt_timeout.or(default_timeout).filter(|_| idempotent);
+        let header_timeout =
+            attempt_timeout.map_or(header_timeout, |limit| limit.min(header_timeout));
+        self.set_timeout_header(request.headers_mut(), header_timeout).inspect_err(|_| {
+            InFlight::begin(self.metrics.as_ref(), start).end(CallResult::TimedOut);
         })?;
-        Ok(Terms {
+        Ok(CallSpec {
             nodes: self,
             request,
-            told,
-            extent,
+            header_timeout,
+            mode,
             key: options.key,
             deadline,
             idempotent,
@@ -108,17 +100,17 @@ impl Nodes {
     }
 }
 
-impl Terms {
-    /// Calls the service, and counts it.
+impl CallSpec {
+    /// Performs the call and records its metrics.
     pub(super) async fn call(&self, start: Instant) -> Result<Answer, ClientError<Problem>> {
-        let under_way = UnderWay::begin(self.nodes.metrics.as_ref(), start);
+        let in_flight = InFlight::begin(self.nodes.metrics.as_ref(), start);
         self.nodes.budget.request(start);
         let mut progress = Progress::default();
         let answer = self.run(start, &mut progress).await;
         if let (Some(latencies), true) = (&self.nodes.latencies, answer.is_ok()) {
             latencies.add(start.elapsed());
         }
-        under_way.end(Ending::of(&answer));
+        in_flight.end(CallResult::of(&answer));
         answer.map_err(|error| error.after(progress.attempts))
     }
 
@@ -152,7 +144,7 @@ impl Terms {
         }
     }
 
-    /// Sends the request to a node.
+    /// Makes one attempt and reports its outcome.
     async fn send(&self, pick: Pick, now: Instant, progress: &mut Progress) -> Attempt {
         let limit = self.begin(now, progress);
         let attempt = self.attempt(pick.base_url(), now, limit).await;
@@ -163,18 +155,18 @@ impl Terms {
         attempt
     }
 
-    /// Counts an attempt that begins, and says how long it may take.
+    /// Counts a new attempt and returns its timeout.
     pub(super) fn begin(&self, now: Instant, progress: &mut Progress) -> Duration {
         progress.attempts += 1;
         let left = self.deadline.saturating_duration_since(now);
         match self.attempt_timeout {
-            Some(limit) if self.may_follow(progress) => limit.min(left),
+            Some(limit) if self.has_attempts_left(progress) => limit.min(left),
             _ => left,
         }
     }
 
     pub(super) async fn attempt(&self, base_url: &str, now: Instant, limit: Duration) -> Attempt {
-        // What is long is gone before anything is waited for.
+        // Consume the request before the first await, to keep the future small.
         let sending = match self.start(base_url, limit) {
             Ok(sending) => sending,
             Err(attempt) => return *attempt,
@@ -203,19 +195,22 @@ impl Terms {
         let fail = |error, failure| Err(Box::new(Attempt::failed(error, failure)));
         let mut request = match self.request.to(base_url) {
             Ok(request) => request,
-            // What the provider says is no URL, so nobody is there.
+            // Treat an endpoint with an invalid URL as unreachable.
             Err(text) => return fail(ClientError::Request(text), Failure::Unreachable),
         };
-        // Already told, but for what has just passed.
-        let is_told = limit <= self.told && self.told - limit < Duration::from_millis(1);
-        if !is_told && let Err(error) = exchange::tell(request.headers_mut(), limit) {
+        // Keep the existing header if it is accurate to a millisecond.
+        let is_current =
+            limit <= self.header_timeout && self.header_timeout - limit < Duration::from_millis(1);
+        if !is_current
+            && let Err(error) = exchange::set_timeout_header(request.headers_mut(), limit)
+        {
             return fail(error, Failure::TimedOut);
         }
-        exchange::without_limit(&mut request, self.extent);
+        exchange::without_limit(&mut request, self.mode);
         Ok(self.nodes.http.execute(request))
     }
 
-    /// Waits for the answer of a node.
+    /// Reads the response and classifies any failure.
     async fn finish(
         &self,
         sending: impl Future<Output = reqwest::Result<reqwest::Response>>,
@@ -225,36 +220,36 @@ impl Terms {
             Ok(response) => response,
             Err(error) => {
                 *failure = Failure::of_error(&error);
-                return Err(ClientError::Transport(error));
+                return Err(ClientError::transport(error));
             }
         };
         *failure = Failure::of_answer(response.status(), response.headers());
-        let longest_pause = Some(self.nodes.limits.timeout);
-        let answer = exchange::read(response, self.extent, longest_pause).await;
+        let idle_timeout = Some(self.nodes.limits.timeout);
+        let answer = exchange::read(response, self.mode, idle_timeout).await;
         if let Err(ClientError::Transport(error)) = &answer {
-            // The node has carried it out, whatever came then.
+            // The head arrived, so the node has processed the request.
             *failure = Some(Failure::of_body(error));
         }
         answer
     }
 
-    /// Tells the balancer and the metrics what came of an attempt.
+    /// Reports an attempt's outcome to the balancer and the metrics.
     pub(super) fn settle(&self, pick: Pick, attempt: &Attempt) {
         if let Err(error) = &attempt.answer {
-            let (service, node) = (&*self.nodes.service, without_password(pick.base_url()));
+            let (service, node) = (&*self.nodes.service, redact_url(pick.base_url()));
             tracing::debug!(service, %node, %error, "an attempt failed");
         }
         if let Some(metrics) = &self.nodes.metrics {
-            metrics.attempt(attempt.ending());
+            metrics.attempt(attempt.outcome());
         }
         if let Some(outcome) = attempt.outcome {
             pick.finish(outcome);
         }
     }
 
-    /// The node for another attempt, if there may be one.
+    /// Waits out any backoff and picks a node for a retry. Returns `None` if no retry is allowed.
     async fn next(&self, failure: Failure, progress: &Progress) -> Option<Pick> {
-        if !self.may_follow(progress) || !(self.idempotent || failure.is_safe()) {
+        if !self.has_attempts_left(progress) || !(self.idempotent || failure.is_safe()) {
             return None;
         }
         let wait = failure.wait().unwrap_or_default();
@@ -284,8 +279,8 @@ impl Terms {
         self.nodes.pick(self.key, &progress.tried, Instant::now(), self.deadline).await.ok()
     }
 
-    /// Whether one more attempt is among those that a call may have.
-    pub(super) fn may_follow(&self, progress: &Progress) -> bool {
+    /// Returns whether the attempt limit allows another attempt.
+    pub(super) fn has_attempts_left(&self, progress: &Progress) -> bool {
         progress.attempts < self.nodes.limits.retries.attempts
     }
 
@@ -297,7 +292,7 @@ impl Terms {
         may
     }
 
-    /// How much time is left.
+    /// Returns the time until the deadline.
     pub(super) fn left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
@@ -307,12 +302,12 @@ impl Attempt {
     fn new(answer: Result<Answer, ClientError<Problem>>, failure: Option<Failure>) -> Self {
         let outcome = match (failure, &answer) {
             (Some(Failure::Unreachable), _) => Some(Outcome::Unreachable),
-            // It has answered nothing, and is about to end or has enough to do.
-            (Some(Failure::Untouched), _) => None,
+            // The node is closing or at its stream limit, which says nothing about its health.
+            (Some(Failure::Unprocessed), _) => None,
             (Some(Failure::Broken | Failure::TimedOut), _) => {
                 Some(Outcome::Failed { retry_after: None })
             }
-            (Some(Failure::Unwell(retry_after)), _) => Some(Outcome::Failed { retry_after }),
+            (Some(Failure::Unavailable(retry_after)), _) => Some(Outcome::Failed { retry_after }),
             (Some(Failure::TooMany(_)), _) | (None, Ok(_)) => Some(Outcome::Success),
             (None, Err(error)) => error.answered().map(|status| {
                 if status.is_server_error() {
@@ -329,18 +324,17 @@ impl Attempt {
         Self::new(Err(error), Some(failure))
     }
 
-    fn ending(&self) -> AttemptEnding {
+    fn outcome(&self) -> AttemptResult {
         match (self.failure, self.outcome) {
             (Some(failure), _) => failure.into(),
-            (None, Some(Outcome::Success)) => AttemptEnding::Answered,
-            (None, Some(_)) => AttemptEnding::Failed,
-            (None, None) => AttemptEnding::Broken,
+            (None, Some(Outcome::Success)) => AttemptResult::Answered,
+            (None, Some(_)) => AttemptResult::Failed,
+            (None, None) => AttemptResult::Broken,
         }
     }
 }
 
-/// How long to wait before a node is asked again after so many attempts: a time that is drawn, so
-/// that those who failed together don't come back together.
+/// Returns an exponential backoff with full jitter.
 fn backoff(attempts: u32) -> Duration {
     let (first, longest) = BACKOFF;
     let longest = first.saturating_mul(1 << attempts.saturating_sub(1).min(16)).min(longest);

@@ -1,9 +1,9 @@
-//! How many attempts a client may add to its requests.
+//! The retry budget of a client.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-/// How often, and how freely, what failed is tried again.
+/// Limits on retries, per call and per client.
 ///
 /// ```
 /// use doudou_rt::client::Retries;
@@ -13,20 +13,19 @@ use std::time::Instant;
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retries {
-    /// The most attempts of one call, the first among them. With 0 and 1 nothing is tried again.
-    /// Default: 3.
+    /// Maximum attempts per call, including the first. 0 and 1 disable retries. Default: 3.
     pub attempts: u32,
-    /// How many attempts may be added to 100 requests. Default: 20.
+    /// Extra attempts allowed per 100 calls. Default: 20.
     ///
-    /// When all nodes fail, trying again would multiply the load that they fail under; this
-    /// bounds it. What counts are the last ten seconds or so.
+    /// Keeps retries from multiplying the load when all nodes fail. The window is about ten
+    /// seconds.
     pub percent: u32,
-    /// How many attempts may be added each second however few the requests are. Default: 10.
+    /// Extra attempts allowed per second in addition to `percent`. Default: 10.
     pub per_second: u32,
 }
 
 impl Retries {
-    /// Nothing is tried again.
+    /// Disables retries.
     pub const NONE: Self = Self { attempts: 1, percent: 0, per_second: 0 };
 }
 
@@ -36,18 +35,16 @@ impl Default for Retries {
     }
 }
 
-/// How long a period is, in seconds. At its end all that was counted counts half, so that what is
-/// counted all along settles between one and two periods' worth.
+/// Seconds after which the counters are halved. They then cover one to two periods of traffic.
 const PERIOD: u64 = 5;
 
-/// Counts the requests of a client, and what it adds to them. Nothing locks: when a period ends,
-/// a few may be counted twice or not at all.
+/// Lock-free counters of calls and extra attempts. They may be slightly off at a period boundary.
 #[derive(Debug)]
 pub(super) struct Budget {
     percent: u64,
     floor: u64,
     start: Instant,
-    /// Of `start`, in whole periods.
+    /// Number of whole periods since `start`.
     period: AtomicU64,
     requests: AtomicU64,
     added: AtomicU64,
@@ -65,13 +62,13 @@ impl Budget {
         }
     }
 
-    /// A request begins.
+    /// Counts a call.
     pub(super) fn request(&self, now: Instant) {
         self.age(now);
         self.requests.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Whether an attempt may be added. It is counted then.
+    /// Takes one extra attempt from the budget. Returns `false` if it is spent.
     pub(super) fn take(&self, now: Instant) -> bool {
         self.age(now);
         let requests = self.requests.load(Ordering::Relaxed);
@@ -106,7 +103,7 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    /// How many attempts a client can add in `seconds` when each of its requests wants one.
+    /// Returns the retries granted in `seconds` if every call asks for one.
     fn added(retries: Retries, per_second: u32, seconds: u32) -> u32 {
         let start = Instant::now();
         let budget = Budget::new(retries, start);

@@ -1,5 +1,6 @@
-//! How a client of a service at several nodes is made.
+//! Configuration of load-balanced clients.
 
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,14 +10,13 @@ use super::transport::Transport;
 use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics};
 use crate::registry::Discover;
 
-/// How long a call may take.
+/// Default timeout of a call.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long it may take until a connection stands, by default: nodes are near, and when one is gone
-/// another is asked.
+/// Default connect timeout. It is short because another node can be tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A client of a service at several nodes while it is made: [`Client::builder`].
+/// Builds a load-balanced client. Created by [`Client::builder`].
 ///
 /// ```
 /// use doudou_rt::client::{Balance, Client, Hedge, Retries};
@@ -34,22 +34,20 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// A generated client is made of it: `UsersvcClient::from(users)`.
+/// Convert the result to a generated client with `UsersvcClient::from(users)`.
 ///
-/// # What happens when a node fails
+/// # Retries
 ///
-/// A call whose method may be carried out twice (GET, HEAD, OPTIONS, PUT, DELETE, and what
-/// `#[annotation(idempotent = "true")]` or [`Request::idempotent`](super::Request::idempotent)
-/// says) goes to another node when there is no connection, when the connection breaks or the answer
-/// does, when the attempt takes too long, and after a 502, 503 or 504; after a 429 that says when
-/// to come again, if there is time. Any other call does so only when the node can't have begun with
-/// it: when there is no connection, or the node says so over HTTP/2. So nothing is carried out twice
-/// that mustn't be; what was lost on its way or back is then a
+/// An idempotent call is retried on another node after a connection failure, a broken response, an
+/// attempt timeout, a 502, 503 or 504, or a 429 whose `Retry-After` fits the deadline. GET, HEAD,
+/// OPTIONS, PUT and DELETE are idempotent; `#[annotation(idempotent = "true")]` and
+/// [`Request::idempotent`](super::Request::idempotent) override that.
+///
+/// Other calls are retried only if the node cannot have processed them: the connection failed, or
+/// the node refused the HTTP/2 stream. Otherwise a lost request or response is a
 /// [`Transport`](super::ClientError::Transport) error.
 ///
-/// A body is sent again whole; what is read while it arrives, such as a download, isn't asked for
-/// again once its head is there.
-#[derive(Debug)]
+/// A retry sends the whole body again. A streamed response is not retried after its head arrives.
 #[must_use = "a builder does nothing until its client is built"]
 pub struct ClientBuilder {
     service: Arc<str>,
@@ -59,6 +57,18 @@ pub struct ClientBuilder {
     connect_timeout: Option<Duration>,
     http2: bool,
     http: Option<reqwest::Client>,
+}
+
+/// Omits the HTTP client, whose default headers and proxy URLs may contain secrets.
+impl fmt::Debug for ClientBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ClientBuilder")
+            .field("service", &self.service)
+            .field("provider", &self.provider)
+            .field("options", &self.options)
+            .field("limits", &self.limits)
+            .finish_non_exhaustive()
+    }
 }
 
 impl ClientBuilder {
@@ -79,99 +89,94 @@ impl ClientBuilder {
         }
     }
 
-    /// Who knows where the nodes are: a cluster, a list, DNS, etcd.
+    /// Sets the source of endpoints, such as a cluster, a list, DNS or etcd. Required.
     pub fn discover(mut self, provider: impl Discover) -> Self {
         self.provider = Some(Arc::new(provider));
         self
     }
 
-    /// How a node is chosen. Default: [`Balance::LeastLatency`].
+    /// Sets the balancing strategy. Default: [`Balance::LeastLatency`].
     pub fn balance(mut self, balance: Balance) -> Self {
         self.options.balance = balance;
         self
     }
 
-    /// Where the client is: nodes of the same zone are preferred. Default: nowhere, all are alike.
+    /// Prefers nodes in this zone. Default: no preference.
     pub fn zone(mut self, zone: &str) -> Self {
         self.options.zone = zone.into();
         self
     }
 
-    /// How often a call is tried, and how many attempts may be added to all of them. Default: 3
-    /// times, and a fifth of the requests or 10 a second.
+    /// Sets the retry limits. Default: 3 attempts per call, within a budget of 20 % of the calls
+    /// plus 10 per second.
     pub fn retries(mut self, retries: Retries) -> Self {
         self.limits.retries = retries;
         self
     }
 
-    /// Asks a second node when the first one is slow. Default: no.
+    /// Sends a second request when the first is slow. Default: off.
     pub fn hedge(mut self, hedge: Hedge) -> Self {
         self.limits.hedge = Some(hedge);
         self
     }
 
-    /// How long a call may take, all attempts together, if its method or the call itself doesn't
-    /// say otherwise. Default: 60 seconds.
+    /// Sets the timeout of a call, including retries. A method or call can override it. Default:
+    /// 60 s.
     ///
-    /// For a download and a stream of events it is the time until the head of the answer is there,
-    /// and after that how long it may stand still. No call takes longer than the one whose handler
-    /// makes it has.
+    /// For downloads and event streams, it limits the wait for the response head and then each idle
+    /// period. A call made by a handler also ends at the deadline of the handler's request.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.limits.timeout = timeout;
         self
     }
 
-    /// How long an attempt may take after which there can be another: only of calls that may be
-    /// carried out twice, and not the last one. Default: 15 seconds, or no limit for a method and a
-    /// call that say how long they may take.
+    /// Sets the timeout of each attempt of an idempotent call, except the last. Default: 15 s, or
+    /// none if the method or call sets its own timeout.
     pub fn attempt_timeout(mut self, timeout: Duration) -> Self {
         self.limits.attempt_timeout = Some(timeout);
         self
     }
 
-    /// How long it may take until a connection stands. Default: 1 second.
+    /// Sets the timeout for establishing a connection. Default: 1 s.
     pub fn connect_timeout(mut self, timeout: Duration) -> Self {
         self.connect_timeout = Some(timeout);
         self
     }
 
-    /// How many requests may be under way at once, to all nodes together; one more is
-    /// [`Busy`](super::ClientError::Busy). Default: any number.
+    /// Limits the in-flight requests across all nodes. Further calls fail with
+    /// [`Busy`](super::ClientError::Busy). Default: unlimited.
     pub fn concurrency(mut self, requests: u32) -> Self {
         self.options.limit = Some(requests);
         self
     }
 
-    /// How many requests may be under way at once to each node; a node with as many isn't chosen.
-    /// Default: any number.
+    /// Limits the in-flight requests per node. Full nodes are skipped. Default: unlimited.
     pub fn node_concurrency(mut self, requests: u32) -> Self {
         self.options.node_limit = Some(requests);
         self
     }
 
-    /// Speaks HTTP/2 with the nodes from the first byte on, as our servers understand it: all
-    /// requests to a node share a connection. Default: HTTP/1.1, and over TLS what both sides
-    /// prefer.
+    /// Uses HTTP/2 with prior knowledge, so that requests to a node share one connection. Default:
+    /// HTTP/1.1, or the protocol that TLS negotiates.
     pub fn http2(mut self, http2: bool) -> Self {
         self.http2 = http2;
         self
     }
 
-    /// Calls through a [`reqwest::Client`], with its certificates, proxies, headers and limits for
-    /// connections. Its own retries are best switched off: they go to the same node and aren't
-    /// counted.
+    /// Uses a custom [`reqwest::Client`], with its certificates, proxies, headers and connection
+    /// limits. Disable its own retries: they go to the same node and bypass the budget.
     pub fn http(mut self, http: reqwest::Client) -> Self {
         self.http = Some(http);
         self
     }
 
-    /// Makes the client. Nothing is connected yet: calls wait until the provider knows something.
+    /// Builds the client without connecting. Calls wait for the provider's first result.
     ///
     /// # Errors
     ///
-    /// [`AddressError::Builder`] without [`discover`](Self::discover), and when
-    /// [`http`](Self::http) comes with settings that only new connections take;
-    /// [`AddressError::System`] when the system lacks what the client needs.
+    /// [`AddressError::Builder`] if [`discover`](Self::discover) was not called, or if
+    /// [`http`](Self::http) is combined with `connect_timeout` or `http2`. [`AddressError::System`]
+    /// if the HTTP client cannot be initialized.
     pub fn build(self) -> Result<Client, AddressError> {
         let Self { service, provider, options, limits, connect_timeout, http2, http } = self;
         let refuse = |reason: &str| AddressError::Builder {
@@ -179,12 +184,12 @@ impl ClientBuilder {
             reason: reason.to_owned(),
         };
         let Some(provider) = provider else {
-            return Err(refuse("nobody knows where its nodes are; call `discover`"));
+            return Err(refuse("no endpoint provider; call `discover`"));
         };
         let http = match http {
             Some(_) if http2 || connect_timeout.is_some() => {
                 return Err(refuse(
-                    "a `reqwest::Client` has its own `connect_timeout` and `http2`; say it there",
+                    "with `http`, set `connect_timeout` and `http2` on the `reqwest::Client`",
                 ));
             }
             Some(http) => http,

@@ -1,6 +1,6 @@
-//! A call that waits to be awaited.
+//! The future returned by client methods.
 
-use super::exchange::{self, Extent};
+use super::exchange::{self, ReadMode};
 use super::{Answer, ClientError, Request};
 use crate::codec::Shape;
 use crate::{Problem, ProblemType};
@@ -10,19 +10,19 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-/// The way from a request to the head of its answer, or to all of it.
+/// A request in progress, until its response head or body has arrived.
 pub(super) type Exchange =
     Pin<Box<dyn Future<Output = Result<Answer, ClientError<Problem>>> + Send>>;
 
-/// A call of a method: a future of what the method returns.
+/// A future for the result of a service method.
 ///
-/// Nothing is sent before it is awaited. When it is dropped the request is given up; the service
-/// may have done its work.
+/// Nothing is sent until it is polled. Dropping it cancels the request, but the service may already
+/// have processed it.
 ///
-/// What is said of it, such as its [`timeout`](Self::timeout), counts if it is said before.
+/// Options such as [`timeout`](Self::timeout) have no effect after the first poll.
 ///
-/// It has a name, and what goes over the wire is the same for all methods, so that a method of a
-/// client costs next to nothing to compile.
+/// All methods share this type and its transport code, which keeps generated clients fast to
+/// compile.
 #[must_use = "a call does nothing until it is awaited"]
 pub struct Call<T, E> {
     state: State,
@@ -31,31 +31,31 @@ pub struct Call<T, E> {
 }
 
 enum State {
-    /// `None` only while it becomes the other.
-    Waiting(Option<Request>, Extent),
+    /// The request is `None` only during the transition to `Running`.
+    Waiting(Option<Request>, ReadMode),
     Running(Exchange),
 }
 
 impl<T, E> Call<T, E> {
     pub(super) fn new(
         request: Request,
-        extent: Extent,
+        mode: ReadMode,
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
-        Self { state: State::Waiting(Some(request), extent), shape: None, read }
+        Self { state: State::Waiting(Some(request), mode), shape: None, read }
     }
 
-    /// How long the call may take, as [`Request::timeout`] says it.
+    /// Sets the timeout. See [`Request::timeout`].
     pub fn timeout(self, time: Duration) -> Self {
         self.change(|request| request.timeout(time))
     }
 
-    /// What the call belongs to, as [`Request::key`] says it.
+    /// Sets the key for consistent hashing. See [`Request::key`].
     pub fn key<K: Hash + ?Sized>(self, key: &K) -> Self {
         self.change(|request| request.key(key))
     }
 
-    /// Whether the call may be carried out twice, as [`Request::idempotent`] says it.
+    /// Sets whether the call is safe to repeat. See [`Request::idempotent`].
     pub fn idempotent(self, idempotent: bool) -> Self {
         self.change(|request| request.idempotent(idempotent))
     }
@@ -78,10 +78,10 @@ impl<T, E: ProblemType> Future for Call<T, E> {
     type Output = Result<T, ClientError<E>>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        if let State::Waiting(request, extent) = &mut self.state {
-            let extent = *extent;
+        if let State::Waiting(request, mode) = &mut self.state {
+            let mode = *mode;
             if let Some(request) = request.take() {
-                self.state = State::Running(exchange::begin(request, extent));
+                self.state = State::Running(exchange::begin(request, mode));
             }
         }
         let State::Running(exchange) = &mut self.state else { return Poll::Pending };

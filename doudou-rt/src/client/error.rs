@@ -1,32 +1,32 @@
-//! What can go wrong with a call.
+//! Client errors.
 
 use crate::{Error, Problem, ProblemType};
 use http::StatusCode;
 use std::error::Error as _;
 
-/// Why there is no client: its base URL is missing or wrong, or the system lacks what it needs.
+/// An error from creating a client.
 ///
-/// It becomes a [`ClientError`] of any method by `?`.
+/// `?` converts it to the [`ClientError`] of any method.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AddressError {
-    /// The base URL is missing or wrong.
+    /// The base URL is missing or invalid.
     #[error("{0}")]
     Url(String),
-    /// The client of a service isn't complete, or was told what contradicts itself.
+    /// The builder's settings are incomplete or conflicting.
     #[error("client of `{service}`: {reason}")]
     Builder {
         /// The name of the service.
         service: String,
-        /// What is wrong, and what to do.
+        /// The problem and how to fix it.
         reason: String,
     },
-    /// The system lacks what a client needs, such as certificates.
+    /// The HTTP client could not be initialized, for example because CA certificates are missing.
     #[error(transparent)]
     System(reqwest::Error),
 }
 
-/// Why a call has no result. `E` is the error that the method declares.
+/// An error from a call. `E` is the error type that the method declares.
 ///
 /// ```
 /// use doudou_rt::client::{AddressError, Client, ClientError};
@@ -39,20 +39,20 @@ pub enum AddressError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError<E = Error> {
-    /// There is no client; nothing was sent.
+    /// The client could not be created; nothing was sent.
     #[error(transparent)]
     Address(#[from] AddressError),
-    /// An argument can't be written into a request; nothing was sent.
+    /// An argument could not be encoded; nothing was sent.
     #[error("{0}")]
     Request(String),
-    /// No answer came, or it broke off: the connection failed or the time of the connections
-    /// ran out.
+    /// The connection failed, broke or hit a timeout of the HTTP client. The URL in the error has
+    /// no query, since it may contain secrets.
     #[error(transparent)]
     Transport(reqwest::Error),
-    /// The time of the call is over: its own, or that of the request whose handler makes it.
+    /// The call's own timeout or an inherited deadline expired.
     #[error("{}", out_of_time(*.attempts))]
     TimedOut {
-        /// How often it was sent. With 0 nothing was.
+        /// Number of attempts. 0 means that nothing was sent.
         attempts: u32,
     },
     /// No node of the service is known; nothing was sent.
@@ -60,44 +60,43 @@ pub enum ClientError<E = Error> {
     NoNode {
         /// The name of the service.
         service: String,
-        /// Who was asked, and what to look at.
+        /// Names the provider and suggests what to check.
         reason: String,
     },
-    /// The client, or all nodes, have as many calls under way as
-    /// [`ClientBuilder`](super::ClientBuilder) allows; nothing was sent.
-    #[error("`{service}` has as many calls under way as its client allows")]
+    /// A concurrency limit of [`ClientBuilder`](super::ClientBuilder) was reached; nothing was
+    /// sent.
+    #[error("`{service}` is busy: the client's concurrency limit is reached")]
     Busy {
         /// The name of the service.
         service: String,
     },
-    /// The call was sent several times, and all failed. An error that the method declares comes as
-    /// [`Service`](Self::Service) all the same.
+    /// Several attempts failed. A declared error is returned as [`Service`](Self::Service) instead.
     #[error("{last}{}, after {attempts} attempts", cause(.last))]
     Retried {
-        /// How often it was sent.
+        /// Number of attempts.
         attempts: u32,
-        /// What the last one failed with.
+        /// The error of the last attempt.
         last: Box<Self>,
     },
-    /// The answer is the error that the method declares.
+    /// The service returned the error type that the method declares.
     #[error("{0}")]
     Service(E),
-    /// The answer is another error. What isn't problem details becomes a problem with the status
-    /// of the answer and the beginning of its text.
+    /// The service returned another error. A response without problem details is converted using
+    /// its status and the start of its body.
     #[error("the service answered {0}")]
     Problem(Problem),
-    /// The call succeeded, but its answer isn't what the method returns.
-    #[error("the answer with status {} isn't what was expected", .status.as_u16())]
+    /// The call succeeded, but the response does not match the method's return type.
+    #[error("couldn't decode the response with status {}", .status.as_u16())]
     Decode {
-        /// The status of the answer.
+        /// The response status.
         status: StatusCode,
-        /// What is wrong with the body or the header.
+        /// The error from decoding the body or a header.
         source: serde_json::Error,
     },
 }
 
 impl<E: ProblemType> ClientError<E> {
-    /// The status of the answer, if there is one.
+    /// Returns the response status, if a response arrived.
     pub fn status(&self) -> Option<StatusCode> {
         match self {
             Self::Address(_)
@@ -116,13 +115,13 @@ impl<E: ProblemType> ClientError<E> {
 
 fn out_of_time(attempts: u32) -> String {
     match attempts {
-        0 => "the time of the call was over before it was sent".to_owned(),
-        1 => "no answer came in the time of the call".to_owned(),
-        _ => format!("no answer came in the time of the call, in {attempts} attempts"),
+        0 => "the deadline expired before the request was sent".to_owned(),
+        1 => "the call timed out".to_owned(),
+        _ => format!("the call timed out after {attempts} attempts"),
     }
 }
 
-/// Why there was no answer, as far as it isn't in the error's own text.
+/// Formats the source chain of a transport error.
 fn cause<E>(error: &ClientError<E>) -> String {
     let mut text = String::new();
     let mut source = match error {
@@ -137,8 +136,7 @@ fn cause<E>(error: &ClientError<E>) -> String {
 }
 
 impl<E> ClientError<E> {
-    /// What the call failed with in the end: of [`Retried`](Self::Retried) the last error, and
-    /// otherwise the error itself.
+    /// Returns the last error of [`Retried`](Self::Retried), or the error itself.
     pub fn last(&self) -> &Self {
         match self {
             Self::Retried { last, .. } => last,
@@ -148,7 +146,7 @@ impl<E> ClientError<E> {
 }
 
 impl ClientError<Problem> {
-    /// The status of the answer, before it is known what the method declares.
+    /// Returns the response status of an error that is not yet typed.
     pub(super) fn answered(&self) -> Option<StatusCode> {
         match self.last() {
             Self::Service(problem) | Self::Problem(problem) => Some(problem.status),
@@ -157,7 +155,7 @@ impl ClientError<Problem> {
         }
     }
 
-    /// The error of a call that was sent so often.
+    /// Adds the number of attempts to the error.
     pub(super) fn after(self, attempts: u32) -> Self {
         match self {
             Self::TimedOut { .. } => Self::TimedOut { attempts },
@@ -166,18 +164,18 @@ impl ClientError<Problem> {
         }
     }
 
-    /// The error without the URL, which has a key in it.
-    pub(super) fn without_url(self) -> Self {
-        match self {
-            Self::Transport(error) => Self::Transport(error.without_url()),
-            Self::Retried { attempts, last } => {
-                Self::Retried { attempts, last: Box::new(last.without_url()) }
-            }
-            error => error,
+    /// Wraps a transport error without the query and credentials of its URL, which may be secret.
+    #[cold]
+    pub(super) fn transport(mut error: reqwest::Error) -> Self {
+        if let Some(url) = error.url_mut() {
+            url.set_query(None);
+            url.set_fragment(None);
+            super::identity::take_credentials(url);
         }
+        Self::Transport(error)
     }
 
-    /// Looks for the error that the method declares behind a problem.
+    /// Converts a problem to the declared error type where possible.
     pub(super) fn typed<E: ProblemType>(self) -> ClientError<E> {
         match self {
             Self::Address(error) => ClientError::Address(error),

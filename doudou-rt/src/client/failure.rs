@@ -1,5 +1,4 @@
-//! What a failed attempt says: whether the node has seen the request, and whether another may be
-//! asked.
+//! Classifies failed attempts for retry decisions.
 
 use std::error::Error as _;
 use std::time::{Duration, SystemTime};
@@ -7,42 +6,40 @@ use std::time::{Duration, SystemTime};
 use http::header::{HeaderMap, RETRY_AFTER};
 use http::{Method, StatusCode};
 
-/// What an attempt that may be repeated failed with.
+/// A failure that may be retryable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Failure {
-    /// There was no connection: not a byte of the request was sent.
+    /// The connection failed before anything was sent.
     Unreachable,
-    /// The node hasn't begun with the request, and says so or can't have.
-    Untouched,
-    /// The connection broke, or the answer did.
+    /// The node is known not to have processed the request.
+    Unprocessed,
+    /// The connection or the response broke.
     Broken,
-    /// No answer came in the time of the attempt.
+    /// The attempt timed out.
     TimedOut,
-    /// 502, 503 or 504, with what the node says about when to come again.
-    Unwell(Option<Duration>),
-    /// 429, and when to come again.
+    /// 502, 503 or 504, with an optional `Retry-After`.
+    Unavailable(Option<Duration>),
+    /// 429 with `Retry-After`.
     TooMany(Duration),
 }
 
 impl Failure {
-    /// Whether an answer of this kind may be another one elsewhere or later.
+    /// Classifies a response. Returns `None` if a retry would not help.
     pub(super) fn of_answer(status: StatusCode, headers: &HeaderMap) -> Option<Self> {
         match status {
             StatusCode::BAD_GATEWAY
             | StatusCode::SERVICE_UNAVAILABLE
-            | StatusCode::GATEWAY_TIMEOUT => Some(Self::Unwell(retry_after(headers))),
+            | StatusCode::GATEWAY_TIMEOUT => Some(Self::Unavailable(retry_after(headers))),
             StatusCode::TOO_MANY_REQUESTS => retry_after(headers).map(Self::TooMany),
             _ => None,
         }
     }
 
-    /// What an error says; `None` when it would be the same elsewhere.
+    /// Classifies a transport error. Returns `None` if a retry would not help.
     ///
-    /// hyper gives a request back that it hasn't begun to write, and says that it was canceled: so
-    /// when a pooled connection was closed before. One that it began to write when the node closed
-    /// an idle connection is broken: whether the node has read it can't be told. Over HTTP/2 the
-    /// node itself tells: a stream that it refuses, or that it doesn't begin any more because it is
-    /// about to close the connection, it hasn't touched (RFC 9113, section 8.7).
+    /// hyper reports a request as canceled if it never started writing it. Over HTTP/2,
+    /// `REFUSED_STREAM` and a graceful `GOAWAY` also guarantee that it was not processed (RFC 9113,
+    /// section 8.7). After any other error, the node may have read it.
     pub(super) fn of_error(error: &reqwest::Error) -> Option<Self> {
         if error.is_connect() {
             return Some(Self::Unreachable);
@@ -55,29 +52,29 @@ impl Failure {
             if let Some(cause) = cause.downcast_ref::<hyper::Error>()
                 && cause.is_canceled()
             {
-                return Some(Self::Untouched);
+                return Some(Self::Unprocessed);
             }
             if let Some(cause) = cause.downcast_ref::<h2::Error>()
                 && is_nack(cause)
             {
-                return Some(Self::Untouched);
+                return Some(Self::Unprocessed);
             }
             source = cause.source();
         }
         Some(if error.is_timeout() { Self::TimedOut } else { Self::Broken })
     }
 
-    /// What an error says that came after the head of the answer.
+    /// Classifies an error that occurred while reading the body.
     pub(super) fn of_body(error: &reqwest::Error) -> Self {
         if error.is_timeout() { Self::TimedOut } else { Self::Broken }
     }
 
-    /// Whether another attempt can do no harm to what isn't idempotent.
+    /// Returns whether even a non-idempotent request may be retried.
     pub(super) fn is_safe(self) -> bool {
-        matches!(self, Self::Unreachable | Self::Untouched)
+        matches!(self, Self::Unreachable | Self::Unprocessed)
     }
 
-    /// How long the next attempt has to wait, wherever it goes.
+    /// Returns the delay required before a retry on any node.
     pub(super) fn wait(self) -> Option<Duration> {
         match self {
             Self::TooMany(wait) => Some(wait),
@@ -85,10 +82,10 @@ impl Failure {
         }
     }
 
-    /// How long the next attempt has to wait when it goes to the same node.
+    /// Returns the delay required before a retry on the same node.
     pub(super) fn wait_for_node(self) -> Option<Duration> {
         match self {
-            Self::Unwell(wait) => wait,
+            Self::Unavailable(wait) => wait,
             _ => None,
         }
     }
@@ -101,12 +98,12 @@ fn is_nack(error: &h2::Error) -> bool {
             || error.is_go_away() && reason == Some(h2::Reason::NO_ERROR))
 }
 
-/// Whether a request of this method may be carried out twice (RFC 9110, section 9.2.2).
+/// Returns whether a method is idempotent (RFC 9110, section 9.2.2).
 pub(super) fn is_idempotent(method: &Method) -> bool {
     [Method::GET, Method::HEAD, Method::OPTIONS, Method::PUT, Method::DELETE].contains(method)
 }
 
-/// When to come again, in seconds or as a date (RFC 9110, section 10.2.3).
+/// Parses `Retry-After` as seconds or a date (RFC 9110, section 10.2.3).
 pub(super) fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     let value = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     match value.parse() {
@@ -132,13 +129,13 @@ mod tests {
     #[test]
     fn an_answer_is_tried_again_if_it_may_pass() {
         for status in [502, 503, 504] {
-            assert_eq!(of_answer(status, None), Some(Failure::Unwell(None)));
+            assert_eq!(of_answer(status, None), Some(Failure::Unavailable(None)));
         }
         let wait = Some(Duration::from_secs(3));
-        assert_eq!(of_answer(503, Some(" 3 ")), Some(Failure::Unwell(wait)));
-        assert_eq!(of_answer(503, Some("soon")), Some(Failure::Unwell(None)));
+        assert_eq!(of_answer(503, Some(" 3 ")), Some(Failure::Unavailable(wait)));
+        assert_eq!(of_answer(503, Some("soon")), Some(Failure::Unavailable(None)));
         let past = Some("Sun, 06 Nov 1994 08:49:37 GMT");
-        assert_eq!(of_answer(503, past), Some(Failure::Unwell(Some(Duration::ZERO))));
+        assert_eq!(of_answer(503, past), Some(Failure::Unavailable(Some(Duration::ZERO))));
         assert_eq!(of_answer(429, Some("3")), Some(Failure::TooMany(Duration::from_secs(3))));
         assert_eq!(of_answer(429, None), None);
         for status in [200, 304, 400, 404, 408, 409, 500, 501] {

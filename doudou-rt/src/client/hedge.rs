@@ -1,4 +1,4 @@
-//! When a second node is asked while the first one works.
+//! Hedged requests.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -7,30 +7,28 @@ use std::time::{Duration, Instant};
 use futures_util::future::{Either, select};
 use tokio::time::timeout;
 
-use super::attempts::{Attempt, Progress, Terms};
+use super::attempts::{Attempt, CallSpec, Progress};
 use super::balance::Pick;
-use super::metrics::AttemptEnding;
+use super::metrics::AttemptResult;
 
-/// When a call asks a second node while the first one still works. What comes first is the
-/// answer, and the other request is given up.
+/// The delay after which a call is also sent to a second node. The first response wins and the
+/// other request is cancelled.
 ///
-/// Only what may be carried out twice is asked twice, and each second request takes from what
-/// [`Retries`](super::Retries) allow.
+/// Only idempotent calls are hedged. Each hedge counts against [`Retries`](super::Retries).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Hedge {
-    /// After that time.
+    /// A fixed delay.
     After(Duration),
-    /// After the time in which 95 of 100 calls of the client have been answered. Before it has
-    /// seen 100, no second node is asked.
+    /// The 95th percentile of the client's latency. Hedging starts after 100 successful calls.
     P95,
 }
 
-impl Terms {
-    /// After what time a second node is asked, if one is.
+impl CallSpec {
+    /// Returns the hedge delay, or `None` if this attempt is not hedged.
     pub(super) fn hedge_delay(&self, progress: &Progress) -> Option<Duration> {
         let hedge = self.nodes.limits.hedge?;
-        // The second one is an attempt too.
+        // The hedge counts as an attempt.
         let room = progress.attempts + 1 < self.nodes.limits.retries.attempts;
         if !self.idempotent || !room {
             return None;
@@ -41,8 +39,7 @@ impl Terms {
         }
     }
 
-    /// Sends the request to a node, and to a second one if the first takes that long. What is
-    /// given up counts for its node neither as good nor as bad.
+    /// Sends the request, and a hedge after `delay`. The cancelled one does not count as a failure.
     pub(super) async fn hedged(
         &self,
         first: Pick,
@@ -75,7 +72,7 @@ impl Terms {
         }
     }
 
-    /// The second node, if there is another one and it may be asked.
+    /// Picks another node for the hedge, if time and budget allow.
     fn second(&self, progress: &Progress) -> Option<Pick> {
         if self.left().is_zero() {
             return None;
@@ -90,7 +87,7 @@ impl Terms {
         Some(second)
     }
 
-    /// Takes the attempt that has ended first, unless it failed and the other may not.
+    /// Returns the first result, or waits for the other attempt after a retryable failure.
     async fn decide(
         &self,
         ended: Pick,
@@ -105,29 +102,28 @@ impl Terms {
             return attempt;
         }
         if let Some(metrics) = &self.nodes.metrics {
-            metrics.attempt(AttemptEnding::GivenUp);
+            metrics.attempt(AttemptResult::Cancelled);
         }
         attempt
     }
 }
 
-/// How many buckets there are for each doubling of the time.
+/// Buckets per power of two.
 const STEPS: u32 = 4;
 
 /// From below 64 µs to over 200 s.
 const BUCKETS: usize = 88;
 
-/// The shortest time that is told from shorter ones, as a power of two in nanoseconds.
+/// Base-2 logarithm of the smallest bucket's lower bound, in nanoseconds.
 const SHORTEST: u32 = 16;
 
-/// How many times are counted before they count half, for the newer ones to weigh more.
-const MOST: u32 = 4096;
+/// Sample count at which all buckets are halved, to favour recent samples.
+const HALVE_AT: u32 = 4096;
 
-/// How many times must be known for an estimate.
-const FEWEST: u32 = 100;
+/// Minimum number of samples for an estimate.
+const MIN_SAMPLES: u32 = 100;
 
-/// How long the answers of a service have taken of late. Nothing locks: while the counts are
-/// halved, a few may be lost.
+/// A lock-free histogram of recent latencies. Samples may be lost while it is halved.
 #[derive(Debug)]
 pub(super) struct Latencies {
     total: AtomicU32,
@@ -141,19 +137,18 @@ impl Latencies {
 
     pub(super) fn add(&self, time: Duration) {
         self.buckets[bucket(time)].fetch_add(1, Ordering::Relaxed);
-        // Each of them is reached once.
-        if self.total.fetch_add(1, Ordering::Relaxed) + 1 == MOST {
+        // Exactly one thread sees the threshold.
+        if self.total.fetch_add(1, Ordering::Relaxed) + 1 == HALVE_AT {
             self.age();
         }
     }
 
-    /// The time in which 95 of 100 were there, at most a fifth too long. `None` as long as too few
-    /// are known.
+    /// Returns the 95th percentile, rounded up to its bucket, or `None` with too few samples.
     pub(super) fn p95(&self) -> Option<Duration> {
         let counts: [u32; BUCKETS] =
             std::array::from_fn(|index| self.buckets[index].load(Ordering::Relaxed));
         let total: u32 = counts.iter().sum();
-        if total < FEWEST {
+        if total < MIN_SAMPLES {
             return None;
         }
         let mut rest = total / 20;
@@ -178,7 +173,7 @@ impl Latencies {
     }
 }
 
-/// Where a time counts: the power of two, and the two bits below it.
+/// Computes the bucket index from the highest set bit and the two bits below it.
 fn bucket(time: Duration) -> usize {
     let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX).max(1 << SHORTEST);
     let power = nanos.ilog2();
@@ -186,7 +181,7 @@ fn bucket(time: Duration) -> usize {
     (((power - SHORTEST) * STEPS) as usize + step as usize).min(BUCKETS - 1)
 }
 
-/// The shortest time that no longer counts there.
+/// Returns the exclusive upper bound of a bucket.
 fn upper(bucket: usize) -> Duration {
     let (power, step) = (SHORTEST + bucket as u32 / STEPS, bucket as u64 % u64::from(STEPS));
     Duration::from_nanos((u64::from(STEPS) + step + 1) << (power - 2))
@@ -220,7 +215,7 @@ mod tests {
         add(1000, 10);
         let p95 = latencies.p95().unwrap();
         assert!(p95 > Duration::from_millis(10) && p95 < Duration::from_millis(13), "{p95:?}");
-        // Times that have become longer are most of what counts before long.
+        // Recent samples soon dominate.
         add(100_000, 40);
         let p95 = latencies.p95().unwrap();
         assert!(p95 > Duration::from_millis(40) && p95 < Duration::from_millis(51), "{p95:?}");

@@ -1,4 +1,4 @@
-//! What a client says about itself with every request.
+//! Credentials and trace context added to every request.
 
 use crate::Context;
 use crate::codec::Place;
@@ -13,17 +13,17 @@ use reqwest::Url;
 use std::fmt;
 use std::time::Instant;
 
-/// Credentials, and the call that the requests are part of.
+/// Credentials, and the context inherited from a parent request.
 #[derive(Clone, Default)]
 pub(super) struct Identity {
     pub(super) headers: HeaderMap,
-    /// The trace that the requests are part of, each with a span of its own.
+    /// The parent trace. Each request gets its own span.
     pub(super) trace: Option<TraceContext>,
-    /// When the caller of that call gives up.
+    /// The parent request's deadline.
     pub(super) deadline: Option<Instant>,
     pub(super) query: Vec<(String, String)>,
     pub(super) cookies: Vec<(String, String)>,
-    /// Why the first of what can't be sent can't.
+    /// The first validation error, reported when a request is sent.
     pub(super) refused: Option<String>,
 }
 
@@ -36,23 +36,23 @@ fn basic(user: &str, password: &str) -> HeaderValue {
     value
 }
 
-/// The credentials that a URL has in it, which leave it: errors and logs show URLs.
+/// Removes the credentials from a URL, which errors may show, and returns them as a header value.
 #[cold]
-pub(super) fn taken_from(url: &mut Url) -> Option<HeaderValue> {
+pub(super) fn take_credentials(url: &mut Url) -> Option<HeaderValue> {
     let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
     let (user, password) = (decode(url.username()), url.password().map(decode));
     if user.is_empty() && password.is_none() {
         return None;
     }
-    // Only a URL without a host refuses, and that has no user either.
+    // These fail only for a URL without a host, which cannot have credentials.
     let _ = (url.set_username(""), url.set_password(None));
     Some(basic(&user, &password.unwrap_or_default()))
 }
 
 impl Identity {
-    /// What a URL says about who calls.
+    /// Moves a URL's credentials into a new identity.
     pub(super) fn of_url(url: &mut Url) -> Self {
-        let credentials = taken_from(url).map(|credentials| (AUTHORIZATION, credentials));
+        let credentials = take_credentials(url).map(|credentials| (AUTHORIZATION, credentials));
         Self { headers: credentials.into_iter().collect(), ..Self::default() }
     }
 
@@ -80,7 +80,7 @@ impl Identity {
         }
         self.deadline = context.deadline();
         self.trace = context.trace();
-        // The one whose handler runs knows that its span is recorded.
+        // Only the current request's context knows whether its span is recorded.
         #[cfg(feature = "otel")]
         if let (Some(trace), Some(current)) = (&mut self.trace, Current::get().trace)
             && trace.is_at(&current)
@@ -89,10 +89,13 @@ impl Identity {
         }
     }
 
-    /// The reason doesn't show the value, which is a secret.
+    /// Sets a sensitive header. Errors omit the value.
     fn secret_header(&mut self, name: HeaderName, value: &str) {
         let Ok(mut value) = HeaderValue::from_bytes(value.as_bytes()) else {
-            return self.refuse(&format!("{} `{name}`: the secret can't be sent", Place::Header));
+            return self.refuse(&format!(
+                "{} `{name}`: the secret is not a valid header value",
+                Place::Header
+            ));
         };
         value.set_sensitive(true);
         self.headers.insert(name, value);
@@ -103,14 +106,23 @@ impl Identity {
     }
 }
 
+/// Formats only header names. The `Debug` output of `HeaderMap::keys` includes the values.
+pub(super) struct HeaderNames<'a>(pub(super) &'a HeaderMap);
+
+impl fmt::Debug for HeaderNames<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.0.keys()).finish()
+    }
+}
+
 impl fmt::Debug for Identity {
-    /// Shows what there is, and no value of it.
+    /// Shows names but no values.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = |pairs: &[(String, String)]| -> Vec<String> {
             pairs.iter().map(|(name, _)| name.clone()).collect()
         };
         f.debug_struct("Identity")
-            .field("headers", &self.headers.keys())
+            .field("headers", &HeaderNames(&self.headers))
             .field("trace", &self.trace)
             .field("query", &names(&self.query))
             .field("cookies", &names(&self.cookies))

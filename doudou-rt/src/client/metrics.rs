@@ -1,6 +1,6 @@
-//! What the clients of this process count, for Prometheus.
+//! Prometheus metrics of clients.
 //!
-//! Clients come before servers and belong to none, so they count for the process.
+//! Clients are independent of servers, so the metrics are process-wide.
 
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
@@ -18,11 +18,10 @@ use super::failure::Failure;
 use super::nodes::Nodes;
 use crate::{Problem, layer};
 
-/// How many services have series of their own. The names come from the code; this bounds those
-/// that a program makes up.
-const MOST_SERVICES: usize = 100;
+/// Maximum number of distinct `service` labels, in case a program generates names.
+const MAX_SERVICES: usize = 100;
 
-/// The name of all further services.
+/// The label for services beyond the limit.
 const OTHERS: &str = "others";
 
 static FAMILIES: LazyLock<prometheus::Result<Families>> =
@@ -36,62 +35,61 @@ struct Families {
     exhausted: IntCounterVec,
     in_flight: IntGaugeVec,
     seconds: HistogramVec,
-    known: Known,
+    gauges: NodeGauges,
     services: Mutex<HashSet<String>>,
 }
 
 /// The label of a service, and the nodes of a client of it.
 type Counted = (String, Weak<Nodes>);
 
-/// How many nodes clients know, counted when somebody looks.
+/// Node gauges, computed at scrape time.
 #[derive(Clone)]
-struct Known {
+struct NodeGauges {
     nodes: IntGaugeVec,
-    left_out: IntGaugeVec,
+    ejected: IntGaugeVec,
     clients: Arc<Mutex<Vec<Counted>>>,
 }
 
-impl Known {
+impl NodeGauges {
     fn new() -> prometheus::Result<Self> {
         let nodes = Opts::new("gdd_client_nodes", "Nodes that clients know.");
-        let left_out = "Nodes that clients leave out for a while because they fail.";
-        let left_out = Opts::new("gdd_client_ejected_nodes", left_out);
+        let ejected = "Nodes currently ejected after failures.";
+        let ejected = Opts::new("gdd_client_ejected_nodes", ejected);
         Ok(Self {
             nodes: IntGaugeVec::new(nodes, &["service"])?,
-            left_out: IntGaugeVec::new(left_out, &["service"])?,
+            ejected: IntGaugeVec::new(ejected, &["service"])?,
             clients: Arc::default(),
         })
     }
 }
 
-impl Collector for Known {
+impl Collector for NodeGauges {
     fn desc(&self) -> Vec<&Desc> {
-        [self.nodes.desc(), self.left_out.desc()].concat()
+        [self.nodes.desc(), self.ejected.desc()].concat()
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
         let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
         self.nodes.reset();
-        self.left_out.reset();
+        self.ejected.reset();
         clients.retain(|(service, nodes)| {
             let Some(nodes) = nodes.upgrade() else { return false };
             let (all, out) = nodes.counts();
-            // Nobody has as many nodes as would not fit.
             self.nodes.with_label_values(&[service]).add(all as i64);
-            self.left_out.with_label_values(&[service]).add(out as i64);
+            self.ejected.with_label_values(&[service]).add(out as i64);
             true
         });
-        [self.nodes.collect(), self.left_out.collect()].concat()
+        [self.nodes.collect(), self.ejected.collect()].concat()
     }
 }
 
-/// Counts the nodes of a client as long as it is there.
+/// Includes a client in the node gauges until it is dropped.
 pub(super) fn watch(nodes: &Arc<Nodes>) {
     if let Ok(families) = &*FAMILIES {
         let service = nodes.service.to_ascii_lowercase();
         let service = families.label(&service).to_owned();
-        let mut clients = families.known.clients.lock().unwrap_or_else(PoisonError::into_inner);
-        // Whoever makes many and is never looked at doesn't pile up those that are gone.
+        let mut clients = families.gauges.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        // Prune here too, in case the metrics are never scraped.
         clients.retain(|(_, nodes)| nodes.strong_count() > 0);
         clients.push((service, Arc::downgrade(nodes)));
     }
@@ -106,31 +104,24 @@ impl Families {
         };
         let labels = &["service"];
         let outcomes = &["service", "outcome"];
-        let requests =
-            counter("gdd_client_requests_total", "Calls of a service by their end.", outcomes)?;
-        let attempts =
-            counter("gdd_client_attempts_total", "Requests to nodes by their end.", outcomes)?;
-        let retries =
-            counter("gdd_client_retries_total", "Requests that followed one that failed.", labels)?;
-        let hedges = counter(
-            "gdd_client_hedges_total",
-            "Requests to a second node while the first one worked.",
-            labels,
-        )?;
+        let requests = counter("gdd_client_requests_total", "Calls, by outcome.", outcomes)?;
+        let attempts = counter("gdd_client_attempts_total", "Attempts, by outcome.", outcomes)?;
+        let retries = counter("gdd_client_retries_total", "Retried attempts.", labels)?;
+        let hedges = counter("gdd_client_hedges_total", "Hedged requests.", labels)?;
         let exhausted = counter(
             "gdd_client_budget_exhausted_total",
-            "Requests that the budget of retries didn't allow.",
+            "Retries and hedges denied by the retry budget.",
             labels,
         )?;
-        let in_flight = Opts::new("gdd_client_in_flight", "Calls that are under way.");
+        let in_flight = Opts::new("gdd_client_in_flight", "Calls in flight.");
         let in_flight = IntGaugeVec::new(in_flight, labels)?;
         registry.register(Box::new(in_flight.clone()))?;
-        let seconds = "Time of a call, all attempts together.";
+        let seconds = "Call duration, including retries.";
         let seconds = HistogramOpts::new("gdd_client_request_seconds", seconds);
         let seconds = HistogramVec::new(seconds, labels)?;
         registry.register(Box::new(seconds.clone()))?;
-        let known = Known::new()?;
-        registry.register(Box::new(known.clone()))?;
+        let gauges = NodeGauges::new()?;
+        registry.register(Box::new(gauges.clone()))?;
         let services = Mutex::default();
         Ok(Self {
             requests,
@@ -140,7 +131,7 @@ impl Families {
             exhausted,
             in_flight,
             seconds,
-            known,
+            gauges,
             services,
         })
     }
@@ -150,7 +141,7 @@ impl Families {
         if services.contains(service) {
             return service;
         }
-        if services.len() == MOST_SERVICES {
+        if services.len() == MAX_SERVICES {
             return OTHERS;
         }
         services.insert(service.to_owned());
@@ -158,9 +149,9 @@ impl Families {
     }
 }
 
-/// How a call ended.
+/// The `outcome` label of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ending {
+pub(super) enum CallResult {
     Success,
     Refused,
     Failed,
@@ -168,10 +159,10 @@ pub(super) enum Ending {
     TimedOut,
     NoNode,
     Busy,
-    GivenUp,
+    Cancelled,
 }
 
-impl Ending {
+impl CallResult {
     const ALL: [(Self, &str); 8] = [
         (Self::Success, "success"),
         (Self::Refused, "refused"),
@@ -180,7 +171,7 @@ impl Ending {
         (Self::TimedOut, "timeout"),
         (Self::NoNode, "no_node"),
         (Self::Busy, "busy"),
-        (Self::GivenUp, "given_up"),
+        (Self::Cancelled, "given_up"),
     ];
 
     pub(super) fn of<T>(result: &Result<T, ClientError<Problem>>) -> Self {
@@ -200,48 +191,48 @@ impl Ending {
     }
 }
 
-/// How an attempt ended.
+/// The `outcome` label of an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AttemptEnding {
+pub(super) enum AttemptResult {
     Answered,
     Failed,
     Broken,
     TimedOut,
     Unreachable,
-    Untouched,
-    GivenUp,
+    Unprocessed,
+    Cancelled,
 }
 
-impl AttemptEnding {
+impl AttemptResult {
     const ALL: [(Self, &str); 7] = [
         (Self::Answered, "answered"),
         (Self::Failed, "failed"),
         (Self::Broken, "broken"),
         (Self::TimedOut, "timeout"),
         (Self::Unreachable, "unreachable"),
-        (Self::Untouched, "untouched"),
-        (Self::GivenUp, "given_up"),
+        (Self::Unprocessed, "untouched"),
+        (Self::Cancelled, "given_up"),
     ];
 }
 
-impl From<Failure> for AttemptEnding {
+impl From<Failure> for AttemptResult {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Unreachable => Self::Unreachable,
-            Failure::Untouched => Self::Untouched,
+            Failure::Unprocessed => Self::Unprocessed,
             Failure::Broken => Self::Broken,
             Failure::TimedOut => Self::TimedOut,
-            Failure::Unwell(_) => Self::Failed,
+            Failure::Unavailable(_) => Self::Failed,
             Failure::TooMany(_) => Self::Answered,
         }
     }
 }
 
-/// The series of a service, found once.
+/// The cached series of one service.
 #[derive(Debug)]
 pub(super) struct Metrics {
-    requests: [IntCounter; Ending::ALL.len()],
-    attempts: [IntCounter; AttemptEnding::ALL.len()],
+    requests: [IntCounter; CallResult::ALL.len()],
+    attempts: [IntCounter; AttemptResult::ALL.len()],
     pub(super) retries: IntCounter,
     pub(super) hedges: IntCounter,
     pub(super) exhausted: IntCounter,
@@ -250,20 +241,21 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// `None` when the families can't be made, which their names and labels rule out.
+    /// Returns `None` only if the metrics could not be registered.
     pub(super) fn of(service: &str) -> Option<Self> {
         let families = FAMILIES.as_ref().ok()?;
         let service = service.to_ascii_lowercase();
         let service = families.label(&service);
-        let request =
-            |(_, ending): (Ending, &str)| families.requests.with_label_values(&[service, ending]);
-        let attempt = |(_, ending): (AttemptEnding, &str)| {
-            families.attempts.with_label_values(&[service, ending])
+        let request = |(_, outcome): (CallResult, &str)| {
+            families.requests.with_label_values(&[service, outcome])
+        };
+        let attempt = |(_, outcome): (AttemptResult, &str)| {
+            families.attempts.with_label_values(&[service, outcome])
         };
         let labels = &[service];
         Some(Self {
-            requests: Ending::ALL.map(request),
-            attempts: AttemptEnding::ALL.map(attempt),
+            requests: CallResult::ALL.map(request),
+            attempts: AttemptResult::ALL.map(attempt),
             retries: families.retries.with_label_values(labels),
             hedges: families.hedges.with_label_values(labels),
             exhausted: families.exhausted.with_label_values(labels),
@@ -272,36 +264,36 @@ impl Metrics {
         })
     }
 
-    pub(super) fn attempt(&self, ending: AttemptEnding) {
-        self.attempts[ending as usize].inc();
+    pub(super) fn attempt(&self, outcome: AttemptResult) {
+        self.attempts[outcome as usize].inc();
     }
 }
 
-/// A call that is under way. Dropped without [`end`](Self::end) it was given up.
-pub(super) struct UnderWay<'a> {
+/// Tracks an in-flight call. Dropping it without [`end`](Self::end) counts as a cancellation.
+pub(super) struct InFlight<'a> {
     metrics: Option<&'a Metrics>,
     start: Instant,
-    ending: Ending,
+    outcome: CallResult,
 }
 
-impl<'a> UnderWay<'a> {
+impl<'a> InFlight<'a> {
     pub(super) fn begin(metrics: Option<&'a Metrics>, start: Instant) -> Self {
         if let Some(metrics) = metrics {
             metrics.in_flight.inc();
         }
-        Self { metrics, start, ending: Ending::GivenUp }
+        Self { metrics, start, outcome: CallResult::Cancelled }
     }
 
-    pub(super) fn end(mut self, ending: Ending) {
-        self.ending = ending;
+    pub(super) fn end(mut self, outcome: CallResult) {
+        self.outcome = outcome;
     }
 }
 
-impl Drop for UnderWay<'_> {
+impl Drop for InFlight<'_> {
     fn drop(&mut self) {
         if let Some(metrics) = self.metrics {
             metrics.in_flight.dec();
-            metrics.requests[self.ending as usize].inc();
+            metrics.requests[self.outcome as usize].inc();
             metrics.seconds.observe(self.start.elapsed().as_secs_f64());
         }
     }
@@ -313,20 +305,20 @@ mod tests {
 
     #[test]
     fn every_ending_has_the_place_of_its_name() {
-        for (index, (ending, _)) in Ending::ALL.into_iter().enumerate() {
-            assert_eq!(ending as usize, index);
+        for (index, (outcome, _)) in CallResult::ALL.into_iter().enumerate() {
+            assert_eq!(outcome as usize, index);
         }
-        for (index, (ending, _)) in AttemptEnding::ALL.into_iter().enumerate() {
-            assert_eq!(ending as usize, index);
+        for (index, (outcome, _)) in AttemptResult::ALL.into_iter().enumerate() {
+            assert_eq!(outcome as usize, index);
         }
     }
 
     #[test]
     fn made_up_services_share_series() {
         let families = Families::new(&Registry::new()).unwrap();
-        for index in 0..2 * MOST_SERVICES {
+        for index in 0..2 * MAX_SERVICES {
             let name = format!("service-{index}");
-            let expected = if index < MOST_SERVICES { &*name } else { OTHERS };
+            let expected = if index < MAX_SERVICES { &*name } else { OTHERS };
             assert_eq!(families.label(&name), expected);
         }
         assert_eq!(families.label("service-7"), "service-7");

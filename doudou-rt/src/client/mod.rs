@@ -31,10 +31,10 @@ mod exchange;
 mod failure;
 mod hedge;
 mod identity;
+mod idle_timeout;
 mod metrics;
 mod nodes;
 mod options;
-mod pause;
 mod payload;
 mod reply;
 mod request;
@@ -55,10 +55,10 @@ pub use reqwest;
 use crate::registry::{Discover, ListError, StaticList};
 use crate::service::BoxFuture;
 use crate::{Body, Context, KeyPlace, Response, config};
+use doudou_cluster::syntax::redact_url;
 use http::Method;
 use identity::Identity;
 use reqwest::Url;
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 use transport::{Direct, Transport};
@@ -66,41 +66,41 @@ use transport::{Direct, Transport};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A service: at a base URL, or at those of its nodes.
+/// An HTTP client for one service.
 ///
-/// [`new`](Self::new) makes a client of one base URL, and [`builder`](Self::builder) one that finds
-/// the nodes of a service, spreads the calls over them, and asks another one when one fails.
+/// [`new`](Self::new) calls a single base URL. [`builder`](Self::builder) discovers the nodes of a
+/// service, balances calls across them and retries failures.
 ///
-/// What a handler calls while it runs is part of its own request: the call takes along the id, the
-/// trace and the time that is left ([`layer`](crate::layer)).
+/// Calls made inside a handler inherit its request id, trace and deadline (see
+/// [`layer`](crate::layer)).
 ///
-/// A clone shares the connections and is cheap. With one base URL a connection must stand after
-/// 5 seconds and a call must be over after 60, if it doesn't say otherwise; a download and a stream
-/// of events may go on as long as something comes every 60 seconds.
-/// [`with_http`](Self::with_http) takes a client with other limits.
+/// Clones are cheap and share connections. With a single base URL, the connect timeout is 5 s and
+/// the default call timeout is 60 s. Downloads and event streams only have an idle timeout of 60 s.
+/// Use [`with_http`](Self::with_http) for other limits.
 #[derive(Debug, Clone)]
 pub struct Client {
-    /// Without a slash at its end; empty when each node has its own.
+    /// Has no trailing slash. Empty for a load-balanced client.
     base_url: Arc<str>,
     transport: Transport,
     identity: Arc<Identity>,
 }
 
 impl Client {
-    /// A client of the service at a base URL: `http://host`, with a port and a path if need be. A
-    /// user and a password in it are those of [`with_basic`](Self::with_basic).
+    /// Creates a client for a base URL: `http://host`, with an optional port and path. Credentials
+    /// in the URL are used as in [`with_basic`](Self::with_basic).
     ///
     /// `https` needs the feature `client-tls`.
     ///
     /// # Errors
     ///
-    /// [`AddressError::Url`] when it isn't such a URL, [`AddressError::System`] when the system
-    /// lacks what the client needs.
+    /// [`AddressError::Url`] if the URL is invalid, [`AddressError::System`] if the HTTP client
+    /// cannot be initialized.
     pub fn new(base_url: &str) -> Result<Self, AddressError> {
         let (base_url, identity) = parse(base_url)?;
         if base_url.starts_with("https:") && !cfg!(feature = "client-tls") {
             return Err(AddressError::Url(format!(
-                "base URL `{base_url}`: https needs the feature `client-tls` of doudou-rt"
+                "base URL `{}`: https needs the feature `client-tls` of doudou-rt",
+                redact_url(&base_url)
             )));
         }
         let http = connections::settings(CONNECT_TIMEOUT).timeout(TIMEOUT).build();
@@ -109,14 +109,13 @@ impl Client {
         Ok(Self { base_url, transport, identity })
     }
 
-    /// Begins a client that finds the nodes of a service by its name, which is that of its trait:
-    /// upper and lower case are alike.
+    /// Starts building a load-balanced client. `service` is the trait's name, ignoring case.
     ///
     /// ```
     /// use doudou_rt::client::Client;
     /// use doudou_rt::registry::Registry;
     ///
-    /// let cluster = Registry::new(); // of this node: that which its server is given
+    /// let cluster = Registry::new(); // also pass a clone to `Server::registry`
     /// let users = Client::builder("Usersvc").discover(cluster).build()?;
     /// # Ok::<(), doudou_rt::client::AddressError>(())
     /// ```
@@ -124,24 +123,22 @@ impl Client {
         ClientBuilder::new(service)
     }
 
-    /// A client of the nodes of a service, with the defaults of the [builder](Self::builder).
+    /// Creates a load-balanced client with the defaults of the [builder](Self::builder).
     ///
     /// # Errors
     ///
-    /// [`AddressError::System`] when the system lacks what the client needs.
+    /// [`AddressError::System`] if the HTTP client cannot be initialized.
     pub fn discover(service: &str, provider: impl Discover) -> Result<Self, AddressError> {
         Self::builder(service).discover(provider).build()
     }
 
-    /// A client of the service whose base URL is in a variable of the environment or of `.env`, or
-    /// those of its nodes with commas between them, as [`StaticList`] reads them. With a list it is
-    /// a client of the [builder](Self::builder) with its defaults, whose service is called as the
-    /// variable is, in lower case.
+    /// Creates a client from a variable in the environment or in `.env`. The value is a base URL or
+    /// a comma-separated [`StaticList`]. A list gives a load-balanced client with default settings,
+    /// named after the variable in lower case.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new), and [`AddressError::Url`] when the variable isn't set or has
-    /// something else in its list.
+    /// [`AddressError::Url`] if the variable is unset or invalid; otherwise as [`new`](Self::new).
     pub fn from_env(variable: &str) -> Result<Self, AddressError> {
         let Some(base_url) = config::var(variable) else {
             return Err(AddressError::Url(format!(
@@ -169,19 +166,19 @@ impl Client {
         Self::discover(service, nodes)
     }
 
-    /// A client that calls through a [`reqwest::Client`], with its timeouts, proxies, headers and
-    /// certificates.
+    /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies, headers
+    /// and certificates.
     ///
     /// # Errors
     ///
-    /// [`AddressError::Url`] when the base URL isn't one.
+    /// [`AddressError::Url`] if the base URL is invalid.
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
         let transport = Transport::Direct(Direct::Network(http, None));
         let (base_url, identity) = parse(base_url)?;
         Ok(Self { base_url, transport, identity })
     }
 
-    /// A client that calls a service of this process.
+    /// Creates a client that calls a service in this process directly.
     pub(crate) fn in_memory(
         call: impl Fn(http::Request<Body>) -> BoxFuture<Response> + Send + Sync + 'static,
     ) -> Self {
@@ -189,32 +186,32 @@ impl Client {
         Self { base_url: "http://localhost".into(), transport, identity: Arc::default() }
     }
 
-    /// The base URL, without a slash at its end. It is empty when each node has its own.
+    /// Returns the base URL without a trailing slash. It is empty for a load-balanced client.
     pub fn base_url(&self) -> &str {
         &self.base_url
     }
 
-    /// Sends a user and a password with every request, in place of a token.
+    /// Sends Basic credentials with every request, replacing any bearer token.
     ///
-    /// A user with a colon in it is reported when a request is sent. A header `authorization` that
-    /// a method has as its parameter comes first.
+    /// A user name with a colon makes calls fail. A method's own `authorization` parameter takes
+    /// precedence.
     #[must_use]
     pub fn with_basic(self, user: &str, password: &str) -> Self {
         self.identified(|identity| identity.basic(user, password))
     }
 
-    /// Sends a token with every request, in place of a user and a password.
+    /// Sends a bearer token with every request, replacing any Basic credentials.
     ///
-    /// A token that doesn't fit into a header is reported when a request is sent. A header
-    /// `authorization` that a method has as its parameter comes first.
+    /// A token that is not a valid header value makes calls fail. A method's own `authorization`
+    /// parameter takes precedence.
     #[must_use]
     pub fn with_bearer(self, token: &str) -> Self {
         self.identified(|identity| identity.bearer(token))
     }
 
-    /// Sends a key with every request.
+    /// Sends an API key with every request.
     ///
-    /// What doesn't fit into a header is reported when a request is sent.
+    /// An invalid header name or value makes calls fail.
     #[must_use]
     pub fn with_api_key(self, place: KeyPlace, name: &str, key: &str) -> Self {
         let pair = || (name.to_owned(), key.to_owned());
@@ -225,12 +222,11 @@ impl Client {
         })
     }
 
-    /// A client whose requests are part of the call with this context: they take along its id and,
-    /// if it has them, its trace (`traceparent` and `tracestate`), each with a span of its own, and
-    /// its [deadline](Context::deadline).
+    /// Returns a client that propagates the request id, trace (`traceparent` and `tracestate`) and
+    /// [deadline](Context::deadline) of `context`. Each request gets its own span.
     ///
-    /// Calls that a handler makes while it runs do so without being told; this is for tasks that it
-    /// spawns. What a method sends itself in such a header comes first.
+    /// Use it in spawned tasks; calls made directly by a handler do this automatically. A method's
+    /// own header parameters take precedence.
     #[must_use]
     pub fn with_context<P>(&self, context: &Context<P>) -> Self {
         self.clone().identified(|identity| identity.call_of(context))
@@ -241,16 +237,16 @@ impl Client {
         self
     }
 
-    /// Begins a request to the base URL.
+    /// Starts building a request.
     pub fn request(&self, method: Method) -> Request {
         Request::new(self.transport.clone(), method, &self.base_url, self.identity.clone())
     }
 }
 
-/// Reads a base URL, and who calls if it says so.
+/// Splits a base URL into its address and its credentials.
 fn parse(base_url: &str) -> Result<(Arc<str>, Arc<Identity>), AddressError> {
     let refuse = |reason: &str| {
-        let shown = without_password(base_url);
+        let shown = redact_url(base_url);
         AddressError::Url(format!("base URL `{shown}`: {reason}"))
     };
     let mut url = Url::parse(base_url).map_err(|error| refuse(&error.to_string()))?;
@@ -262,14 +258,6 @@ fn parse(base_url: &str) -> Result<(Arc<str>, Arc<Identity>), AddressError> {
     }
     let identity = Identity::of_url(&mut url);
     Ok((url.as_str().trim_end_matches('/').into(), Arc::new(identity)))
-}
-
-/// A base URL as it may be shown.
-fn without_password(base_url: &str) -> Cow<'_, str> {
-    match base_url.rsplit_once('@') {
-        Some((_, rest)) => format!("…@{rest}").into(),
-        None => base_url.into(),
-    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A service at several nodes, as one client knows it.
+//! The shared state of a load-balanced client.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use http::header::{HeaderMap, HeaderValue};
 use tokio::time::timeout;
 
 use super::attempts::ATTEMPT;
-use super::balance::{Balancer, NoNode, NodeId, Pick, Want};
+use super::balance::{Balancer, NoNode, NodeId, Pick, PickRequest};
 use super::budget::{Budget, Retries};
 use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
@@ -17,18 +17,18 @@ use crate::Problem;
 use crate::layer::X_REQUEST_TIMEOUT;
 use crate::registry::Discover;
 
-/// What calls are allowed.
+/// Timeout, retry and hedge settings.
 #[derive(Debug, Clone)]
 pub(super) struct Limits {
-    /// All attempts of a call together.
+    /// Timeout of a call, including retries.
     pub(super) timeout: Duration,
-    /// One attempt, if that was said.
+    /// Timeout of one attempt, if configured.
     pub(super) attempt_timeout: Option<Duration>,
     pub(super) retries: Retries,
     pub(super) hedge: Option<Hedge>,
 }
 
-/// The nodes of a service, the connections to them, and what the client has learned of them.
+/// The balancer, connections and retry budget for one service.
 pub(super) struct Nodes {
     pub(super) service: Arc<str>,
     provider: Arc<dyn Discover>,
@@ -36,9 +36,9 @@ pub(super) struct Nodes {
     pub(super) http: reqwest::Client,
     pub(super) limits: Limits,
     pub(super) budget: Budget,
-    /// How long most attempts may take, and how that is told.
+    /// Preformatted timeout headers for the two common values.
     usual: [(Duration, HeaderValue); 2],
-    /// Those of calls, if it matters.
+    /// Call latencies, tracked only for [`Hedge::P95`].
     pub(super) latencies: Option<Latencies>,
     pub(super) metrics: Option<Metrics>,
 }
@@ -54,7 +54,7 @@ impl Nodes {
         let Limits { timeout, attempt_timeout, .. } = limits;
         let usual = [attempt_timeout.unwrap_or(ATTEMPT).min(timeout), timeout];
         Self {
-            usual: usual.map(|time| (time, exchange::written(time))),
+            usual: usual.map(|time| (time, exchange::timeout_header(time))),
             budget: Budget::new(limits.retries, Instant::now()),
             latencies: (limits.hedge == Some(Hedge::P95)).then(Latencies::new),
             metrics: Metrics::of(&service),
@@ -66,28 +66,27 @@ impl Nodes {
         }
     }
 
-    /// Says in the headers of a request how long its first attempt may take.
-    pub(super) fn tell(
+    /// Sets the timeout header for the first attempt.
+    pub(super) fn set_timeout_header(
         &self,
         headers: &mut HeaderMap,
         time: Duration,
     ) -> Result<(), ClientError<Problem>> {
         match self.usual.iter().find(|(usual, _)| *usual == time && !time.is_zero()) {
-            Some((_, written)) => {
-                headers.insert(X_REQUEST_TIMEOUT, written.clone());
+            Some((_, timeout_header)) => {
+                headers.insert(X_REQUEST_TIMEOUT, timeout_header.clone());
                 Ok(())
             }
-            None => exchange::tell(headers, time),
+            None => exchange::set_timeout_header(headers, time),
         }
     }
 
-    /// A node for the first attempt, if there is one at once.
+    /// Picks a node for the first attempt without waiting.
     pub(super) fn pick_at_once(&self, key: Option<u64>, now: Instant) -> Option<Pick> {
-        self.balancer.pick(&Want { key, avoid: &[], now: Some(now) }).ok()
+        self.balancer.pick(&PickRequest { key, avoid: &[], now: Some(now) }).ok()
     }
 
-    /// A node for the next attempt, one that wasn't tried if there is one. Waits only as long as
-    /// the provider knows nothing.
+    /// Picks a node, preferring untried ones. Waits only for the provider's first result.
     pub(super) async fn pick(
         &self,
         key: Option<u64>,
@@ -95,14 +94,14 @@ impl Nodes {
         now: Instant,
         deadline: Instant,
     ) -> Result<Pick, ClientError<Problem>> {
-        let want = Want { key, avoid: tried, now: Some(now) };
+        let want = PickRequest { key, avoid: tried, now: Some(now) };
         let found = match self.balancer.pick(&want) {
             Err(NoNode::None) => {
                 let time = deadline.saturating_duration_since(now);
                 if timeout(time, self.balancer.known()).await.is_err() {
                     return Err(self.unknown());
                 }
-                self.balancer.pick(&Want { now: None, ..want })
+                self.balancer.pick(&PickRequest { now: None, ..want })
             }
             found => found,
         };
@@ -112,14 +111,14 @@ impl Nodes {
         })
     }
 
-    /// How many nodes there are, and how many of them are left out because they fail.
+    /// Returns the total and the ejected number of nodes.
     pub(super) fn counts(&self) -> (usize, usize) {
         self.balancer.counts()
     }
 
-    /// Another node than those that were tried, if there is one now.
+    /// Picks an untried node without waiting.
     pub(super) fn pick_another(&self, key: Option<u64>, tried: &[NodeId]) -> Option<Pick> {
-        let pick = self.balancer.pick(&Want { key, avoid: tried, now: None }).ok()?;
+        let pick = self.balancer.pick(&PickRequest { key, avoid: tried, now: None }).ok()?;
         (!tried.contains(&pick.node())).then_some(pick)
     }
 
@@ -134,7 +133,7 @@ impl Nodes {
 
     #[cold]
     fn unknown(&self) -> ClientError<Problem> {
-        let reason = format!("{:?} hasn't found out yet; its log may say why", self.provider);
+        let reason = format!("{:?} has no result yet; check the log for errors", self.provider);
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 }

@@ -13,10 +13,10 @@ use std::task::{Context, Poll, ready};
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// The body of a request while it is written.
+/// A request body under construction.
 #[derive(Debug)]
 pub(super) enum Payload {
-    /// Bytes of a content type.
+    /// A content type and the encoded body.
     Bytes(&'static str, Bytes),
     /// A urlencoded form.
     Form(String),
@@ -25,7 +25,7 @@ pub(super) enum Payload {
 }
 
 impl Payload {
-    /// The content type and the body, as they are sent.
+    /// Returns the content type and the finished body.
     pub(super) fn finish(self) -> Result<(HeaderValue, Source), String> {
         Ok(match self {
             Self::Bytes(content_type, bytes) => {
@@ -43,7 +43,7 @@ impl Payload {
     }
 }
 
-/// What a body is made of. All of it can be sent more than once: files are read at their places.
+/// A body that can be sent repeatedly. Files are read by offset.
 #[derive(Debug, Clone)]
 pub(super) enum Source {
     Bytes(Bytes),
@@ -68,7 +68,7 @@ pub(super) struct Parts {
 
 impl Default for Parts {
     fn default() -> Self {
-        // A boundary that nobody can guess is in no file.
+        // A random boundary does not occur in the content.
         let random = || RandomState::new().hash_one(());
         let boundary = format!("doudou-{:016x}{:016x}", random(), random());
         Self { boundary, body: PartsBody::default() }
@@ -76,7 +76,7 @@ impl Default for Parts {
 }
 
 impl Parts {
-    /// Adds a part. The error says why it can't be sent.
+    /// Adds a part. Fails if a name or the content type has control characters.
     pub(super) fn push(
         &mut self,
         name: &str,
@@ -100,7 +100,7 @@ impl Parts {
         Ok(())
     }
 
-    /// Ends the part before, if there is one.
+    /// Appends a boundary followed by `then`.
     fn separate(&mut self, then: &str) {
         let line_end = if self.body.0.is_empty() { "" } else { "\r\n" };
         let text = format!("{line_end}--{}{then}", self.boundary);
@@ -113,7 +113,7 @@ impl Parts {
     }
 }
 
-/// What is sent of a form, piece by piece.
+/// A multipart body as a queue of memory and file segments.
 #[derive(Debug, Clone, Default)]
 pub(super) struct PartsBody(VecDeque<Stretch>);
 

@@ -1,30 +1,40 @@
-//! The answer of a service to a call.
+//! Decodes successful responses.
 
 use super::ClientError;
+use super::identity::HeaderNames;
 use crate::codec::{Shape, shape, text};
 use crate::{Body, Download, EventStream};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use serde::de::{DeserializeOwned, Error};
+use std::fmt;
 
-/// The content type of streams of events.
+/// The content type of server-sent events.
 pub(super) const EVENTS: &str = "text/event-stream";
 
-/// A success, from which the result of a method is read.
-#[derive(Debug)]
+/// A successful response, from which a method's result is decoded.
 #[non_exhaustive]
 pub struct Answer {
-    /// The status of the answer.
+    /// The response status.
     pub status: StatusCode,
-    /// The headers of the answer.
+    /// The response headers.
     pub headers: HeaderMap,
     content: Content,
     /// Set if the content is decoded under the work limit.
     pub(super) shape: Option<&'static Shape>,
 }
 
-#[derive(Debug)]
+/// Omits header values and the body, which may contain session cookies or tokens.
+impl fmt::Debug for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Answer")
+            .field("status", &self.status)
+            .field("headers", &HeaderNames(&self.headers))
+            .finish_non_exhaustive()
+    }
+}
+
 enum Content {
     Whole(Bytes),
     Stream(Body),
@@ -39,11 +49,11 @@ impl Answer {
         Self { status, headers, content: Content::Stream(body), shape: None }
     }
 
-    /// Reads the JSON that the answer is.
+    /// Decodes the body as JSON.
     ///
     /// # Errors
     ///
-    /// [`Decode`](ClientError::Decode) when it isn't a `T`.
+    /// [`Decode`](ClientError::Decode) if the body is not a valid `T`.
     pub fn json<T: DeserializeOwned, E>(&self) -> Result<T, ClientError<E>> {
         let bytes = match &self.content {
             Content::Whole(bytes) => &bytes[..],
@@ -52,12 +62,12 @@ impl Answer {
         shape::decode(bytes, self.shape).map_err(|source| self.wrong(source))
     }
 
-    /// Reads a header. An `Option` may be absent, a list takes all lines and what stands between
-    /// their commas.
+    /// Decodes a header. An `Option` may be absent. A list collects all lines and comma-separated
+    /// items.
     ///
     /// # Errors
     ///
-    /// [`Decode`](ClientError::Decode) when it is missing or isn't an `H`.
+    /// [`Decode`](ClientError::Decode) if the header is missing or not a valid `H`.
     pub fn header<H: DeserializeOwned, E>(&self, name: &str) -> Result<H, ClientError<E>> {
         let lines = self.headers.get_all(name).iter().map(|line| str::from_utf8(line.as_bytes()));
         let lines: Result<Vec<_>, _> = lines.collect();
@@ -69,7 +79,7 @@ impl Answer {
             .map_err(|reason| self.wrong(Error::custom(format_args!("header `{name}`: {reason}"))))
     }
 
-    /// The file that the answer is.
+    /// Converts the response to a download.
     pub(super) fn download(self) -> Download {
         let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
@@ -78,7 +88,7 @@ impl Answer {
         Download::received(&self.headers, body)
     }
 
-    /// The events that the answer is made of.
+    /// Converts the response to an event stream, checking its content type.
     pub(super) fn events<T, E>(self) -> Result<EventStream<T>, ClientError<E>>
     where
         T: DeserializeOwned + Send + 'static,
@@ -87,7 +97,8 @@ impl Answer {
         let essence = content_type.split(|byte| *byte == b';').next().unwrap_or_default();
         if !essence.trim_ascii().eq_ignore_ascii_case(EVENTS.as_bytes()) {
             let found = String::from_utf8_lossy(content_type);
-            let wrong = Error::custom(format_args!("it is `{found}`, not `{EVENTS}`"));
+            let wrong =
+                Error::custom(format_args!("the content type is `{found}`, not `{EVENTS}`"));
             return Err(self.wrong(wrong));
         }
         let body = match self.content {

@@ -40,7 +40,10 @@ fn a_base_url_is_http_with_a_host() {
         ("", "relative URL without a base"),
     ] {
         let error = Client::new(base_url).unwrap_err();
-        assert_eq!(error.to_string(), format!("base URL `{base_url}`: {reason}"));
+        assert_eq!(
+            error.to_string(),
+            format!("base URL `{}`: {reason}", super::redact_url(base_url))
+        );
     }
 }
 
@@ -187,7 +190,7 @@ fn the_body_is_json_or_a_form() {
     assert!(get().finish().unwrap().body().is_none());
 }
 
-/// Answers one request with these bytes; gives what was sent.
+/// Serves one request with `bytes`. The thread returns the request head.
 fn answer(bytes: impl Into<Vec<u8>>) -> (Client, JoinHandle<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let client = Client::new(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
@@ -200,7 +203,7 @@ fn answer(bytes: impl Into<Vec<u8>>) -> (Client, JoinHandle<String>) {
             stream.read_exact(&mut byte).unwrap();
             request.push(byte[0]);
         }
-        // The client may have heard enough before the end.
+        // The client may disconnect early.
         let _ = stream.write_all(&bytes);
         String::from_utf8(request).unwrap()
     });
@@ -241,7 +244,7 @@ async fn a_success_is_read_as_json() {
 async fn a_success_of_another_type_says_where_it_differs() {
     let error = call::<Error>(response("200 OK", "[1,\"2\"]")).await.unwrap_err();
     assert_eq!(error.status().unwrap(), 200);
-    assert_eq!(error.to_string(), "the answer with status 200 isn't what was expected");
+    assert_eq!(error.to_string(), "couldn't decode the response with status 200");
     let cause = std::error::Error::source(&error).unwrap().to_string();
     assert_eq!(cause, "invalid type: string \"2\", expected u8 at line 1 column 6");
 }
@@ -341,7 +344,7 @@ fn client() -> Client {
     Client::new("http://localhost").unwrap()
 }
 
-/// What a server takes the request's credentials for.
+/// Returns the credentials as a server decodes them.
 async fn seen(client: Client) -> String {
     const KEYS: [Scheme; 3] = [
         Scheme::ApiKey { place: KeyPlace::Header, name: "x-key" },

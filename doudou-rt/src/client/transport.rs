@@ -1,4 +1,4 @@
-//! What carries a request to the service and brings its answer back.
+//! Transports that deliver requests.
 
 use super::nodes::Nodes;
 use crate::service::BoxFuture;
@@ -11,27 +11,27 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// A way to call a service of this process.
+/// A function that calls a service in this process.
 pub(crate) type InMemory = dyn Fn(http::Request<Body>) -> BoxFuture<Response> + Send + Sync;
 
-/// Where requests go.
+/// The destination of a client's requests.
 #[derive(Debug, Clone)]
 pub(super) enum Transport {
-    /// Always to the same place.
+    /// A single base URL.
     Direct(Direct),
-    /// To one of several nodes.
+    /// A load-balanced set of nodes.
     Nodes(Arc<Nodes>),
 }
 
-/// The network, or nothing: [`testing::client`](crate::testing::client) calls a service directly.
+/// The network, or a direct call as made by [`testing::client`](crate::testing::client).
 #[derive(Clone)]
 pub(super) enum Direct {
-    /// Connections, and how long a stream over them may stand still, if they don't say.
+    /// An HTTP client and the idle timeout for streamed responses.
     Network(reqwest::Client, Option<Duration>),
     Memory(Arc<InMemory>),
 }
 
-/// Calls a service of this process, and waits for the head of its answer.
+/// Calls a service in this process and waits for the response head.
 pub(super) async fn call(
     service: Arc<InMemory>,
     request: reqwest::Request,
@@ -44,13 +44,14 @@ pub(super) async fn call(
 impl fmt::Debug for Direct {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Network(http, _) => http.fmt(f),
+            // reqwest would print default headers and proxy URLs.
+            Self::Network(..) => f.write_str("Network"),
             Self::Memory(_) => f.write_str("InMemory"),
         }
     }
 }
 
-/// A body that is `Sync`, as reqwest wants it. The lock is never taken: who polls has it alone.
+/// Makes a body `Sync`, as reqwest requires. Polling has exclusive access and takes no lock.
 struct Shared(Mutex<Body>);
 
 impl http_body::Body for Shared {

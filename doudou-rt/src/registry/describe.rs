@@ -1,4 +1,4 @@
-//! What the node of a program says of itself.
+//! Builds the record that a node publishes.
 
 use std::time::SystemTime;
 
@@ -8,16 +8,16 @@ use doudou_cluster::{Record, ServedService};
 use super::node_config::weight;
 use crate::{Config, Description, manage};
 
-/// What a program says of itself that its settings don't.
+/// Record fields that come from the program rather than from its settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct About {
-    /// JSON, or nothing.
+    /// JSON, or empty.
     pub(crate) data: String,
     pub(crate) build_user: String,
     pub(crate) build_time: String,
 }
 
-/// The record of a node that serves these services on these ports; without services it only calls.
+/// Builds the record of a node. `services` is empty for a client-only node.
 pub(crate) fn describe(
     config: &Config,
     node: &NodeConfig,

@@ -1,19 +1,19 @@
-//! Where a service is served, and who knows.
+//! Providers that find the endpoints of a service.
 //!
-//! | provider | what it asks | for |
+//! | provider | source | use |
 //! |---|---|---|
-//! | [`Registry`](super::Registry) | the other nodes, by gossip | a cluster that needs nothing else |
-//! | [`StaticList`] | a list, or a variable like `USERSVC` | what doesn't move |
+//! | [`Registry`](super::Registry) | gossip | a cluster without extra infrastructure |
+//! | [`StaticList`] | a list, or a variable like `USERSVC` | fixed addresses |
 //! | [`Dns`] | A and AAAA records | headless services of Kubernetes |
 //! | `Srv`, with the feature `srv` | SRV records | the same with ports and weights; Consul |
 //! | `Etcd`, with the feature `etcd` | etcd | fleets that outgrow gossip or mix languages |
 //!
-//! [`first_of`] and [`union`] make one provider of two.
+//! [`first_of`] and [`union`] combine two providers.
 //!
-//! # A provider of one's own
+//! # Custom providers
 //!
-//! [`Discover`] is all that a client asks for, so that Nacos, Consul's catalogue, or a file can be
-//! another provider. It keeps a [`watch::Sender`] for each service:
+//! Implement [`Discover`] to use another source, such as Nacos, Consul or a file. Keep one
+//! [`watch::Sender`] per service:
 //!
 //! ```
 //! use std::collections::HashMap;
@@ -23,7 +23,7 @@
 //! use doudou_rt::registry::{Discover, Endpoint, Endpoints};
 //! use tokio::sync::watch;
 //!
-//! /// Endpoints that are pushed, as the client of Nacos does to its listeners.
+//! /// Receives pushed endpoints, as a Nacos listener does.
 //! #[derive(Debug, Default)]
 //! struct Pushed(Mutex<HashMap<String, watch::Sender<Endpoints>>>);
 //!
@@ -61,20 +61,17 @@
 //! assert!(matches!(&*users.borrow(), Endpoints::Known(known) if known.len() == 1));
 //! ```
 //!
-//! What clients count on:
+//! Rules for providers:
 //!
-//! - [`Endpoints::Unknown`] until there is a first answer, since calls wait for it; then
-//!   [`Endpoints::Known`], even if it is empty, since without an endpoint calls fail at once.
-//! - What was known stays as long as whoever is asked doesn't answer. An endpoint that is gone
-//!   without having said so is better kept as a [`EndpointState::Suspect`] for a while.
-//! - Whatever comes from outside is checked: a base URL is made of a host, a port and a path that
-//!   were, rather than taken over.
-//! - [`Endpoint::id`] stays as long as it is the same process, and is another for one that was
-//!   started anew.
-//! - Publishing what hasn't changed costs every client; the sender can tell.
-//! - A task for a service ends when [`watch::Sender::closed`] does, and waits longer and longer
-//!   after failures, each time a little different.
-//! - Clients show a provider by its `Debug`, in errors: it is short and holds no secret.
+//! - Publish [`Endpoints::Unknown`] until the first result; calls wait meanwhile. Then publish
+//!   [`Endpoints::Known`], even if it is empty, so that calls fail immediately.
+//! - Keep the last endpoints while the source is unavailable. Mark an endpoint that disappears
+//!   without notice as [`EndpointState::Suspect`] for a while.
+//! - Validate external data. Build base URLs from a checked host, port and path.
+//! - Keep [`Endpoint::id`] stable for a process, and change it after a restart.
+//! - Publish only changes: every client rebuilds its state on each update.
+//! - Stop background work when [`watch::Sender::closed`] completes. Retry with backoff and jitter.
+//! - Keep the `Debug` output short and free of secrets. Clients include it in errors.
 
 #[cfg(feature = "srv")]
 pub use doudou_cluster::discover::Srv;

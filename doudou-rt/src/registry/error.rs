@@ -7,14 +7,14 @@ use doudou_cluster::node::StartError;
 
 use crate::config::ConfigError;
 
-/// Why a program can't be a node of a cluster.
+/// An error that prevents a program from joining a cluster.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum JoinError {
-    /// The settings are wrong.
-    #[error("the settings of the cluster are wrong")]
+    /// The settings are invalid.
+    #[error("invalid cluster settings")]
     Config(#[from] ConfigError),
-    /// The port that nodes talk on can't be listened on.
+    /// The gossip port could not be bound.
     #[error(
         "couldn't listen on {address} for the other nodes, over UDP and TCP; set GDD_MEM_PORT to a \
          port that is free, or leave it empty"
@@ -22,17 +22,17 @@ pub enum JoinError {
     Bind {
         /// The address and the port.
         address: SocketAddr,
-        /// What the system said.
+        /// The operating system error.
         source: io::Error,
     },
-    /// The node can't have this name or address, or say this of itself.
+    /// The node's name, address or record is invalid.
     #[error("{0}")]
     Node(String),
-    /// What [`Server::data`](crate::Server::data) was given can't be JSON.
+    /// The value passed to [`Server::data`](crate::Server::data) cannot be serialized as JSON.
     #[error("the data of this node can't be written as JSON")]
     Data(#[source] serde_json::Error),
-    /// The system has no random numbers.
-    #[error("the system gives no random numbers")]
+    /// The system's random number generator is unavailable.
+    #[error("the system's random number generator is unavailable")]
     Random,
     /// The metrics can't be set up.
     #[error("couldn't set up the metrics of the cluster")]

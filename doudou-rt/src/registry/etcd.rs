@@ -12,26 +12,24 @@ use super::Registry;
 use crate::config::{Config, Secret};
 use crate::server::Handle;
 
-/// Finds services in etcd (version 3), and registers nodes there: [that of a server](Self::announce)
-/// or [any other](Self::register).
+/// Discovers services in etcd v3, and registers [a server](Self::announce) or [any
+/// endpoint](Self::register) there.
 ///
-/// It is for fleets that outgrow gossip or mix languages. A node of a service is a key
-/// `/doudou/<service in lower case>/<name of the node>` under a lease that the node keeps alive;
-/// the value is JSON that any language can write and read:
+/// Suits fleets that are too large for gossip or use several languages. Each node holds the key
+/// `/doudou/<lower-case service>/<node name>` under a lease. The value is JSON:
 ///
 /// ```json
 /// { "host": "10.0.0.7", "port": 6060, "https": false, "root_path": "/api",
 ///   "weight": 1, "zone": "eu-1", "draining": false, "registered_at": 1764414366000 }
 /// ```
 ///
-/// Host and port are needed; the others default to `false`, empty, 1 and 0. An IPv6 address may
-/// stand in brackets. Members that aren't known are ignored, so that it may be more. What isn't
-/// such a value is skipped, logged, and counted in `gdd_discover_failures_total`.
+/// `host` and `port` are required. `weight` defaults to 1 and the other fields to `false`, empty or
+/// 0. An IPv6 address may be in brackets. Unknown fields are ignored. Invalid values are skipped,
+/// logged and counted in `gdd_discover_failures_total`.
 ///
-/// Nothing here fails because etcd is away: it connects when it is needed, and tries again for
-/// ever, after waits of up to 5 seconds. In the meantime what was known stays. What is missing
-/// when etcd is back is a suspect for two leases and 5 seconds: it may have lost its lease with
-/// etcd, and is about to register anew.
+/// The provider connects lazily and retries forever, with delays of up to 5 seconds. It keeps the
+/// last endpoints during an outage. A node that is missing afterwards stays as a suspect for two
+/// leases plus 5 seconds, which gives it time to register again.
 ///
 /// ```no_run
 /// use doudou_rt::registry::{Etcd, Registry};
@@ -60,13 +58,12 @@ use crate::server::Handle;
 pub struct Etcd(discover::Etcd);
 
 impl Etcd {
-    /// An etcd with these members: `http://host:port`, or `host:port`; the port is 2379 unless it
-    /// is said. `https` needs the feature `etcd-tls`, and the authority that signs for etcd
-    /// (`with_authority`).
+    /// Creates a provider from etcd addresses: `http://host:port` or `host:port`. The default port
+    /// is 2379. `https` needs the feature `etcd-tls` and a CA certificate (`with_authority`).
     ///
     /// # Errors
     ///
-    /// What is wrong with an address, or that there is none.
+    /// Fails if the list is empty, an address is invalid, or HTTP and HTTPS are mixed.
     pub fn new<I>(endpoints: I) -> Result<Self, EtcdError>
     where
         I: IntoIterator<Item: AsRef<str>>,
@@ -74,12 +71,12 @@ impl Etcd {
         discover::Etcd::new(endpoints).map(Self)
     }
 
-    /// The etcd that the settings name: `GDD_ETCD_ENDPOINTS`, `GDD_ETCD_USER`, `GDD_ETCD_PASS` and
+    /// Creates a provider from `GDD_ETCD_ENDPOINTS`, `GDD_ETCD_USER`, `GDD_ETCD_PASS` and
     /// `GDD_ETCD_LEASE`.
     ///
     /// # Errors
     ///
-    /// That `GDD_ETCD_ENDPOINTS` isn't set, or what is wrong with an address.
+    /// Fails if `GDD_ETCD_ENDPOINTS` is unset or invalid.
     pub fn from_config(config: &Config) -> Result<Self, EtcdError> {
         let etcd = discover::Etcd::from_variable("GDD_ETCD_ENDPOINTS", &config.etcd_endpoints)?;
         let etcd = Self(etcd).with_lease(config.etcd_lease);
@@ -89,52 +86,50 @@ impl Etcd {
         })
     }
 
-    /// Identifies itself to etcd.
+    /// Authenticates with a user name and password.
     #[must_use]
     pub fn with_user(self, user: &str, password: impl Into<Secret>) -> Self {
         Self(self.0.with_user(user, password.into().expose()))
     }
 
-    /// Whose signature the certificates of etcd have, in PEM. Nothing is trusted but this.
+    /// Sets the CA certificate (PEM) used to verify etcd. No other CA is trusted.
     #[cfg(feature = "etcd-tls")]
     #[must_use]
     pub fn with_authority(self, pem: &str) -> Self {
         Self(self.0.with_authority(pem))
     }
 
-    /// Identifies itself to etcd by a certificate; both in PEM.
+    /// Authenticates with a client certificate and key, both in PEM format.
     #[cfg(feature = "etcd-tls")]
     #[must_use]
     pub fn with_identity(self, certificate: &str, key: impl Into<Secret>) -> Self {
         Self(self.0.with_identity(certificate, key.into().expose()))
     }
 
-    /// Where the keys begin. Default: `/doudou`.
+    /// Sets the key prefix. Default: `/doudou`.
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
         Self(self.0.with_prefix(prefix))
     }
 
-    /// How long a node stays registered after it was last heard of, in whole seconds, at least
-    /// one; etcd may choose more. Default: 5 s.
+    /// Sets the lease duration, in whole seconds and at least one. etcd may grant more. Default:
+    /// 5 s.
     #[must_use]
     pub fn with_lease(self, lease: Duration) -> Self {
         Self(self.0.with_lease(lease))
     }
 
-    /// Registers the node of a server under the names of its services, and under
-    /// `GDD_SERVICE_NAME`: where `registry` says that it is, which is that of
-    /// [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST` and `GDD_MEM_NAME` count with
-    /// `GDD_MODE=mono`, too; in etcd, the name is followed by the port.
+    /// Registers a server under each of its service names and under `GDD_SERVICE_NAME`. Pass the
+    /// same `registry` as to [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST` and
+    /// `GDD_MEM_NAME` also apply with `GDD_MODE=mono`. The node name in etcd is `<name>-<port>`.
     ///
-    /// It is registered from when the server is ready until it is told to stop or drains, anew
-    /// when something changes. The task that is returned is over when it is withdrawn: a program
-    /// that waits for it leaves nothing behind. Give the server a `GDD_SHUTDOWN_DELAY` in which
-    /// the clients learn of it.
+    /// The registration starts when the server is ready, follows changes, and ends when the server
+    /// drains or stops. Await the returned task to complete the withdrawal before exiting. Set
+    /// `GDD_SHUTDOWN_DELAY` to give clients time to see it.
     ///
     /// # Errors
     ///
-    /// That this isn't called within a tokio runtime.
+    /// Fails outside a tokio runtime.
     pub fn announce(
         &self,
         server: Handle,
@@ -145,17 +140,16 @@ impl Etcd {
         self.0.announce(ready, async move { server.stopping().await }, registry.0)
     }
 
-    /// Registers a node of a service, in the background, until the [`Registration`] is withdrawn
-    /// or dropped. When the lease is lost, because etcd was away for too long or has lost its
-    /// data, the node is registered anew.
+    /// Keeps a node registered in the background until the [`Registration`] is withdrawn or
+    /// dropped. Registers it again if the lease is lost.
     ///
-    /// The name tells the nodes of a service from each other. Of two that have the same, the last
-    /// that registers is known; that way a node that was started anew takes its place at once.
-    /// Base URL, weight, zone and whether it is draining are taken over from the endpoint.
+    /// `name` identifies the node within the service. The latest registration of a name wins, so a
+    /// restarted node replaces its old entry immediately. The base URL, weight, zone and draining
+    /// state come from `endpoint`.
     ///
     /// # Errors
     ///
-    /// What is wrong with a name or the endpoint; that this isn't called within a tokio runtime.
+    /// Fails if a name or the endpoint is invalid, or outside a tokio runtime.
     pub fn register(
         &self,
         service: &str,
@@ -166,8 +160,7 @@ impl Etcd {
     }
 }
 
-/// Is to be called within a tokio runtime: what is new is listened for there. Outside no endpoint
-/// is found, and an error logged.
+/// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         self.0.watch(service)
@@ -210,7 +203,7 @@ mod tests {
         );
         assert_eq!(
             read("a/b").unwrap_err().to_string(),
-            "GDD_ETCD_ENDPOINTS: the address `a/b` of etcd: it should be without a path"
+            "GDD_ETCD_ENDPOINTS: the address `a/b` of etcd: it must not have a path"
         );
         assert_eq!(
             Etcd::from_config(&Config { etcd_endpoints: vec!["a".into()], ..Config::default() })

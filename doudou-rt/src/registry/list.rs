@@ -8,11 +8,10 @@ use tokio::sync::watch;
 
 use crate::config;
 
-/// Base URLs that don't change; whichever service is asked for is there.
+/// A fixed list of base URLs, used for any service name.
 ///
-/// An item is a base URL as a client takes it, and may go on
-/// with what a client should know of it: `http://10.0.0.7:6060/api;weight=3;zone=eu-1`. Neither
-/// `;` nor `,` can be a part of the URL itself.
+/// Each item is a base URL with optional attributes: `http://10.0.0.7:6060/api;weight=3;zone=eu-1`.
+/// Percent-encode `;` and `,` inside a URL.
 ///
 /// ```
 /// use doudou_rt::registry::{Discover, Endpoints, StaticList};
@@ -26,11 +25,11 @@ use crate::config;
 pub struct StaticList(discover::StaticList);
 
 impl StaticList {
-    /// A list of items.
+    /// Parses a list of items.
     ///
     /// # Errors
     ///
-    /// Everything that is wrong with them; that there is none; that one is there twice.
+    /// Fails if the list is empty. Reports all invalid and duplicate items together.
     pub fn new<I>(items: I) -> Result<Self, ListError>
     where
         I: IntoIterator<Item: AsRef<str>>,
@@ -38,22 +37,20 @@ impl StaticList {
         discover::StaticList::new(items).map(Self)
     }
 
-    /// The list that is in a variable of the environment or of `.env`, with commas between its
-    /// items.
+    /// Reads a comma-separated list from a variable in the environment or in `.env`.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new), and that the variable isn't set.
+    /// Fails if the variable is unset, or like [`new`](Self::new).
     pub fn from_env(variable: &str) -> Result<Self, ListError> {
         discover::StaticList::from_variable(variable, config::var(variable)).map(Self)
     }
 
-    /// The list of a service: that of the variable that is called as the service is, in upper
-    /// case. For `Usersvc` that is `USERSVC`.
+    /// Reads the variable named after the service in upper case: `USERSVC` for `Usersvc`.
     ///
     /// # Errors
     ///
-    /// Those of [`from_env`](Self::from_env).
+    /// See [`from_env`](Self::from_env).
     pub fn of_service(service: &str) -> Result<Self, ListError> {
         Self::from_env(&service.to_uppercase())
     }

@@ -12,24 +12,23 @@ use tokio::sync::{broadcast, watch};
 use super::{About, JoinError, describe, node_config};
 use crate::config::Config;
 
-/// A node's view of its cluster; clones are the same view.
+/// A node's view of its cluster. Clones share the same state.
 ///
-/// It can be asked, and given to clients, before the node has started: the clients wait.
+/// It can be read and passed to clients before the node starts. Their calls wait for the node.
 #[derive(Clone, Default)]
 pub struct Registry(pub(crate) node::Registry);
 
 impl Registry {
-    /// The view of a node that hasn't started.
+    /// Creates an empty view for a node that has not started.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Joins a cluster without serving anything: for programs that only call. The settings are
-    /// those of `GDD_MEM_*`, whatever `GDD_MODE` is; the node listens for others where `GDD_HOST`
-    /// is, if it is an address.
+    /// Joins a cluster as a client-only node. Uses the `GDD_MEM_*` settings regardless of
+    /// `GDD_MODE`, and listens on `GDD_HOST` if that is an IP address.
     ///
-    /// No seed needs to be there: they are tried until one is.
+    /// Seeds need not be up yet. They are retried until one responds.
     ///
     /// ```no_run
     /// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
@@ -45,30 +44,30 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// Wrong settings, or a port that can't be listened on.
+    /// Fails if the settings are invalid or the gossip port cannot be bound.
     pub async fn join(config: &Config) -> Result<Membership, JoinError> {
         let node = node_config(config, config.host.parse().ok())?;
         let record = describe(config, &node, &[], 0, None, About::default());
         Ok(Membership::start(Node::bind(node, record).await?, Self::new()))
     }
 
-    /// The members as the node knows them now.
+    /// Returns the current members.
     pub fn members(&self) -> Arc<Members> {
         self.0.members()
     }
 
-    /// The members as they are now, and from then on whenever something changes.
+    /// Returns a receiver for the current members and every later change.
     pub fn watch_members(&self) -> watch::Receiver<Arc<Members>> {
         self.0.watch_members()
     }
 
-    /// What happens from now on. A subscriber that is 256 events late misses the oldest, is told
-    /// so, and should look at [`members`](Self::members).
+    /// Subscribes to future events. A subscriber that falls more than 256 events behind gets a
+    /// `Lagged` error and should read [`members`](Self::members) again.
     pub fn subscribe(&self) -> broadcast::Receiver<Event> {
         self.0.subscribe()
     }
 
-    /// The last 256 events, the oldest first.
+    /// Returns the last 256 events, oldest first.
     pub fn recent_events(&self) -> Vec<Event> {
         self.0.recent_events()
     }
@@ -98,10 +97,10 @@ impl fmt::Debug for Registry {
     }
 }
 
-/// A node that takes part in its cluster.
+/// A running cluster node.
 ///
-/// Dropping it ends it without a word: the others take it for dead. [`leave`](Self::leave) tells
-/// them.
+/// Dropping it stops the node without notice, so peers declare it dead. Call [`leave`](Self::leave)
+/// to depart gracefully.
 pub struct Membership {
     registry: Registry,
     node: RunningNode,
@@ -112,19 +111,19 @@ impl Membership {
         Self { node: node.start(registry.0.clone()), registry }
     }
 
-    /// What the node knows of its cluster.
+    /// Returns the node's view of the cluster.
     #[must_use]
     pub fn registry(&self) -> &Registry {
         &self.registry
     }
 
-    /// Where the node listens for others, over UDP and TCP.
+    /// Returns the local gossip address, for UDP and TCP.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.node.local_addr()
     }
 
-    /// Waits until another node is a member as well. Without one it waits for ever.
+    /// Waits, without a timeout, until the cluster has a second active member.
     ///
     /// # Cancel safety
     ///
@@ -133,11 +132,11 @@ impl Membership {
         self.node.joined().await;
     }
 
-    /// Tells the others that the node ends, and ends it: within a second.
+    /// Announces the departure and stops the node. Takes up to a second.
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future ends the node at once; it may have told some of the others.
+    /// Dropping the future stops the node immediately. Some peers may not have been notified.
     pub async fn leave(self) {
         self.node.leave().await;
     }

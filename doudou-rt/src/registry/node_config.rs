@@ -1,4 +1,4 @@
-//! What a node is to be, as the settings of the program say.
+//! Converts the `GDD_MEM_*` settings into a node configuration.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
@@ -12,8 +12,7 @@ use crate::config::{ConfigError, MemProfile, WrongValue, host_name, secret_keys}
 /// The longest name of a node, in bytes.
 const NAME: usize = 63;
 
-/// The node of a program whose services listen on `service`; unspecified for all interfaces,
-/// `None` without services.
+/// Builds the node configuration. `service` is the address that the services listen on, if any.
 pub(crate) fn node_config(
     config: &Config,
     service: Option<IpAddr>,
@@ -21,7 +20,7 @@ pub(crate) fn node_config(
     config.check_cluster()?;
     let service = service.filter(|ip| !ip.is_unspecified());
     let advertised = match (&*config.mem_host, config.mem_host.parse()) {
-        ("", _) => Advertised::Address(service.unwrap_or_else(leading_out)),
+        ("", _) => Advertised::Address(service.unwrap_or_else(default_route_ip)),
         (_, Ok(ip)) => Advertised::Address(ip),
         (name, Err(_)) => {
             let name = if name.starts_with('.') {
@@ -40,14 +39,14 @@ pub(crate) fn node_config(
         (Advertised::Name(_), Some(service)) => service,
         (_, Some(service)) if config.mem_host.is_empty() => service,
         (Advertised::Address(IpAddr::V4(_)), _) => Ipv4Addr::UNSPECIFIED.into(),
-        // IPv4 comes in here too.
+        // A dual-stack socket also accepts IPv4.
         (Advertised::Address(IpAddr::V6(_)) | Advertised::Name(_), _) => {
             Ipv6Addr::UNSPECIFIED.into()
         }
     };
     let fallback = match advertised {
         Advertised::Address(ip) => ip,
-        Advertised::Name(_) => service.unwrap_or_else(leading_out),
+        Advertised::Name(_) => service.unwrap_or_else(default_route_ip),
     };
     let has_interval = !config.mem_weight_interval.is_zero();
     let computes_weight = weight(config) == 0 && has_interval;
@@ -69,12 +68,12 @@ pub(crate) fn node_config(
     })
 }
 
-/// The share of the requests that the settings ask for.
+/// Returns the configured weight.
 pub(crate) fn weight(config: &Config) -> u32 {
     config.mem_weight.unwrap_or(config.weight)
 }
 
-/// What the core goes by; the values have been checked.
+/// Builds the protocol settings from an already validated configuration.
 fn settings(config: &Config) -> Settings {
     let name = match &*config.mem_name {
         "" => cut(&host_name(), NAME).to_owned(),
@@ -109,7 +108,7 @@ fn timing(config: &Config) -> Timing {
         tracing::warn!(
             target: TARGET,
             "GDD_MEM_PROBE_TIMEOUT is {probe_timeout:?}, which isn't below GDD_MEM_PROBE_INTERVAL; \
-             {longest:?} is taken"
+             using {longest:?}"
         );
     }
     Timing {
@@ -128,11 +127,10 @@ fn timing(config: &Config) -> Timing {
     }
 }
 
-/// The address of this machine on the way out of it; the loopback one if there is no way. Nothing
-/// is sent.
-fn leading_out() -> IpAddr {
-    // Addresses for documentation, which nobody has: the way to them is the way to most.
-    let ways: [(IpAddr, IpAddr); 2] = [
+/// Returns the local address of the default route, or loopback if there is none. Sends no packets.
+fn default_route_ip() -> IpAddr {
+    // Documentation addresses are unassigned, so they select the default route.
+    let routes: [(IpAddr, IpAddr); 2] = [
         (Ipv4Addr::UNSPECIFIED.into(), Ipv4Addr::new(192, 0, 2, 1).into()),
         (Ipv6Addr::UNSPECIFIED.into(), Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1).into()),
     ];
@@ -141,10 +139,10 @@ fn leading_out() -> IpAddr {
         socket.connect(SocketAddr::new(to, 9)).ok()?;
         Some(socket.local_addr().ok()?.ip())
     };
-    ways.into_iter().find_map(own).unwrap_or(Ipv4Addr::LOCALHOST.into())
+    routes.into_iter().find_map(own).unwrap_or(Ipv4Addr::LOCALHOST.into())
 }
 
-/// The longest beginning of a text that fits into `length` bytes.
+/// Truncates `text` to at most `length` bytes at a character boundary.
 fn cut(text: &str, length: usize) -> &str {
     text.get(..text.floor_char_boundary(length)).unwrap_or(text)
 }
@@ -179,8 +177,8 @@ mod tests {
             assert_eq!(node(mem_host, service), (advertised, listens), "{mem_host} {service:?}");
         }
         let (advertised, listens) = node("", Some("0.0.0.0"));
-        assert_eq!(advertised, Advertised::Address(leading_out()));
-        assert!(listens.is_unspecified() || leading_out().is_loopback());
+        assert_eq!(advertised, Advertised::Address(default_route_ip()));
+        assert!(listens.is_unspecified() || default_route_ip().is_loopback());
     }
 
     #[test]
@@ -207,7 +205,7 @@ mod tests {
             timing(&own),
             Timing {
                 probe_interval: Duration::from_millis(200),
-                // That of the profile would be longer than the interval.
+                // The profile's timeout would exceed the interval.
                 probe_timeout: Duration::from_millis(100),
                 suspicion_mult: 2,
                 gossip_nodes: 7,

@@ -1,4 +1,4 @@
-//! Bodies that are sent, once or again, and answers that come while they are read.
+//! Retries of uploads and streamed responses.
 
 use std::time::Duration;
 
@@ -6,9 +6,9 @@ use doudou_rt::client::Client;
 use doudou_rt::http::Method;
 use doudou_rt::{Download, Error, Upload};
 
-use crate::node::{Act, Node, in_turn, nobody};
+use crate::node::{Act, Node, closed_port, round_robin};
 
-/// Larger than what is kept in memory.
+/// Large enough to be streamed from a file.
 const SIZE: usize = 3_000_000;
 
 async fn upload() -> Upload {
@@ -26,7 +26,7 @@ async fn send(client: &Client, method: Method) -> Result<u32, doudou_rt::client:
 async fn an_upload_that_mustnt_be_repeated_is_sent_once() {
     let unwell = || Node::start(|_| Act::Answer(503, 0));
     let (one, two) = (unwell().await, unwell().await);
-    let client = in_turn([one.endpoint(), two.endpoint()]).build().unwrap();
+    let client = round_robin([one.endpoint(), two.endpoint()]).build().unwrap();
     send(&client, Method::POST).await.unwrap_err();
     assert_eq!(one.requests() + two.requests(), 1);
 }
@@ -36,9 +36,9 @@ async fn an_upload_that_is_sent_again_is_sent_whole() {
     let (unwell, node) = (Node::start(|_| Act::Answer(503, 0)).await, Node::answering(1).await);
     for (endpoints, method) in [
         ([unwell.endpoint(), node.endpoint()], Method::PUT),
-        ([nobody().await, node.endpoint()], Method::POST),
+        ([closed_port(), node.endpoint()], Method::POST),
     ] {
-        let client = in_turn(endpoints).build().unwrap();
+        let client = round_robin(endpoints).build().unwrap();
         for _ in 0..2 {
             assert_eq!(send(&client, method.clone()).await.unwrap(), 1);
         }
@@ -55,7 +55,7 @@ async fn an_upload_that_is_sent_again_is_sent_whole() {
 async fn only_the_head_of_a_download_is_asked_for_again() {
     let (unwell, breaks) =
         (Node::start(|_| Act::Answer(503, 0)).await, Node::start(|_| Act::BreakOff).await);
-    let client = in_turn([unwell.endpoint(), breaks.endpoint()]);
+    let client = round_robin([unwell.endpoint(), breaks.endpoint()]);
     let client = client.timeout(Duration::from_secs(5)).build().unwrap();
     for calls in 1..=4 {
         let request = client.request(Method::GET).literal("/file");

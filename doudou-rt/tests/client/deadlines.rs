@@ -1,4 +1,4 @@
-//! The time of a call on its way from service to service.
+//! Deadline propagation between services.
 
 use std::iter::once;
 use std::time::{Duration, Instant};
@@ -13,15 +13,15 @@ use doudou_rt::{
 use serde::{Deserialize, Serialize};
 use tokio::task::AbortHandle;
 
-use crate::node::{Act, Node, in_turn, until};
+use crate::node::{Act, Node, round_robin, until, with_growing_timeout};
 
-/// What a service knows about the time of a call.
+/// The deadline of a call as seen by the service.
 #[derive(Debug, Serialize, Deserialize, PartialEq)]
 pub(crate) struct Known {
     pub(crate) version: String,
-    /// What the header says.
+    /// Value of the timeout header.
     pub(crate) header: Option<String>,
-    /// How many milliseconds are left.
+    /// Remaining milliseconds.
     pub(crate) left: Option<u64>,
 }
 
@@ -31,7 +31,7 @@ impl Known {
     }
 }
 
-/// Tells what it knows.
+/// A service that returns the deadline it sees.
 #[derive(Clone)]
 pub(crate) struct Tells;
 
@@ -65,7 +65,7 @@ pub(crate) async fn tell(client: &Client) -> Result<Known, ClientError> {
     client.request(Method::GET).literal("/tell").send().await
 }
 
-/// Asks another service, and tells what it said or why it didn't.
+/// A service that calls another and returns the result.
 #[derive(Clone)]
 struct Relays(Client);
 
@@ -100,7 +100,7 @@ impl Service for Relays {
     }
 }
 
-/// A server that ends with its value.
+/// A server that stops when dropped.
 pub(crate) struct Running {
     address: String,
     handle: Handle,
@@ -123,7 +123,7 @@ impl Running {
         Self { address, handle, serving }
     }
 
-    /// Answers what it has been asked, and ends.
+    /// Shuts down gracefully.
     pub(crate) async fn end(&self) {
         self.handle.shutdown();
         until(|| self.serving.is_finished()).await;
@@ -160,7 +160,7 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
     let last = Running::start(Tells).await;
     for of_nodes in [false, true] {
         let second = match of_nodes {
-            true => in_turn([last.endpoint()]).build().unwrap(),
+            true => round_robin([last.endpoint()]).build().unwrap(),
             false => Client::new(&last.url()).unwrap(),
         };
         let first = Running::start(Relays(second)).await;
@@ -170,7 +170,7 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
             let known = relay(&client, how, Some(time)).await.unwrap();
             assert!((1..=30_000).contains(&known.told()), "{known:?}");
             assert!(known.left.unwrap() <= known.told(), "{known:?}");
-            // A day is the longest; the client of nodes has its own limit for an attempt beside.
+            // Deadlines are capped at one day. A load-balanced client also limits each attempt.
             let known = relay(&client, how, Some(Duration::MAX)).await.unwrap();
             let longest = if of_nodes { 15_000 } else { 86_400_000 };
             assert!((longest - 10_000..=longest).contains(&known.told()), "{known:?}");
@@ -186,7 +186,7 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
 #[tokio::test]
 async fn a_handler_whose_time_is_over_runs_on_but_calls_nobody() {
     let node = Node::answering(1).await;
-    let second = in_turn([node.endpoint()]).build().unwrap();
+    let second = round_robin([node.endpoint()]).build().unwrap();
     let one = Client::new(&format!("http://{}", node.address)).unwrap();
     for client in [second, one] {
         let first = Running::start(Relays(client)).await;
@@ -195,7 +195,7 @@ async fn a_handler_whose_time_is_over_runs_on_but_calls_nobody() {
         for time in ["100", "0"] {
             let answer = http.get(&url).header("x-request-timeout", time).send().await.unwrap();
             let answer: Relayed = answer.json().await.unwrap();
-            let expected = "the time of the call was over before it was sent";
+            let expected = "the deadline expired before the request was sent";
             assert_eq!(answer.unwrap_err(), expected);
         }
     }
@@ -204,32 +204,39 @@ async fn a_handler_whose_time_is_over_runs_on_but_calls_nobody() {
 
 #[tokio::test]
 async fn a_call_that_its_caller_gives_up_isnt_tried_again() {
-    let (hole, node) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
-    let client = in_turn([hole.endpoint(), node.endpoint()]).build().unwrap();
-    let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
-    let error = call.timeout(Duration::from_millis(100)).await.unwrap_err();
-    assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
-    assert_eq!(hole.requests() + node.requests(), 1);
+    with_growing_timeout(|time| async move {
+        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
+        let client = round_robin([hole.endpoint(), node.endpoint()]).build().unwrap();
+        let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
+        let error = call.timeout(time).await.unwrap_err();
+        assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
+        assert_eq!(hole.requests() + node.requests(), 1);
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn each_attempt_says_what_is_left_for_it() {
-    let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
-    let client = in_turn([hole.endpoint(), node.endpoint()])
-        .timeout(Duration::from_secs(20))
-        .attempt_timeout(Duration::from_millis(100))
-        .build()
-        .unwrap();
-    for _ in 0..2 {
-        crate::node::get(&client).await.unwrap();
-    }
-    let told = |node: &Node| -> Vec<u64> {
-        let heads = node.seen.heads.lock().unwrap();
-        let told = heads.iter().map(|(_, headers)| headers["x-request-timeout"].to_str().unwrap());
-        told.map(|time| time.parse().unwrap()).collect()
-    };
-    assert!(told(&hole).iter().all(|time| *time == 100));
-    assert!(told(&node).iter().all(|time| *time == 100));
+    with_growing_timeout(|time| async move {
+        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
+        let client = round_robin([hole.endpoint(), node.endpoint()])
+            .timeout(Duration::from_secs(20))
+            .attempt_timeout(time)
+            .build()
+            .unwrap();
+        for _ in 0..2 {
+            crate::node::get(&client).await.unwrap();
+        }
+        let told = |node: &Node| -> Vec<u64> {
+            let heads = node.seen.heads.lock().unwrap();
+            let told =
+                heads.iter().map(|(_, headers)| headers["x-request-timeout"].to_str().unwrap());
+            told.map(|time| time.parse().unwrap()).collect()
+        };
+        assert!(told(&hole).iter().all(|sent| u128::from(*sent) == time.as_millis()));
+        assert!(told(&node).iter().all(|sent| u128::from(*sent) == time.as_millis()));
+    })
+    .await;
 }
 
 #[tokio::test]

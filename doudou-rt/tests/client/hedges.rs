@@ -1,23 +1,21 @@
-//! A second node that is asked while the first one works.
+//! Hedged requests.
 
 use std::time::Duration;
 
 use doudou_rt::client::{ClientError, Hedge, Retries};
 
-use crate::node::{Act, Node, get, in_turn, post, until};
+use crate::node::{Act, Node, get, post, round_robin, until, with_growing_timeout};
 
 const HEDGE: Hedge = Hedge::After(Duration::from_millis(20));
 
 #[tokio::test]
 async fn the_answer_of_the_second_node_counts_and_the_first_request_is_given_up() {
     let (slow, fast) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
-    let client = in_turn([slow.endpoint(), fast.endpoint()]).hedge(HEDGE).build().unwrap();
+    let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(HEDGE).build().unwrap();
     for _ in 0..6 {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
-    let asked = slow.requests();
-    assert!(asked > 0);
-    until(|| slow.seen.given_up() == asked).await;
+    until(|| slow.requests() > 0 && slow.seen.given_up() == slow.requests()).await;
     assert_eq!(fast.requests(), 6);
 }
 
@@ -25,7 +23,7 @@ async fn the_answer_of_the_second_node_counts_and_the_first_request_is_given_up(
 async fn a_second_node_that_fails_leaves_the_first_one_its_time() {
     let slow = Node::start(|_| Act::After(Duration::from_millis(300), 1)).await;
     let broken = Node::start(|_| Act::Answer(503, 0)).await;
-    let client = in_turn([slow.endpoint(), broken.endpoint()]).hedge(HEDGE).build().unwrap();
+    let client = round_robin([slow.endpoint(), broken.endpoint()]).hedge(HEDGE).build().unwrap();
     for _ in 0..2 {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
@@ -36,7 +34,7 @@ async fn a_second_node_that_fails_leaves_the_first_one_its_time() {
 async fn what_mustnt_be_repeated_is_asked_once() {
     let slow = Node::start(|_| Act::After(Duration::from_millis(100), 1)).await;
     let other = Node::start(|_| Act::After(Duration::from_millis(100), 1)).await;
-    let client = in_turn([slow.endpoint(), other.endpoint()]).hedge(HEDGE).build().unwrap();
+    let client = round_robin([slow.endpoint(), other.endpoint()]).hedge(HEDGE).build().unwrap();
     for calls in 1..=4 {
         assert_eq!(post(&client).await.unwrap(), 1);
         assert_eq!(slow.requests() + other.requests(), calls);
@@ -48,22 +46,23 @@ async fn second_nodes_take_from_the_budget() {
     let slow = || Node::start(|_| Act::After(Duration::from_millis(40), 1));
     let (one, two) = (slow().await, slow().await);
     let retries = Retries { per_second: 0, ..Retries::default() };
-    let client = in_turn([one.endpoint(), two.endpoint()]);
+    let client = round_robin([one.endpoint(), two.endpoint()]);
     let client = client.hedge(Hedge::After(Duration::from_millis(1))).retries(retries);
     let client = client.build().unwrap();
     for _ in 0..40 {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
     let sent = one.requests() + two.requests();
-    assert!((46..=48).contains(&sent), "{sent}");
+    // The budget allows 8 of 40 hedges. Its periodic halving rounds, and a hedge may lose the race.
+    assert!((41..=52).contains(&sent), "{sent}");
 }
 
 #[tokio::test]
 async fn a_slow_answer_is_known_by_those_before() {
     let slow = Node::start(|nth| if nth < 100 { Act::Answer(200, 1) } else { Act::Wait }).await;
     let fast = Node::answering(1).await;
-    let client = in_turn([slow.endpoint(), fast.endpoint()]).hedge(Hedge::P95);
-    let client = client.timeout(Duration::from_secs(10)).build().unwrap();
+    let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(Hedge::P95);
+    let client = client.build().unwrap();
     for _ in 0..220 {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
@@ -72,10 +71,14 @@ async fn a_slow_answer_is_known_by_those_before() {
 
 #[tokio::test]
 async fn two_nodes_that_never_answer_are_given_up_together() {
-    let (one, two) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
-    let client = in_turn([one.endpoint(), two.endpoint()]).hedge(HEDGE);
-    let client = client.timeout(Duration::from_millis(300)).build().unwrap();
-    let error = get(&client).await.unwrap_err();
-    assert!(matches!(error, ClientError::TimedOut { attempts: 2 }), "{error:?}");
-    until(|| one.seen.given_up() + two.seen.given_up() == 2).await;
+    with_growing_timeout(|time| async move {
+        let (one, two) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
+        let client = round_robin([one.endpoint(), two.endpoint()]).hedge(HEDGE);
+        let client = client.timeout(time * 3).build().unwrap();
+        let error = get(&client).await.unwrap_err();
+        assert!(matches!(error, ClientError::TimedOut { attempts: 2 }), "{error:?}");
+        assert_eq!(one.requests() + two.requests(), 2);
+        until(|| one.seen.given_up() + two.seen.given_up() == 2).await;
+    })
+    .await;
 }

@@ -10,9 +10,10 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use crate::deadlines::{Running, Tells};
-use crate::node::{in_turn, post};
+use crate::node::{post, round_robin};
 
-/// A node that refuses the first streams of each connection, or all that come, and answers others.
+/// Starts a node that resets the first `refused` streams, or closes the connection if `ends` is
+/// set.
 async fn refusing(ends: bool, refused: usize) -> (Endpoint, mpsc::UnboundedReceiver<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = Endpoint::new(&format!("http://{}", listener.local_addr().unwrap()));
@@ -52,7 +53,7 @@ fn drain(receiver: &mut mpsc::UnboundedReceiver<bool>) -> Vec<bool> {
 #[tokio::test]
 async fn calls_share_a_connection_to_a_server() {
     let server = Running::start(Tells).await;
-    let client = in_turn([server.endpoint()]).http2(true).build().unwrap();
+    let client = round_robin([server.endpoint()]).http2(true).build().unwrap();
     let calls = (0..20).map(|_| {
         let client = client.clone();
         tokio::spawn(async move { crate::deadlines::tell(&client).await.unwrap() })
@@ -65,7 +66,7 @@ async fn calls_share_a_connection_to_a_server() {
 #[tokio::test]
 async fn a_refused_stream_is_sent_again_whatever_its_method() {
     let (endpoint, mut seen) = refusing(false, 1).await;
-    let client = in_turn([endpoint]).http2(true).build().unwrap();
+    let client = round_robin([endpoint]).http2(true).build().unwrap();
     assert_eq!(post(&client).await.unwrap(), 1);
     assert_eq!(drain(&mut seen), [false, true]);
 }
@@ -73,7 +74,8 @@ async fn a_refused_stream_is_sent_again_whatever_its_method() {
 #[tokio::test]
 async fn a_stream_that_may_have_been_read_is_not() {
     let (endpoint, mut seen) = refusing(true, usize::MAX).await;
-    let client = in_turn([endpoint]).http2(true).timeout(Duration::from_secs(10)).build().unwrap();
+    let client =
+        round_robin([endpoint]).http2(true).timeout(Duration::from_secs(10)).build().unwrap();
     let error = post(&client).await.unwrap_err();
     assert!(matches!(error, ClientError::Transport(_)), "{error:?}");
     assert_eq!(drain(&mut seen), [false]);

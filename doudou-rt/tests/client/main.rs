@@ -1,14 +1,14 @@
-//! The client of a service at several nodes, over real sockets: what it tries again and where, and
-//! what never twice.
+//! Client tests over real sockets: discovery, retries, hedging and deadlines.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod bodies;
-mod counts;
 mod deadlines;
 mod discovery;
-mod ends;
 mod hedges;
 mod http2;
+mod metrics;
 mod node;
 mod retries;
+mod secrets;
+mod shutdown;
 mod single;

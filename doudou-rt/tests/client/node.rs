@@ -1,4 +1,4 @@
-//! Nodes that do what a test tells them, and who knows where they are.
+//! Scripted nodes and a manual provider.
 
 use std::io;
 use std::net::SocketAddr;
@@ -22,26 +22,26 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 
-/// How long a test waits for what must happen; far longer than it takes.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+/// Generous deadline for conditions that must become true.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// What a node does with a request.
+/// The scripted reaction to a request.
 pub(crate) enum Act {
     /// Answers with a status and a number.
     Answer(u16, u32),
-    /// Answers 429 or 503 and says when to come again, in seconds.
-    ComeAgain(u16, u32),
+    /// Responds with a status and `Retry-After` in seconds.
+    RetryAfter(u16, u32),
     /// Answers after a while.
     After(Duration, u32),
-    /// Says the length of an answer, and ends before it is there.
+    /// Sends less of the body than `Content-Length` declares.
     BreakOff,
     /// Reads the request and ends the connection.
     HangUp,
-    /// Does nothing for ever.
+    /// Never responds.
     Wait,
 }
 
-/// What a node has seen.
+/// The requests that a node has received.
 #[derive(Default)]
 pub(crate) struct Seen {
     requests: AtomicUsize,
@@ -55,13 +55,13 @@ impl Seen {
         self.requests.load(Ordering::SeqCst)
     }
 
-    /// How many requests the client gave up before there was an answer.
+    /// Returns the number of requests that the client cancelled.
     pub(crate) fn given_up(&self) -> usize {
         self.given_up.load(Ordering::SeqCst)
     }
 }
 
-/// A node, which ends with its value.
+/// A node that stops when dropped.
 pub(crate) struct Node {
     pub(crate) address: SocketAddr,
     pub(crate) seen: Arc<Seen>,
@@ -69,7 +69,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// A node that does this with the requests, which are counted from 0.
+    /// Starts a node. `act` receives the request number, starting at 0.
     pub(crate) async fn start(act: impl Fn(usize) -> Act + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -138,7 +138,7 @@ async fn answer(
     };
     let response = match act(index) {
         Act::Answer(status, value) => number(status, value),
-        Act::ComeAgain(status, seconds) => {
+        Act::RetryAfter(status, seconds) => {
             let mut response = number(status, 0);
             response.headers_mut().insert("retry-after", seconds.into());
             response
@@ -150,7 +150,7 @@ async fn answer(
         Act::BreakOff => {
             let frame = Frame::data(Bytes::from_static(b"1"));
             let breaks = async {
-                // What there is goes out first.
+                // Let the first chunk be flushed.
                 tokio::time::sleep(Duration::from_millis(20)).await;
                 Err(io::Error::other("it broke"))
             };
@@ -168,41 +168,59 @@ async fn answer(
     Ok(response)
 }
 
-/// An address where nobody listens.
-pub(crate) async fn nobody() -> Endpoint {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    Endpoint::new(&format!("http://{}", listener.local_addr().unwrap()))
+/// Returns an endpoint that refuses connections.
+pub(crate) fn closed_port() -> Endpoint {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let endpoint = Endpoint::new(&format!("http://{}", socket.local_addr().unwrap()));
+    // Stay bound without listening, so that no other test gets this port.
+    std::mem::forget(socket);
+    endpoint
 }
 
-/// Knows what a test says.
-#[derive(Debug)]
-pub(crate) struct Told(pub(crate) watch::Sender<Endpoints>);
+/// Runs a scenario that needs a timeout longer than a local request. An overloaded machine can
+/// exceed any short timeout, so a failed run is repeated with a longer one. The last run decides.
+pub(crate) async fn with_growing_timeout<F>(scenario: impl Fn(Duration) -> F)
+where
+    F: Future<Output = ()> + Send + 'static,
+{
+    for millis in [100, 1000] {
+        if tokio::spawn(scenario(Duration::from_millis(millis))).await.is_ok() {
+            return;
+        }
+    }
+    scenario(Duration::from_secs(5)).await;
+}
 
-impl Told {
+/// A provider controlled by the test.
+#[derive(Debug)]
+pub(crate) struct Manual(pub(crate) watch::Sender<Endpoints>);
+
+impl Manual {
     pub(crate) fn nothing() -> Arc<Self> {
         Arc::new(Self(watch::Sender::new(Endpoints::Unknown)))
     }
 
     pub(crate) fn of(endpoints: impl IntoIterator<Item = Endpoint>) -> Arc<Self> {
         let told = Self::nothing();
-        told.say(endpoints);
+        told.set(endpoints);
         told
     }
 
-    pub(crate) fn say(&self, endpoints: impl IntoIterator<Item = Endpoint>) {
+    pub(crate) fn set(&self, endpoints: impl IntoIterator<Item = Endpoint>) {
         self.0.send_replace(Endpoints::Known(endpoints.into_iter().collect()));
     }
 }
 
-impl Discover for Told {
+impl Discover for Manual {
     fn watch(&self, _service: &str) -> watch::Receiver<Endpoints> {
         self.0.subscribe()
     }
 }
 
-/// A client of these endpoints that goes from one to the next.
-pub(crate) fn in_turn(endpoints: impl IntoIterator<Item = Endpoint>) -> ClientBuilder {
-    Client::builder("numbers").discover(Told::of(endpoints)).balance(Balance::RoundRobin)
+/// Starts building a round-robin client.
+pub(crate) fn round_robin(endpoints: impl IntoIterator<Item = Endpoint>) -> ClientBuilder {
+    Client::builder("numbers").discover(Manual::of(endpoints)).balance(Balance::RoundRobin)
 }
 
 pub(crate) type Answered = Result<u32, ClientError>;
@@ -215,24 +233,24 @@ pub(crate) async fn post(client: &Client) -> Answered {
     client.request(Method::POST).literal("/number").json(&7).send().await
 }
 
-/// Ends when it is so.
+/// Waits until the condition holds.
 pub(crate) async fn until(is_so: impl Fn() -> bool) {
     let wait = async {
         while !is_so() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, wait).await.expect("it never became so");
+    tokio::time::timeout(PATIENCE, wait).await.expect("the condition never became true");
 }
 
-/// A node that ends each connection after its answer, without saying so before.
-pub(crate) struct Forgetful {
+/// A node that closes each connection after responding, without `Connection: close`.
+pub(crate) struct ClosingNode {
     address: SocketAddr,
     closed: Arc<AtomicUsize>,
     accepting: AbortHandle,
 }
 
-impl Forgetful {
+impl ClosingNode {
     pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -258,14 +276,14 @@ impl Forgetful {
         Endpoint::new(&format!("http://{}", self.address))
     }
 
-    /// Ends when so many connections are closed, and the client has had the time to see it.
+    /// Waits until `connections` connections are closed and the client could notice.
     pub(crate) async fn closed(&self, connections: usize) {
         until(|| self.closed.load(Ordering::SeqCst) == connections).await;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 
-impl Drop for Forgetful {
+impl Drop for ClosingNode {
     fn drop(&mut self) {
         self.accepting.abort();
     }

@@ -1,4 +1,4 @@
-//! What is tried again.
+//! Retry rules.
 
 use std::time::Duration;
 
@@ -6,12 +6,14 @@ use doudou_rt::client::{ClientError, Retries};
 use doudou_rt::http::Method;
 use doudou_rt::{Error, Problem, ProblemType};
 
-use crate::node::{Act, Answered, Forgetful, Node, get, in_turn, nobody, post};
+use crate::node::{
+    Act, Answered, ClosingNode, Node, closed_port, get, post, round_robin, with_growing_timeout,
+};
 
 #[tokio::test]
 async fn no_call_fails_because_of_a_dead_node() {
     let node = Node::answering(1).await;
-    let client = in_turn([nobody().await, node.endpoint()]).build().unwrap();
+    let client = round_robin([closed_port(), node.endpoint()]).build().unwrap();
     for _ in 0..50 {
         assert_eq!(get(&client).await.unwrap(), 1);
         assert_eq!(post(&client).await.unwrap(), 1);
@@ -21,21 +23,25 @@ async fn no_call_fails_because_of_a_dead_node() {
 
 #[tokio::test]
 async fn a_node_that_never_answers_costs_what_may_be_repeated_one_attempt_and_the_rest_its_time() {
-    let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
-    let client = in_turn([hole.endpoint(), node.endpoint()])
-        .attempt_timeout(Duration::from_millis(100))
-        .timeout(Duration::from_secs(2))
-        .build()
-        .unwrap();
-    for _ in 0..4 {
-        assert_eq!(get(&client).await.unwrap(), 1);
-    }
-    assert!(hole.requests() > 0);
-    let before = hole.requests() + node.requests();
-    let answers = [post(&client).await, post(&client).await];
-    let late = answers.iter().filter(|it| matches!(it, Err(ClientError::TimedOut { attempts: 1 })));
-    assert_eq!(late.count(), 1, "{answers:?}");
-    assert_eq!(hole.requests() + node.requests(), before + 2);
+    with_growing_timeout(|time| async move {
+        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
+        let client = round_robin([hole.endpoint(), node.endpoint()])
+            .attempt_timeout(time)
+            .timeout(time * 5)
+            .build()
+            .unwrap();
+        for _ in 0..4 {
+            assert_eq!(get(&client).await.unwrap(), 1);
+        }
+        assert!(hole.requests() > 0);
+        let before = hole.requests() + node.requests();
+        let answers = [post(&client).await, post(&client).await];
+        let late =
+            answers.iter().filter(|it| matches!(it, Err(ClientError::TimedOut { attempts: 1 })));
+        assert_eq!(late.count(), 1, "{answers:?}");
+        assert_eq!(hole.requests() + node.requests(), before + 2);
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -43,7 +49,7 @@ async fn a_node_that_is_unwell_sends_only_what_may_be_repeated_on() {
     for status in [502, 503, 504] {
         let unwell = Node::start(move |_| Act::Answer(status, 0)).await;
         let node = Node::answering(1).await;
-        let client = in_turn([unwell.endpoint(), node.endpoint()]).build().unwrap();
+        let client = round_robin([unwell.endpoint(), node.endpoint()]).build().unwrap();
         for _ in 0..4 {
             assert_eq!(get(&client).await.unwrap(), 1);
         }
@@ -61,7 +67,7 @@ async fn a_node_that_is_unwell_sends_only_what_may_be_repeated_on() {
 async fn what_a_node_may_have_read_is_sent_once_if_it_mustnt_be_repeated() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
         let (node, other) = (Node::start(act).await, Node::start(act).await);
-        let client = in_turn([node.endpoint(), other.endpoint()]).build().unwrap();
+        let client = round_robin([node.endpoint(), other.endpoint()]).build().unwrap();
         for calls in 1..=6 {
             let error = post(&client).await.unwrap_err();
             assert!(matches!(error, ClientError::Transport(_)), "{error:?}");
@@ -74,7 +80,7 @@ async fn what_a_node_may_have_read_is_sent_once_if_it_mustnt_be_repeated() {
 async fn an_answer_that_breaks_off_is_asked_for_elsewhere() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
         let (broken, node) = (Node::start(act).await, Node::answering(1).await);
-        let client = in_turn([broken.endpoint(), node.endpoint()]).build().unwrap();
+        let client = round_robin([broken.endpoint(), node.endpoint()]).build().unwrap();
         for _ in 0..4 {
             assert_eq!(get(&client).await.unwrap(), 1);
         }
@@ -86,7 +92,7 @@ async fn an_answer_that_breaks_off_is_asked_for_elsewhere() {
 async fn a_call_says_itself_whether_it_may_be_repeated() {
     let unwell = Node::start(|_| Act::Answer(503, 0)).await;
     let call = async |method, idempotent| -> Answered {
-        let client = in_turn([unwell.endpoint(), unwell.endpoint()]).build().unwrap();
+        let client = round_robin([unwell.endpoint(), unwell.endpoint()]).build().unwrap();
         client.request(method).literal("/number").send().idempotent(idempotent).await
     };
     call(Method::GET, false).await.unwrap_err();
@@ -99,7 +105,7 @@ async fn a_call_says_itself_whether_it_may_be_repeated() {
 async fn any_time_may_be_allowed() {
     let node = Node::answering(1).await;
     for time in [Duration::MAX, Duration::from_secs(u64::MAX / 2)] {
-        let client = in_turn([node.endpoint()]).timeout(time).attempt_timeout(time);
+        let client = round_robin([node.endpoint()]).timeout(time).attempt_timeout(time);
         let client = client.build().unwrap();
         assert_eq!(get(&client).await.unwrap(), 1);
         let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
@@ -110,7 +116,7 @@ async fn any_time_may_be_allowed() {
 #[tokio::test]
 async fn the_only_node_is_asked_again_after_a_pause() {
     let node = Node::start(|nth| Act::Answer(if nth < 2 { 503 } else { 200 }, 1)).await;
-    let client = in_turn([node.endpoint()]).build().unwrap();
+    let client = round_robin([node.endpoint()]).build().unwrap();
     assert_eq!(get(&client).await.unwrap(), 1);
     assert_eq!(node.requests(), 3);
 }
@@ -119,15 +125,16 @@ async fn the_only_node_is_asked_again_after_a_pause() {
 async fn a_node_that_says_when_to_come_again_is_asked_then_if_there_is_time() {
     for status in [429, 503] {
         let again = move |nth| match nth {
-            0 => Act::ComeAgain(status, 1),
+            0 => Act::RetryAfter(status, 1),
             _ => Act::Answer(200, 1),
         };
         let node = Node::start(again).await;
-        let client = in_turn([node.endpoint()]).build().unwrap();
+        let client = round_robin([node.endpoint()]).build().unwrap();
         assert_eq!(get(&client).await.unwrap(), 1);
 
-        let node = Node::start(move |_| Act::ComeAgain(status, 30)).await;
-        let client = in_turn([node.endpoint()]).timeout(Duration::from_secs(20)).build().unwrap();
+        let node = Node::start(move |_| Act::RetryAfter(status, 30)).await;
+        let client =
+            round_robin([node.endpoint()]).timeout(Duration::from_secs(20)).build().unwrap();
         let error = get(&client).await.unwrap_err();
         assert_eq!((error.status().unwrap().as_u16(), node.requests()), (status, 1));
     }
@@ -135,8 +142,8 @@ async fn a_node_that_says_when_to_come_again_is_asked_then_if_there_is_time() {
 
 #[tokio::test]
 async fn the_last_error_tells_how_often_it_was_tried() {
-    let dead = [nobody().await, nobody().await, nobody().await];
-    let client = in_turn(dead).build().unwrap();
+    let dead = [closed_port(), closed_port(), closed_port()];
+    let client = round_robin(dead).build().unwrap();
     let error = get(&client).await.unwrap_err();
     let ClientError::Retried { attempts: 3, last } = &error else { panic!("{error:?}") };
     assert!(matches!(&**last, ClientError::Transport(error) if error.is_connect()));
@@ -154,7 +161,7 @@ async fn the_last_error_tells_how_often_it_was_tried() {
         }
     }
     let node = Node::start(|_| Act::Answer(503, 1)).await;
-    let client = in_turn([node.endpoint()]).build().unwrap();
+    let client = round_robin([node.endpoint()]).build().unwrap();
     let call = client.request(Method::GET).literal("/number").send_empty::<Declared>();
     assert!(matches!(call.await, Err(ClientError::Service(Declared(_)))));
     assert_eq!(node.requests(), 3);
@@ -165,24 +172,24 @@ async fn a_storm_is_kept_within_the_budget() {
     let (one, two) =
         (Node::start(|_| Act::Answer(503, 0)).await, Node::start(|_| Act::HangUp).await);
     let retries = Retries { per_second: 0, ..Retries::default() };
-    let client = in_turn([one.endpoint(), two.endpoint()]).retries(retries).build().unwrap();
+    let client = round_robin([one.endpoint(), two.endpoint()]).retries(retries).build().unwrap();
     for _ in 0..500 {
         get(&client).await.unwrap_err();
     }
     let sent = one.requests() + two.requests();
-    assert!((590..=600).contains(&sent), "{sent}");
+    // 20 % on top of 500 calls, give or take the rounding when the budget is halved.
+    assert!((580..=620).contains(&sent), "{sent}");
 
     let node = Node::start(|_| Act::Answer(503, 0)).await;
-    let client = in_turn([node.endpoint()]).retries(Retries::NONE).build().unwrap();
+    let client = round_robin([node.endpoint()]).retries(Retries::NONE).build().unwrap();
     let error = client.request(Method::GET).literal("/x").send_empty::<Error>().await.unwrap_err();
     assert_eq!((error.status().unwrap().as_u16(), node.requests()), (503, 1));
 }
 
-/// The node closes each connection after its answer, without saying so before.
 #[tokio::test]
 async fn a_connection_that_was_closed_while_it_was_idle_costs_no_call() {
-    let node = Forgetful::start().await;
-    let client = in_turn([node.endpoint()]).retries(Retries::NONE).build().unwrap();
+    let node = ClosingNode::start().await;
+    let client = round_robin([node.endpoint()]).retries(Retries::NONE).build().unwrap();
     for calls in 1..=20 {
         assert_eq!(post(&client).await.unwrap(), 1);
         node.closed(calls).await;

@@ -1,4 +1,4 @@
-//! The client of one base URL.
+//! Clients with a single base URL.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use doudou_rt::http::Method;
 use doudou_rt::registry::Endpoint;
 use doudou_rt::{Error, EventStream};
 
-use crate::node::{Act, Node, get, in_turn};
+use crate::node::{Act, Node, get, round_robin, with_growing_timeout};
 
 fn client(node: &Node) -> Client {
     Client::new(&format!("http://{}", node.address)).unwrap()
@@ -33,7 +33,7 @@ async fn a_user_in_a_base_url_is_who_calls_and_isnt_shown() {
     let url = format!("http://ann:hunter%32@{}", node.address);
     let one = Client::new(&url).unwrap();
     assert!(!format!("{one:?}").contains("hunter"));
-    let one_of_many = in_turn([Endpoint::new(&url)]).build().unwrap();
+    let one_of_many = round_robin([Endpoint::new(&url)]).build().unwrap();
     for client in [one, one_of_many] {
         let error = get(&client).await.unwrap_err();
         let shown = format!("{error} {error:?}");
@@ -50,21 +50,24 @@ async fn a_user_in_a_base_url_is_who_calls_and_isnt_shown() {
 
 #[tokio::test]
 async fn the_time_of_a_call_is_told_and_kept() {
-    let node = Node::start(|_| Act::Wait).await;
-    let client = client(&node);
-    let time = Duration::from_millis(100);
-    let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
-    let error = call.timeout(time).await.unwrap_err();
-    assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
-    assert_eq!(error.to_string(), "no answer came in the time of the call");
-    assert_eq!(told(&node, 0).unwrap(), "100");
+    with_growing_timeout(|time| async move {
+        let node = Node::start(|_| Act::Wait).await;
+        let client = client(&node);
 
-    let call = client.request(Method::GET).send_events::<u32, Error>().timeout(time);
-    let result: Result<EventStream<u32>, _> = call.await;
-    assert!(matches!(result, Err(ClientError::TimedOut { .. })));
+        let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
+        let error = call.timeout(time).await.unwrap_err();
+        assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
+        assert_eq!(error.to_string(), "the call timed out");
+        assert_eq!(told(&node, 0).unwrap(), time.as_millis().to_string());
 
-    let call = client.request(Method::GET).send_empty::<Error>().timeout(Duration::ZERO);
-    let error = call.await.unwrap_err();
-    assert_eq!(error.to_string(), "the time of the call was over before it was sent");
-    assert_eq!(node.requests(), 2);
+        let call = client.request(Method::GET).send_events::<u32, Error>().timeout(time);
+        let result: Result<EventStream<u32>, _> = call.await;
+        assert!(matches!(result, Err(ClientError::TimedOut { .. })));
+
+        let call = client.request(Method::GET).send_empty::<Error>().timeout(Duration::ZERO);
+        let error = call.await.unwrap_err();
+        assert_eq!(error.to_string(), "the deadline expired before the request was sent");
+        assert_eq!(node.requests(), 2);
+    })
+    .await;
 }

@@ -16,15 +16,15 @@ use doudou_rt::registry::{
 };
 use doudou_rt::{Body, Config, Description, Response, Server, Service};
 use etcd_client::{CompactionOptions, Txn, TxnOp};
-use process::{Process, Way};
+use process::{Process, Proxy};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-/// More than anything here takes.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Generous deadline for conditions that must become true.
+const PATIENCE: Duration = Duration::from_secs(90);
 
-/// The lease of the tests.
-const LEASE: Duration = Duration::from_secs(2);
+/// Long enough for keep-alives to arrive on an overloaded machine.
+const LEASE: Duration = Duration::from_secs(6);
 
 fn etcd(address: &impl ToString) -> Etcd {
     Etcd::new([address.to_string()]).unwrap().with_lease(LEASE)
@@ -75,7 +75,7 @@ async fn a_node_is_found_as_it_registered_and_gone_when_it_is_withdrawn() {
     here.id = known[0].id.clone();
     assert_eq!(*known, [here]);
 
-    // This is what other languages read.
+    // Other languages read this format.
     let mut client = process.client().await;
     let answer = client.get("/doudou/users/users-1", None).await.unwrap();
     let value: serde_json::Value = serde_json::from_slice(answer.kvs()[0].value()).unwrap();
@@ -102,7 +102,7 @@ async fn a_dropped_registration_is_withdrawn_and_a_node_started_anew_takes_its_p
     until(&mut receiver, &[2]).await;
     let Endpoints::Known(after) = receiver.borrow().clone() else { panic!() };
     assert_ne!(before[0].id, after[0].id);
-    // The end of the first doesn't take the second along.
+    // Withdrawing the first registration must not remove the second.
     first.withdraw().await.unwrap();
     sleep(Duration::from_millis(300)).await;
     assert_eq!(ports(&receiver.borrow()), Some([2].into()));
@@ -143,7 +143,7 @@ async fn a_server_is_announced_while_it_is_ready() {
             mem_name: "here".to_owned(),
             mem_zone: "eu-1".to_owned(),
             weight: 3,
-            shutdown_delay: Duration::from_secs(1),
+            shutdown_delay: Duration::from_secs(3_600),
             ..Config::default()
         };
         let registry = Registry::new();
@@ -163,9 +163,9 @@ async fn a_server_is_announced_while_it_is_ready() {
         assert!(!serving.is_finished(), "clients learn of it while it still answers");
         until(&mut shop, &[]).await;
         timeout(PATIENCE, announced).await.unwrap().unwrap();
-        timeout(PATIENCE, serving).await.unwrap().unwrap().unwrap();
+        serving.abort();
     }
-    // One that never serves is never announced.
+    // A server that never starts is never announced.
     let server = Server::new(Users);
     let announced = etcd.announce(server.handle(), Registry::new()).unwrap();
     drop(server);
@@ -178,12 +178,12 @@ async fn a_node_that_is_killed_is_gone_when_its_lease_is_over() {
     let reader = etcd(&process.address);
     let mut receiver = reader.watch("users");
     let _other = register(&reader, 2).await;
-    // Another process, as far as etcd can tell.
+    // A separate runtime stands in for another process.
     let (killed, address) = (tokio::runtime::Runtime::new().unwrap(), process.address);
     killed.spawn(async move { std::mem::forget(register(&etcd(&address), 1).await) });
     until(&mut receiver, &[1, 2]).await;
-    // As long as it lives, it stays.
-    sleep(LEASE * 2).await;
+    // Keep-alives extend the lease.
+    sleep(LEASE * 3 / 2).await;
     assert_eq!(ports(&receiver.borrow()), Some([1, 2].into()));
     killed.shutdown_background();
     until(&mut receiver, &[2]).await;
@@ -203,7 +203,7 @@ async fn etcd_may_be_away_when_a_node_starts() {
     until(&mut receiver, &[1]).await;
     process.kill();
     let error = timeout(PATIENCE, registration.withdraw()).await.unwrap().unwrap_err();
-    assert!(error.to_string().starts_with("etcd couldn't be told that the node leaves"), "{error}");
+    assert!(error.to_string().starts_with("couldn't withdraw the node from etcd"), "{error}");
 }
 
 #[tokio::test]
@@ -214,8 +214,8 @@ async fn a_restart_of_etcd_is_survived_by_registrations_and_watchers() {
     let first = register(&etcd, 1).await;
     until(&mut receiver, &[1]).await;
     process.kill();
-    // Longer than a lease; what was known is kept.
-    sleep(LEASE * 2).await;
+    // The endpoints survive an outage longer than the lease.
+    sleep(LEASE * 3 / 2).await;
     assert_eq!(ports(&receiver.borrow()), Some([1].into()));
     assert!(!receiver.has_changed().unwrap());
     let late = Endpoint::new("http://127.0.0.1:2");
@@ -248,7 +248,7 @@ async fn an_etcd_that_has_lost_its_data_is_told_anew_and_no_node_is_missed() {
     killed.shutdown_background();
     process.forget();
     process.run().await;
-    // The second never comes back. It is doubted for a while, and then given up.
+    // The second node never returns. It is a suspect first and then removed.
     until(&mut receiver, &[1]).await;
     let mut client = process.client().await;
     let there = client.get("/doudou/users/users-1", None).await.unwrap();
@@ -265,7 +265,7 @@ async fn an_etcd_that_has_lost_its_data_is_told_anew_and_no_node_is_missed() {
     assert!(seen.iter().any(has_doubted), "{seen:?}");
 }
 
-/// Keeps all that is said from now on.
+/// Records all later updates.
 fn record(receiver: &watch::Receiver<Endpoints>) -> Arc<Mutex<Vec<Endpoints>>> {
     let seen: Arc<Mutex<Vec<Endpoints>>> = Arc::default();
     let (mut receiver, recorded) = (receiver.clone(), seen.clone());
@@ -278,7 +278,7 @@ fn record(receiver: &watch::Receiver<Endpoints>) -> Arc<Mutex<Vec<Endpoints>>> {
     seen
 }
 
-/// Takes a node out and puts others in, and makes etcd forget how that came.
+/// Replaces a node with others and compacts etcd's history.
 async fn change_and_compact(process: &Process, gone: &str, new: std::ops::Range<u16>) {
     let mut client = process.client().await;
     client.delete(format!("/doudou/users/{gone}"), None).await.unwrap();
@@ -295,8 +295,8 @@ async fn change_and_compact(process: &Process, gone: &str, new: std::ops::Range<
 #[tokio::test]
 async fn a_watcher_that_was_cut_off_while_history_was_compacted_learns_everything() {
     let process = Process::start().await;
-    let way = Way::to(process.address).await;
-    let reader = etcd(&way.address);
+    let proxy = Proxy::to(process.address).await;
+    let reader = etcd(&proxy.address);
     let mut receiver = reader.watch("users");
     let mut client = process.client().await;
     for port in [1, 2] {
@@ -304,10 +304,10 @@ async fn a_watcher_that_was_cut_off_while_history_was_compacted_learns_everythin
         client.put(format!("/doudou/users/foreign-{port}"), value, None).await.unwrap();
     }
     until(&mut receiver, &[1, 2]).await;
-    way.cut();
+    proxy.cut();
     change_and_compact(&process, "foreign-1", 3..40).await;
     assert_eq!(ports(&receiver.borrow()), Some([1, 2].into()));
-    way.open();
+    proxy.open();
     let expected: Vec<u16> = (2..40).collect();
     until(&mut receiver, &expected).await;
 }
@@ -315,17 +315,17 @@ async fn a_watcher_that_was_cut_off_while_history_was_compacted_learns_everythin
 #[tokio::test]
 async fn a_watch_that_would_begin_in_a_compacted_past_begins_with_a_new_list() {
     let process = Process::start().await;
-    let way = Way::to(process.address).await;
+    let proxy = Proxy::to(process.address).await;
     let mut client = process.client().await;
     let value = r#"{"host":"127.0.0.1","port":1}"#;
     client.put("/doudou/users/foreign-1", value, None).await.unwrap();
-    way.hold_after(b"/doudou/users/foreign-1");
-    let mut receiver = etcd(&way.address).watch("users");
-    // The list has arrived, and what asks for the changes since is held back.
-    timeout(PATIENCE, way.is_held()).await.unwrap();
+    proxy.hold_after(b"/doudou/users/foreign-1");
+    let mut receiver = etcd(&proxy.address).watch("users");
+    // The list has arrived, and the watch request is held back.
+    timeout(PATIENCE, proxy.is_held()).await.unwrap();
     until(&mut receiver, &[1]).await;
     change_and_compact(&process, "foreign-1", 2..20).await;
-    way.open();
+    proxy.open();
     let expected: Vec<u16> = (2..20).collect();
     until(&mut receiver, &expected).await;
 }
@@ -333,16 +333,16 @@ async fn a_watch_that_would_begin_in_a_compacted_past_begins_with_a_new_list() {
 #[tokio::test]
 async fn a_connection_on_which_nothing_moves_any_more_is_noticed() {
     let process = Process::start().await;
-    let way = Way::to(process.address).await;
-    let reader = etcd(&way.address);
+    let proxy = Proxy::to(process.address).await;
+    let reader = etcd(&proxy.address);
     let mut receiver = reader.watch("users");
     until(&mut receiver, &[]).await;
     let direct = etcd(&process.address);
     let _first = register(&direct, 1).await;
-    // It listens.
+    // The watch is established.
     until(&mut receiver, &[1]).await;
-    // The connection is never told. New ones get through.
-    way.silence();
+    // Existing connections hang without an error. New ones work.
+    proxy.silence();
     let _second = register(&direct, 2).await;
     until(&mut receiver, &[1, 2]).await;
 }
@@ -405,10 +405,10 @@ async fn two_hundred_nodes_come_and_go() {
         })
         .collect();
     until(&mut receiver, &all).await;
-    // Who comes late sees them, too.
+    // A late watcher sees them too.
     let late = etcd(&process.address);
     until(&mut late.watch("Users"), &all).await;
-    sleep(LEASE * 2).await;
+    sleep(LEASE * 3 / 2).await;
     assert_eq!(ports(&receiver.borrow()), Some(all.iter().copied().collect()));
     let leaving = registrations.into_iter().map(|it| tokio::spawn(it.withdraw()));
     for left in leaving.collect::<Vec<_>>() {

@@ -1,10 +1,11 @@
-//! An etcd of one's own, and a way to it that can be cut.
+//! A private etcd process and a fault-injecting proxy.
 
 use std::ffi::OsString;
 use std::fs::File;
-use std::net::{SocketAddr, TcpListener as StdListener};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 use etcd_client::Client;
@@ -14,36 +15,42 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// An etcd on ports of its own. It ends with the value.
+/// An etcd process that is killed when dropped.
 pub(crate) struct Process {
     directory: tempfile::TempDir,
     child: Option<Child>,
     pub(crate) address: SocketAddr,
     peers: SocketAddr,
-    /// It speaks https, and only with the client whose certificate is here.
+    /// Whether etcd requires HTTPS and the test client certificate.
     https: bool,
 }
 
 impl Process {
-    /// One that runs.
+    /// Starts etcd and waits until it responds.
     pub(crate) async fn start() -> Self {
         let mut process = Self::prepare();
         process.run().await;
         process
     }
 
-    /// One that doesn't run yet.
+    /// Allocates addresses and a directory without starting etcd.
     pub(crate) fn prepare() -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let (address, peers) = (free_address(), free_address());
+        // A private loopback address keeps the ports free while etcd is down.
+        static NEXT: AtomicU8 = AtomicU8::new(1);
+        let [.., run] = std::process::id().to_be_bytes();
+        let ip = [127, 98, run, NEXT.fetch_add(1, Ordering::Relaxed)];
+        let (address, peers) = ((ip, 23_790).into(), (ip, 23_800).into());
         Self { directory, child: None, address, peers, https: false }
     }
 
-    /// One that speaks https, and only with the client whose certificate is here.
+    /// Starts etcd with mutual TLS.
     #[cfg(feature = "etcd-tls")]
     pub(crate) async fn start_https() -> Self {
         let mut process = Self::prepare();
         process.https = true;
+        // The test certificate is for 127.0.0.1.
+        process.address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
         process.run().await;
         process
     }
@@ -65,7 +72,7 @@ impl Process {
             .args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients])
             .args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers])
             .args(["--initial-cluster", &format!("one={peers}")])
-            // The shortest lease is one and a half elections.
+            // etcd's minimum lease is 1.5 election timeouts.
             .args(["--heartbeat-interval", "50", "--election-timeout", "500"])
             .args(["--logger", "zap", "--log-outputs", "stderr"])
             .args(self.https.then_some("--client-cert-auth"))
@@ -76,7 +83,7 @@ impl Process {
             .stderr(log)
             .spawn();
         self.child = Some(command.expect("etcd should be installed (Debian: etcd-server)"));
-        for _ in 0..200 {
+        for _ in 0..1200 {
             tokio::time::sleep(Duration::from_millis(50)).await;
             if self.answers().await {
                 return;
@@ -97,7 +104,7 @@ impl Process {
         matches!(answer, Ok(Ok(_)))
     }
 
-    /// Ends it as SIGKILL does.
+    /// Kills etcd with SIGKILL.
     pub(crate) fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
             child.kill().unwrap();
@@ -105,7 +112,7 @@ impl Process {
         }
     }
 
-    /// Forgets all that it knew.
+    /// Deletes etcd's data.
     pub(crate) fn forget(&mut self) {
         assert!(self.child.is_none());
         std::fs::remove_dir_all(self.data()).unwrap();
@@ -126,12 +133,8 @@ impl Drop for Process {
     }
 }
 
-fn free_address() -> SocketAddr {
-    StdListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
-}
-
-/// Stands between a client and an etcd.
-pub(crate) struct Way {
+/// A TCP proxy between a client and etcd.
+pub(crate) struct Proxy {
     pub(crate) address: SocketAddr,
     rules: watch::Sender<Rules>,
     task: JoinHandle<()>,
@@ -141,17 +144,17 @@ pub(crate) struct Way {
 struct Rules {
     /// Connections are cut, new ones too.
     cut: bool,
-    /// Nothing gets through to etcd.
+    /// Traffic to etcd is held back.
     held: bool,
-    /// Once etcd has said this, nothing gets through to it any more.
+    /// Start holding traffic once etcd has sent these bytes.
     until_said: Option<&'static [u8]>,
-    /// How many connections there have been.
+    /// Number of connections accepted.
     connections: usize,
-    /// On so many of them nothing moves any more, and nobody is told.
+    /// The first `silenced` connections hang without an error.
     silenced: usize,
 }
 
-impl Way {
+impl Proxy {
     pub(crate) async fn to(target: SocketAddr) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -176,23 +179,23 @@ impl Way {
         self.rules.send_modify(|rules| rules.cut = true);
     }
 
-    /// On no connection that there is anything moves any more. New ones work.
+    /// Makes all existing connections hang. New ones work.
     pub(crate) fn silence(&self) {
         self.rules.send_modify(|rules| rules.silenced = rules.connections);
     }
 
-    /// Carries on until etcd has said this; from then on it hears nothing.
+    /// Holds traffic to etcd once etcd has sent `said`.
     pub(crate) fn hold_after(&self, said: &'static [u8]) {
         self.rules.send_modify(|rules| rules.until_said = Some(said));
     }
 
-    /// Waits until etcd has said it.
+    /// Waits until traffic is held.
     pub(crate) async fn is_held(&self) {
         self.rules.subscribe().wait_for(|rules| rules.held).await.unwrap();
     }
 }
 
-impl Drop for Way {
+impl Drop for Proxy {
     fn drop(&mut self) {
         self.task.abort();
         self.cut();

@@ -5,10 +5,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-use crate::node::{Node, PATIENCE, config, get};
+use crate::node::{Node, PATIENCE, config};
 
-/// What a memberlist of Go says first, over either: a ping, a compound of two, a push and pull
-/// with its head in msgpack, one with a label, and an encrypted one.
+/// Typical packets of Go's memberlist: ping, compound, push/pull, labelled, encrypted, checksummed.
 const MEMBERLIST: &[&[u8]] = &[
     b"\x00\x84\xa5SeqNo\x01\xa4Node\xa1b\xaaSourceAddr\xc4\x04\x7f\x00\x00\x01\xaaSourcePort\x11",
     b"\x07\x02\x00\x03\x00\x03\x00\x81\xa1\x04\x81\xa1",
@@ -18,7 +17,7 @@ const MEMBERLIST: &[&[u8]] = &[
     b"\x0c\x12\x34\x56\x78\x00\x84",
 ];
 
-/// Bytes that look like nothing, the same in every run.
+/// Returns seeded pseudorandom bytes.
 fn noise(length: usize, seed: u64) -> Vec<u8> {
     let mut state = seed.wrapping_mul(2).wrapping_add(1);
     let mut next = || {
@@ -63,7 +62,7 @@ async fn junk_changes_nothing_is_counted_and_others_join_meanwhile() {
     send(gossip, go.chain(junk)).await;
 
     for bytes in MEMBERLIST {
-        // Their first bytes are a length of more than there may be.
+        // A correctly framed message with invalid content.
         let mut framed = 200_u32.to_be_bytes().to_vec();
         framed.extend_from_slice(&noise(200, bytes.len() as u64));
         assert!(is_closed_after(gossip, &framed).await);
@@ -71,14 +70,14 @@ async fn junk_changes_nothing_is_counted_and_others_join_meanwhile() {
     for wrong in [u32::MAX, (8 << 20) + 1] {
         assert!(is_closed_after(gossip, &wrong.to_be_bytes()).await);
     }
-    // Half a frame, and then the end.
+    // A truncated frame.
     let mut stream = TcpStream::connect(gossip).await.unwrap();
     stream.write_all(&[0, 0, 1, 0, 7, 7]).await.unwrap();
     stream.shutdown().await.unwrap();
     let mut rest = Vec::new();
     stream.read_to_end(&mut rest).await.unwrap();
     assert!(rest.is_empty());
-    // Streams that say nothing, or stop within a frame: all that one address may have, and more.
+    // Open more stalled connections than one address is allowed.
     let mut slow = Vec::new();
     for index in 0..40 {
         let mut stream = TcpStream::connect(gossip).await.unwrap();
@@ -91,13 +90,8 @@ async fn junk_changes_nothing_is_counted_and_others_join_meanwhile() {
         node.sees_alive(&["a", "b", "c"]).await;
         assert!(node.answers().await);
     }
-    let metrics = get(a.address, "/go-doudou/prometheus").await.unwrap();
-    let count = |name: &str| {
-        let lines = metrics.lines().filter(|line| line.starts_with(name));
-        lines.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum::<f64>()
-    };
-    assert!(count("gdd_mem_rejected_total") >= 100.0, "{metrics}");
-    assert!(count("gdd_mem_streams_refused_total") >= 20.0, "{metrics}");
+    a.counts("gdd_mem_rejected_total", 100.0).await;
+    a.counts("gdd_mem_streams_refused_total", 20.0).await;
     drop(slow);
 }
 

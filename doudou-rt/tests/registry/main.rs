@@ -1,4 +1,4 @@
-//! Nodes of a cluster over real sockets, each on an address of its own of this machine.
+//! Cluster nodes over real sockets, each on its own loopback address.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod joining;

@@ -1,4 +1,4 @@
-//! A server that is a node of a cluster, and its start.
+//! Starts in-process cluster nodes.
 
 use std::iter::once;
 use std::net::SocketAddr;
@@ -16,8 +16,8 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// How long a test waits for what must happen; far longer than it takes.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+/// Generous deadline for conditions that must become true.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Answers `pong`.
 #[derive(Debug, Clone)]
@@ -39,11 +39,11 @@ impl Service for Ping {
     }
 }
 
-/// The settings of a node with an address of its own, whose times are short.
+/// Returns settings with a unique address and short protocol intervals.
 pub(crate) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    // Several runs of the tests may be under way.
+    // Keep concurrent test runs apart.
     let [.., run] = std::process::id().to_be_bytes();
     Config {
         mode: Mode::Micro,
@@ -54,6 +54,8 @@ pub(crate) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
         mem_probe_interval: Some(Duration::from_millis(300)),
         mem_probe_timeout: Some(Duration::from_millis(150)),
         mem_sync_interval: Duration::from_secs(2),
+        // A slow holder must not lose its name.
+        mem_reclaim_timeout: PATIENCE,
         mem_drain: Duration::from_millis(300),
         ..Config::default()
     }
@@ -81,12 +83,12 @@ impl Node {
         Self { name, registry, address, handle, task }
     }
 
-    /// Where it listens for other nodes.
+    /// Returns the gossip address.
     pub(crate) async fn gossip(&self) -> SocketAddr {
         self.sees(|members| !members.this.is_empty()).await.get(&self.name).unwrap().address
     }
 
-    /// Waits until the members are as they should be.
+    /// Waits until the member list satisfies `fits`.
     pub(crate) async fn sees(&self, fits: impl Fn(&Members) -> bool) -> Arc<Members> {
         let mut members = self.registry.watch_members();
         let found = timeout(PATIENCE, members.wait_for(|members| fits(members))).await;
@@ -96,7 +98,7 @@ impl Node {
         }
     }
 
-    /// Waits until these are alive, each with its record, and no others.
+    /// Waits until exactly the named members are alive and have records.
     pub(crate) async fn sees_alive(&self, names: &[&str]) {
         let is_alive = |it: &&Member| it.state == MemberState::Alive && it.record.is_some();
         self.sees(|members| {
@@ -111,12 +113,27 @@ impl Node {
         self.sees(|members| members.get(name).is_some_and(|member| member.state == state)).await;
     }
 
+    /// Waits until the series that start with `name` add up to at least `minimum`.
+    pub(crate) async fn counts(&self, name: &str, minimum: f64) {
+        let start = std::time::Instant::now();
+        loop {
+            let metrics = get(self.address, "/go-doudou/prometheus").await.unwrap();
+            let value = |line: &str| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap();
+            let sum: f64 = metrics.lines().filter(|line| line.starts_with(name)).map(value).sum();
+            if sum >= minimum {
+                return;
+            }
+            assert!(start.elapsed() < PATIENCE, "{name} stays at {sum}");
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+
     /// Whether the service answers.
     pub(crate) async fn answers(&self) -> bool {
         get(self.address, "/ping").await.is_some_and(|text| text.ends_with("pong"))
     }
 
-    /// Stops as SIGTERM does, and waits for the end.
+    /// Shuts down gracefully, as on SIGTERM.
     pub(crate) async fn stop(mut self) {
         self.handle.shutdown();
         timeout(PATIENCE, &mut self.task).await.unwrap().unwrap().unwrap();
@@ -129,13 +146,13 @@ impl Drop for Node {
     }
 }
 
-/// The members as a failed test shows them.
+/// Formats the members for a failure message.
 pub(crate) fn shown(members: &Members) -> String {
     let one = |it: &Member| format!("{} {} {:?}", it.name, it.state, it.record.is_some());
     members.all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-/// The answer to a GET, with its head.
+/// Returns the raw response to a GET request.
 pub(crate) async fn get(address: SocketAddr, path: &str) -> Option<String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await.ok()?;

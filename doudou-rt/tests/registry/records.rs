@@ -96,7 +96,7 @@ async fn nodes_that_agree_show_the_same_view_to_prometheus() {
     for node in [&a, &b] {
         node.sees_alive(&["a", "b"]).await;
     }
-    // The counters are looked at when something happens, as it does every second.
+    // Counters are published asynchronously.
     let patience = std::time::Instant::now();
     loop {
         let mut views = Vec::new();
@@ -106,7 +106,7 @@ async fn nodes_that_agree_show_the_same_view_to_prometheus() {
                 let line = text.lines().find_map(|line| line.strip_prefix(name));
                 line.unwrap_or_else(|| panic!("{name}: {text}")).trim().parse::<f64>().unwrap()
             };
-            assert!((value(r#"gdd_mem_members{state="alive"}"#) - 2.0).abs() < 0.1);
+            node.counts(r#"gdd_mem_members{state="alive"}"#, 2.0).await;
             assert!(value(r#"gdd_mem_udp_packets_total{dir="in"}"#) >= 0.0);
             assert!(value("gdd_mem_health_score") < 8.0);
             assert!(value("gdd_mem_exchange_seconds_count") >= 0.0);

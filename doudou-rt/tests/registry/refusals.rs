@@ -5,9 +5,9 @@ use doudou_rt::{Config, Server};
 use tokio::net::UdpSocket;
 use tokio::time::sleep;
 
-use crate::node::{Node, Ping, config, get};
+use crate::node::{Node, Ping, config};
 
-/// Keys, which `openssl rand -base64 32` made.
+/// Test keys from `openssl rand -base64 32`.
 const KEYS: [&str; 2] = [
     "q1cXlO0AVu1o2SeFjn7pxZ2lWm1mYw9x1k9kq0Q0Hf4=",
     "Zz0b8m2r7v4m3J3rW0cVw3hX0x2o8rK0f3r1qgI5n1k=",
@@ -27,13 +27,14 @@ async fn a_port_that_is_taken_fails_the_start_and_is_named() {
 
 #[tokio::test]
 async fn a_name_that_is_in_use_is_refused_and_its_owner_is_not_disturbed() {
-    let a = Node::start(config("a", &[])).await;
+    let a = Node::start(Config { manage_enable: true, ..config("a", &[]) }).await;
     let seeds = [a.gossip().await];
     let owner = Node::start(config("b", &seeds)).await;
     a.sees_alive(&["a", "b"]).await;
     let place = owner.gossip().await;
     let other = Node::start(config("b", &seeds)).await;
-    sleep(Duration::from_secs(3)).await;
+    a.counts("gdd_mem_name_conflicts_total", 2.0).await;
+    a.sees_alive(&["a", "b"]).await;
     let members = a.registry.members();
     let b = members.get("b").unwrap();
     assert_eq!((b.address, b.state), (place, MemberState::Alive));
@@ -77,21 +78,16 @@ async fn another_key_or_another_cluster_is_not_heard_and_keys_can_be_exchanged()
         Node::start(keyed("plain", &[], "shop", &seeds)).await,
         Node::start(keyed("label", &[old], "bakery", &seeds)).await,
     ];
-    // It seals with the old key, as the first does, and knows the new one already.
+    // This node encrypts with the old key and also accepts the new one.
     let b = Node::start(keyed("b", &[old, new], "shop", &seeds)).await;
     a.sees_alive(&["a", "b"]).await;
     b.sees_alive(&["a", "b"]).await;
-    sleep(Duration::from_secs(2)).await;
+    a.counts("gdd_mem_rejected_total", 6.0).await;
     a.sees_alive(&["a", "b"]).await;
     for stranger in &strangers {
         stranger.sees_alive(&[&stranger.name]).await;
         assert!(stranger.answers().await);
     }
-    let metrics = get(a.address, "/go-doudou/prometheus").await.unwrap();
-    let rejected = metrics.lines().filter(|line| line.starts_with("gdd_mem_rejected_total"));
-    let rejected: f64 =
-        rejected.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum();
-    assert!(rejected >= 3.0, "{metrics}");
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
-//! Nodes of a cluster as processes, which are stopped, killed and held.
+//! Cluster nodes as processes that are terminated, killed and paused.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
-mod ends;
 mod process;
-mod refusals;
+mod signals;
+mod startup;

@@ -1,4 +1,4 @@
-//! A node as a process: started on an address of its own, and ended whatever happens.
+//! A node process on its own loopback address, killed when dropped.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use doudou_tests::program::{self, Program};
 pub(crate) use doudou_tests::program::{PATIENCE, new_ip};
 
-/// The port that all nodes talk on, each at its own address.
+/// The gossip port of all nodes.
 const PORT: &str = "7946";
 
-/// A node, running.
+/// A running node.
 #[derive(Debug)]
 pub(crate) struct Node {
     program: Program,
@@ -20,7 +20,7 @@ pub(crate) struct Node {
     address: Option<SocketAddr>,
 }
 
-/// What a node says of a member.
+/// A member as reported by a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Seen {
     pub(crate) name: String,
@@ -38,7 +38,7 @@ impl Node {
         node.started()
     }
 
-    /// Starts a node at an address, and waits for nothing.
+    /// Starts a node without waiting for it.
     pub(crate) fn spawn(ip: &str, name: &str, seeds: &str, variables: &[(&str, &str)]) -> Self {
         let usual = [
             ("GDD_MODE", "micro"),
@@ -63,7 +63,7 @@ impl Node {
         self
     }
 
-    /// The body of an answer; `None` if there is none.
+    /// Returns the body of a 200 response, or `None`.
     pub(crate) fn get(&self, path: &str) -> Option<String> {
         let mut stream = TcpStream::connect(self.address?).ok()?;
         stream.set_read_timeout(Some(PATIENCE)).ok()?;
@@ -90,32 +90,32 @@ impl Node {
         self.members().into_iter().find(|member| member.name == name)
     }
 
-    /// Waits until it sees these alive, and no others.
+    /// Waits until exactly the named members are alive.
     #[track_caller]
     pub(crate) fn sees_alive(&self, names: &[&str]) {
-        self.waits_for(PATIENCE, &format!("{names:?} alive"), |members| {
+        self.waits_for(&format!("{names:?} alive"), |members| {
             let alive = members.iter().filter(|member| member.state == "alive");
             alive.map(|member| &*member.name).eq(names.iter().copied())
         });
     }
 
-    /// Waits until it sees a member in a state, and tells how long that took.
+    /// Waits until a member is in `state`.
     #[track_caller]
-    pub(crate) fn sees_as(&self, name: &str, state: &str, limit: Duration) -> Duration {
-        self.waits_for(limit, &format!("{name} {state}"), |members| {
+    pub(crate) fn sees_as(&self, name: &str, state: &str) {
+        self.waits_for(&format!("{name} {state}"), |members| {
             members.iter().any(|member| member.name == name && member.state == state)
-        })
+        });
     }
 
     #[track_caller]
-    fn waits_for(&self, limit: Duration, what: &str, fits: impl Fn(&[Seen]) -> bool) -> Duration {
+    pub(crate) fn waits_for(&self, what: &str, fits: impl Fn(&[Seen]) -> bool) {
         let start = Instant::now();
         loop {
             let members = self.members();
             if fits(&members) {
-                return start.elapsed();
+                return;
             }
-            assert!(start.elapsed() < limit, "{} never sees {what}, but {members:#?}", self.ip);
+            assert!(start.elapsed() < PATIENCE, "{} never sees {what}, but {members:#?}", self.ip);
             std::thread::sleep(Duration::from_millis(10));
         }
     }

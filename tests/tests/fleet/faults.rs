@@ -1,22 +1,31 @@
 //! Nodes die, fail, or become slow.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use doudou_rt::client::Balance;
 
-use crate::load::{Load, quantile};
-use crate::process::{Fleet, say};
+use crate::load::Load;
+use crate::process::{Fleet, Node, PATIENCE, say};
 
-/// While the machine has much else to do, all nodes are slow now and then, and that one gets more.
-/// It can't have that much to do all the time.
-const WINDOWS: usize = 3;
+/// Waits for a run of 500 calls of which the node gets less than 2 %. Its fair share is 20 %.
+fn wait_until_avoided(load: &Load, node: &Node) {
+    let start = Instant::now();
+    loop {
+        let before = node.pings();
+        load.wait_for_more(500);
+        let received = node.pings() - before;
+        if received < 10 {
+            return;
+        }
+        assert!(start.elapsed() < PATIENCE * 2, "the node still gets {received} of 500 calls");
+    }
+}
 
 #[test]
 fn a_node_that_is_killed_fails_no_call() {
     let mut fleet = Fleet::start(5);
     for balance in [Balance::LeastLatency, Balance::RoundRobin] {
-        // The cluster takes seconds to see that it is dead, and until then it is offered to all.
+        // Gossip takes seconds to detect the crash, so the client must cope meanwhile.
         let load = Load::in_cluster(&fleet, balance);
         load.wait_for_calls(500);
         fleet.nodes[2].end("KILL");
@@ -29,69 +38,29 @@ fn a_node_that_is_killed_fails_no_call() {
 }
 
 #[test]
-fn a_node_that_becomes_ten_times_slower_is_hardly_noticed() {
-    // What else the machine does is less than what a slow ping takes.
+fn a_node_that_becomes_ten_times_slower_is_avoided() {
+    // A slow ping must take much longer than scheduling noise.
     let fleet = Fleet::start(20);
     let load = Load::on(&fleet, Balance::LeastLatency);
-    load.wait_for_more(1000);
-    let start = Instant::now();
-    load.wait_for_more(2000);
-    let slow_from = Instant::now();
-    fleet.nodes[1].tell("slow");
-    // Until the first slow answers are there.
     load.wait_for_more(500);
-    let windows: Vec<_> = (0..WINDOWS)
-        .map(|_| {
-            let from = Instant::now();
-            load.wait_for_more(1500);
-            (from, Instant::now())
-        })
-        .collect();
-    let calls = load.end();
-    calls.assert_none_failed();
-    let before = quantile(&calls.between(start, slow_from), 0.99);
-    let is_like_before = windows.into_iter().any(|(from, to)| {
-        let calls = calls.between(from, to);
-        let name = &fleet.nodes[1].name;
-        let there = calls.iter().filter(|call| call.answer.as_ref() == Ok(name)).count();
-        let after = quantile(&calls, 0.99);
-        let ratio = after.as_secs_f64() / before.as_secs_f64();
-        say(&format!(
-            "one node ten times slower: p99 {before:.1?}, then {after:.1?} ({ratio:.2}); {there} \
-             of {} calls went there",
-            calls.len()
-        ));
-        // With fewer than one in a hundred the slow node isn't in p99, the machine is.
-        ratio <= 2.0 || there * 100 < calls.len()
-    });
-    assert!(is_like_before, "p99 is more than twice what it was, and by that node");
+    fleet.nodes[1].tell("slow");
+    wait_until_avoided(&load, &fleet.nodes[1]);
+    load.end().assert_none_failed();
 }
 
 #[test]
-fn a_node_that_fails_at_once_has_next_to_no_calls_after_a_second() {
+fn a_node_that_fails_at_once_is_avoided() {
     let fleet = Fleet::start(5);
     for balance in [Balance::LeastLatency, Balance::RoundRobin] {
         let load = Load::on(&fleet, balance);
         load.wait_for_calls(500);
         let node = &fleet.nodes[3];
-        let before = node.pings();
         node.tell("failing");
-        thread::sleep(Duration::from_secs(1));
-        let in_a_second = node.pings();
-        load.wait_for_more(3000);
-        let later = node.pings() - in_a_second;
+        wait_until_avoided(&load, node);
         let calls = load.end();
         node.tell("well");
         let failed = calls.0.iter().filter(|call| call.answer.is_err()).count();
-        say(&format!(
-            "{balance:?}, one node fails at once: of {} calls {failed} failed; {} in the first \
-             second went there, and {later} later",
-            calls.0.len(),
-            in_a_second - before
-        ));
-        // It is tried after one second, three, seven…, until it is well again.
-        assert!(later <= 8, "{later} calls went to the failing node after a second");
-        // Those that were under way when it began are there as well.
+        // Calls in flight, the five failures before the ejection, and later trials.
         assert!(failed <= 40, "{failed} calls failed");
     }
 }

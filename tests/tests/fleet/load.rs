@@ -1,9 +1,9 @@
-//! Calls without a pause.
+//! A closed-loop load generator.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_rt::Config;
 use doudou_rt::client::{Balance, Client};
@@ -14,10 +14,10 @@ use tokio::task::JoinHandle;
 
 use crate::process::{Fleet, MEM_PORT, Node, PATIENCE, new_ip};
 
-/// How many calls are under way at once.
+/// Number of concurrent callers.
 const CALLERS: usize = 16;
 
-/// Callers of a fleet, each of which calls again as soon as it has its answer.
+/// Callers that each send the next request as soon as the last one completes.
 pub(crate) struct Load {
     runtime: Runtime,
     /// Kept until the end.
@@ -27,11 +27,9 @@ pub(crate) struct Load {
     calls: Arc<AtomicUsize>,
 }
 
-/// A call that is over.
+/// A completed call.
 pub(crate) struct Call {
-    pub(crate) since: Instant,
-    pub(crate) took: Duration,
-    /// The name of the node that answered, or why none did.
+    /// The name of the responding node, or the error.
     pub(crate) answer: Result<String, String>,
 }
 
@@ -39,13 +37,13 @@ pub(crate) struct Call {
 pub(crate) struct Calls(pub(crate) Vec<Call>);
 
 impl Load {
-    /// The callers have a list of the nodes.
+    /// Starts callers that use a static list.
     pub(crate) fn on(fleet: &Fleet, balance: Balance) -> Self {
         let nodes = StaticList::new(fleet.base_urls()).unwrap();
         Self::begin(runtime(), None, nodes, balance)
     }
 
-    /// The callers are in the cluster, and all five nodes are known there.
+    /// Starts callers that use gossip, once all nodes are discovered.
     pub(crate) fn in_cluster(fleet: &Fleet, balance: Balance) -> Self {
         let runtime = runtime();
         let seed = |node: &Node| format!("{}:{MEM_PORT}", node.ip);
@@ -83,9 +81,8 @@ impl Load {
                 runtime.spawn(async move {
                     let mut done = Vec::new();
                     while !over.load(Ordering::Relaxed) {
-                        let since = Instant::now();
                         let answer = client.get_ping().await.map_err(|error| format!("{error:?}"));
-                        done.push(Call { since, took: since.elapsed(), answer });
+                        done.push(Call { answer });
                         calls.fetch_add(1, Ordering::Relaxed);
                     }
                     done
@@ -95,14 +92,14 @@ impl Load {
         Self { runtime, membership, callers, over, calls }
     }
 
-    /// Waits until there were so many calls.
+    /// Waits until `calls` calls have completed in total.
     pub(crate) fn wait_for_calls(&self, calls: usize) {
         while self.calls.load(Ordering::Relaxed) < calls {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
-    /// Waits until there were so many calls more.
+    /// Waits for `calls` more calls.
     pub(crate) fn wait_for_more(&self, calls: usize) {
         self.wait_for_calls(self.calls.load(Ordering::Relaxed) + calls);
     }
@@ -121,7 +118,7 @@ impl Load {
 }
 
 impl Calls {
-    /// Asserts that all had an answer.
+    /// Asserts that all calls succeeded.
     #[track_caller]
     pub(crate) fn assert_none_failed(&self) {
         let failed: Vec<&String> =
@@ -130,12 +127,7 @@ impl Calls {
         assert!(count == 0, "{count} of {} calls failed: {:?}", self.0.len(), failed.first());
     }
 
-    /// Those that began between two moments.
-    pub(crate) fn between(&self, from: Instant, to: Instant) -> Vec<&Call> {
-        self.0.iter().filter(|call| call.since >= from && call.since < to).collect()
-    }
-
-    /// How many calls each node has answered.
+    /// Counts the responses per node.
     pub(crate) fn by_node(&self) -> HashMap<&str, usize> {
         let mut counts = HashMap::new();
         for name in self.0.iter().filter_map(|call| call.answer.as_deref().ok()) {
@@ -143,13 +135,6 @@ impl Calls {
         }
         counts
     }
-}
-
-/// The time that this part of the calls took at most.
-pub(crate) fn quantile(calls: &[&Call], part: f64) -> Duration {
-    let mut times: Vec<Duration> = calls.iter().map(|call| call.took).collect();
-    times.sort_unstable();
-    times[((times.len() - 1) as f64 * part) as usize]
 }
 
 fn runtime() -> Runtime {

@@ -1,7 +1,7 @@
-//! Five nodes in processes of their own, called without a pause by the generated client: what
-//! becomes of requests when nodes end, die, fail or become slow. Processes are told by signals.
+//! Five node processes under constant load from a generated client, while nodes stop, crash, fail
+//! or slow down.
 #![cfg(target_os = "linux")]
-// What a test needs and doesn't get is a failed test.
+// A failed setup step fails the test.
 #![allow(clippy::unwrap_used)]
 
 mod faults;

@@ -7,19 +7,18 @@ use std::time::{Duration, Instant};
 use doudou_tests::program::{self, Program};
 pub(crate) use doudou_tests::program::{PATIENCE, new_ip, say};
 
-/// The port of the services, each at an address of its own, and the one that nodes talk on.
+/// Service and gossip ports. Each node has its own address.
 const PORT: u16 = 6060;
 pub(crate) const MEM_PORT: u16 = 7946;
 
-/// Five nodes that know each other. One test at a time has a fleet: the load of another would be
-/// in its figures.
+/// Five nodes in one cluster. Only one fleet runs at a time, so tests do not disturb each other.
 pub(crate) struct Fleet {
     pub(crate) nodes: Vec<Node>,
     _turn: MutexGuard<'static, ()>,
 }
 
 impl Fleet {
-    /// Starts it, and waits until all serve. A ping takes so many milliseconds.
+    /// Starts the nodes and waits until they serve. Each ping takes `work` milliseconds.
     pub(crate) fn start(work: u32) -> Self {
         static TURN: Mutex<()> = Mutex::new(());
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -34,40 +33,40 @@ impl Fleet {
         Self { nodes: ips.iter().enumerate().map(start).collect(), _turn: turn }
     }
 
-    /// Where the nodes are.
+    /// Returns the base URLs of the nodes.
     pub(crate) fn base_urls(&self) -> Vec<String> {
         self.nodes.iter().map(|node| format!("http://{}:{PORT}", node.ip)).collect()
     }
 }
 
-/// A node, running.
+/// A running node.
 pub(crate) struct Node {
     pub(crate) name: String,
     pub(crate) ip: String,
-    /// The addresses of all.
+    /// Gossip addresses of all nodes.
     seeds: String,
     work: u32,
     program: Program,
 }
 
 impl Node {
-    /// Ends it with a signal, and waits until it has.
+    /// Sends a signal and waits for the process to exit.
     pub(crate) fn end(&mut self, signal: &str) {
         self.program.signal(signal);
         self.program.wait();
     }
 
-    /// Starts it anew, at the same address, after it has ended.
+    /// Restarts the node at the same address.
     pub(crate) fn start_again(&mut self) {
         self.program = spawn(&self.name, &self.ip, &self.seeds, self.work);
     }
 
-    /// Tells it how to do from now on.
+    /// Sends a command to the node's standard input.
     pub(crate) fn tell(&self, line: &str) {
         self.program.tell(line);
     }
 
-    /// How many pings it has had since its start.
+    /// Returns the number of pings since the node started.
     pub(crate) fn pings(&self) -> u64 {
         let said = |log: &str| log.matches("pings: ").count();
         let before = said(&self.program.log());

@@ -1,4 +1,4 @@
-//! Nodes end and come back.
+//! Rolling restarts.
 
 use std::time::Instant;
 
@@ -7,7 +7,7 @@ use doudou_rt::client::Balance;
 use crate::load::Load;
 use crate::process::{Fleet, say};
 
-/// How many calls there are at least, unless `DOUDOU_SOAK` is set.
+/// Minimum number of calls, unless `DOUDOU_SOAK` is set.
 const CALLS: usize = 10_000;
 const MANY_CALLS: usize = 100_000;
 

@@ -1,12 +1,11 @@
-//! How long to wait before trying again.
+//! Retry delays.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rand::rngs::{StdRng, SysRng};
 use rand::{RngExt, SeedableRng};
 
-/// Waits that double from attempt to attempt, each shorter by chance, so that those who failed
-/// together don't come back together.
+/// Exponential backoff with jitter, which keeps clients from retrying in step.
 #[derive(Debug)]
 pub(super) struct Backoff {
     first: Duration,
@@ -18,7 +17,7 @@ pub(super) struct Backoff {
 impl Backoff {
     pub(super) fn new(first: Duration, longest: Duration) -> Self {
         let rng = StdRng::try_from_rng(&mut SysRng).unwrap_or_else(|_| {
-            // Chance is a courtesy here, no secret.
+            // Jitter does not need a secure seed.
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             StdRng::seed_from_u64(u64::from(now.subsec_nanos()))
         });
@@ -30,20 +29,20 @@ impl Backoff {
         self.failures > 0
     }
 
-    /// An attempt failed; the wait before the next is half to all of what it has doubled to.
+    /// Records a failure and returns the delay: 50 to 100 % of the current limit.
     pub(super) fn failed(&mut self) -> Duration {
         let doubled = self.first.saturating_mul(1 << self.failures.min(20)).min(self.longest);
         self.failures = self.failures.saturating_add(1);
         doubled.mul_f64(self.rng.random_range(0.5..=1.0))
     }
 
-    /// An attempt succeeded. Says whether the one before had failed.
+    /// Resets the backoff. Returns whether the previous attempt had failed.
     pub(super) fn succeeded(&mut self) -> bool {
         std::mem::take(&mut self.failures) > 0
     }
 
-    /// A wait that is longer by a tenth at most.
-    pub(super) fn about(&mut self, wait: Duration) -> Duration {
+    /// Adds up to 10 % of jitter.
+    pub(super) fn jittered(&mut self, wait: Duration) -> Duration {
         wait.mul_f64(self.rng.random_range(1.0..=1.1))
     }
 }

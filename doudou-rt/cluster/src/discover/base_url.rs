@@ -1,4 +1,4 @@
-//! The form of a base URL.
+//! Parsing and validation of base URLs.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
@@ -7,7 +7,7 @@ use http::uri::Authority;
 
 use crate::syntax::is_host_name;
 
-/// The parts of a base URL, known to be good.
+/// A validated base URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct BaseUrl {
     pub(super) https: bool,
@@ -16,23 +16,23 @@ pub(super) struct BaseUrl {
     /// In lower case; an IPv6 address is in brackets.
     pub(super) host: String,
     pub(super) port: Option<u16>,
-    /// Without a slash at its end.
+    /// Has no trailing slash.
     pub(super) root_path: String,
 }
 
 impl BaseUrl {
-    /// The URL, without a slash at its end and without the port that is meant anyway.
+    /// Formats the URL without a trailing slash or default port.
     pub(super) fn text(&self) -> String {
         let Self { host, root_path, .. } = self;
         let scheme = self.scheme();
         let user = self.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
-        let port = self.port.filter(|port| *port != self.own_port());
+        let port = self.port.filter(|port| *port != self.default_port());
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
         format!("{scheme}://{user}{host}{port}{root_path}")
     }
 
-    /// The URL as it may be shown: without user and password.
-    pub(super) fn shown(&self) -> String {
+    /// Formats the URL without credentials.
+    pub(super) fn redacted(&self) -> String {
         Self { user: None, ..self.clone() }.text()
     }
 
@@ -40,17 +40,17 @@ impl BaseUrl {
         if self.https { "https" } else { "http" }
     }
 
-    /// The port that is meant if none is said.
-    pub(super) fn own_port(&self) -> u16 {
+    /// Returns the default port of the scheme.
+    pub(super) fn default_port(&self) -> u16 {
         if self.https { 443 } else { 80 }
     }
 }
 
-/// Reads a base URL: `http://host` or `https://host`, with a port and a path if need be.
+/// Parses `http://host` or `https://host`, with an optional port and path.
 ///
 /// # Errors
 ///
-/// What is wrong with it, without the text itself: it may hold a password.
+/// Returns the reason without quoting the input, which may contain a password.
 pub(super) fn parse(text: &str) -> Result<BaseUrl, String> {
     let begins_with = |scheme: &str| {
         text.get(..scheme.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(scheme))
@@ -70,17 +70,34 @@ pub(super) fn parse(text: &str) -> Result<BaseUrl, String> {
     };
     let (host, port) = split_port(address);
     if !is_host(host) {
-        return Err("it has no host, or the host isn't a name or an address".to_owned());
+        return Err("the host is missing or invalid".to_owned());
     }
     let port = match port {
         "" => None,
         port => match port.parse() {
-            Ok(0) | Err(_) => return Err("its port isn't one from 1 to 65535".to_owned()),
+            Ok(0) | Err(_) => return Err("the port must be between 1 and 65535".to_owned()),
             Ok(port) => Some(port),
         },
     };
     let root_path = uri.path().trim_end_matches('/').to_owned();
     Ok(BaseUrl { https, user, host: host.to_ascii_lowercase(), port, root_path })
+}
+
+/// Rejects a list that may have been split at a comma inside a password or a query. Errors about
+/// the single items would quote parts of that secret.
+pub(super) fn check_split(items: &[impl AsRef<str>]) -> Result<(), &'static str> {
+    // The attributes of a valid item, such as its zone, may contain any character.
+    let is_url = |item: &str| parse(item.split(';').next().unwrap_or_default().trim()).is_ok();
+    for pair in items.windows(2) {
+        let (before, item) = (pair[0].as_ref(), pair[1].as_ref());
+        if !is_url(item) && item.contains('@') {
+            return Err("an address with credentials is invalid; write `,` in a password as `%2C`");
+        }
+        if !is_url(before) && before.contains(['?', '#']) {
+            return Err("an address contains `?` or `#`; it should end with the path");
+        }
+    }
+    Ok(())
 }
 
 /// Splits `host:port`; the port may be missing. An IPv6 address keeps its brackets.
@@ -97,7 +114,7 @@ pub(super) fn is_host(text: &str) -> bool {
         return address.strip_suffix(']').is_some_and(|it| it.parse::<Ipv6Addr>().is_ok());
     }
     let name = text.strip_suffix('.').unwrap_or(text);
-    // A browser, and so a client, takes a name that ends with a number for an address.
+    // URL parsers treat a host with a numeric last label as an IPv4 address.
     let last = name.rsplit('.').next().unwrap_or_default();
     let is_number = last.bytes().all(|it| it.is_ascii_digit());
     is_host_name(name) && (!is_number || name.parse::<Ipv4Addr>().is_ok())
@@ -120,7 +137,7 @@ mod tests {
             ("http://10.0.0.1", "http://10.0.0.1"),
         ] {
             let url = parse(text).unwrap();
-            assert_eq!((url.text().as_str(), url.shown().as_str()), (kept, kept));
+            assert_eq!((url.text().as_str(), url.redacted().as_str()), (kept, kept));
         }
     }
 
@@ -138,15 +155,15 @@ mod tests {
             ("http://a b", "it isn't a URL"),
             ("http://ä", "it isn't a URL"),
             ("http://[::1", "it isn't a URL"),
-            ("http://a:x", "its port isn't one from 1 to 65535"),
-            ("http://a:0", "its port isn't one from 1 to 65535"),
-            ("http://a:65536", "its port isn't one from 1 to 65535"),
-            ("http://:80", "it has no host, or the host isn't a name or an address"),
-            ("http://a..b", "it has no host, or the host isn't a name or an address"),
-            ("http://a*b", "it has no host, or the host isn't a name or an address"),
-            ("http://1.2.3.4.5", "it has no host, or the host isn't a name or an address"),
-            ("http://1.2.3.999", "it has no host, or the host isn't a name or an address"),
-            ("http://[fe80::1::2]", "it has no host, or the host isn't a name or an address"),
+            ("http://a:x", "the port must be between 1 and 65535"),
+            ("http://a:0", "the port must be between 1 and 65535"),
+            ("http://a:65536", "the port must be between 1 and 65535"),
+            ("http://:80", "the host is missing or invalid"),
+            ("http://a..b", "the host is missing or invalid"),
+            ("http://a*b", "the host is missing or invalid"),
+            ("http://1.2.3.4.5", "the host is missing or invalid"),
+            ("http://1.2.3.999", "the host is missing or invalid"),
+            ("http://[fe80::1::2]", "the host is missing or invalid"),
         ] {
             assert_eq!(parse(text).unwrap_err(), reason, "{text}");
         }
@@ -156,7 +173,7 @@ mod tests {
     fn a_password_is_kept_but_not_shown() {
         let url = parse("http://user:hunter2@A:80/x").unwrap();
         assert_eq!(url.text(), "http://user:hunter2@a/x");
-        assert_eq!(url.shown(), "http://a/x");
+        assert_eq!(url.redacted(), "http://a/x");
         assert!(!parse("http://user:hunter2@a:0").unwrap_err().contains("hunter2"));
     }
 }

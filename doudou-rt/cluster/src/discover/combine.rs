@@ -1,4 +1,4 @@
-//! Two providers as one.
+//! Combines two providers.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::watched::{Publisher, Watched};
 use super::{Discover, Endpoint, Endpoints};
 
-/// What `first` finds; as long as it finds no endpoint, what `second` finds.
+/// Uses the endpoints of `first`, or those of `second` while `first` has none.
 ///
 /// ```
 /// # mod doudou_rt { pub use doudou_cluster as registry; }
@@ -23,17 +23,17 @@ pub fn first_of(first: impl Discover, second: impl Discover) -> Combined {
     Combined::new("first_of", take_first, Arc::new(first), Arc::new(second))
 }
 
-/// What either finds. Of two endpoints with the same base URL, that of `first` holds.
+/// Merges the endpoints of two providers. For equal base URLs, the endpoint of `first` wins.
 pub fn union(first: impl Discover, second: impl Discover) -> Combined {
     Combined::new("union", take_both, Arc::new(first), Arc::new(second))
 }
 
 type Rule = fn(&[Endpoint], &[Endpoint]) -> Vec<Endpoint>;
 
-/// Two providers as one: [`first_of`] or [`union`].
+/// The provider returned by [`first_of`] and [`union`].
 ///
-/// As long as one of them knows nothing and the other has no endpoint, nothing is known. Is to be
-/// called within a tokio runtime; outside no endpoint is found, and an error logged.
+/// Endpoints are unknown until both providers have reported or one has an endpoint. Watching needs
+/// a tokio runtime; without one, it logs an error and reports no endpoints.
 pub struct Combined {
     name: &'static str,
     rule: Rule,
@@ -74,7 +74,7 @@ async fn combine(
     mut second: watch::Receiver<Endpoints>,
     publisher: Publisher,
 ) {
-    let (mut first_speaks, mut second_speaks, mut is_known) = (true, true, false);
+    let (mut first_open, mut second_open, mut is_known) = (true, true, false);
     loop {
         let (one, other) = (first.borrow_and_update().clone(), second.borrow_and_update().clone());
         let found = rule(known(&one), known(&other));
@@ -84,9 +84,9 @@ async fn combine(
             publisher.publish(found);
         }
         tokio::select! {
-            changed = first.changed(), if first_speaks => first_speaks = changed.is_ok(),
-            changed = second.changed(), if second_speaks => second_speaks = changed.is_ok(),
-            // What they said last stays.
+            changed = first.changed(), if first_open => first_open = changed.is_ok(),
+            changed = second.changed(), if second_open => second_open = changed.is_ok(),
+            // Both providers are gone. Keep the last endpoints.
             else => return std::future::pending().await,
         }
     }
@@ -115,18 +115,18 @@ mod tests {
 
     use super::*;
 
-    /// Says what it is told to.
+    /// A provider controlled by the test.
     #[derive(Debug, Clone, Default)]
-    struct Told(watch::Sender<Endpoints>);
+    struct Manual(watch::Sender<Endpoints>);
 
-    impl Told {
-        fn say(&self, urls: &[&str]) {
+    impl Manual {
+        fn set(&self, urls: &[&str]) {
             let endpoints = urls.iter().map(|url| Endpoint::new(url));
             self.0.send_replace(Endpoints::Known(endpoints.collect()));
         }
     }
 
-    impl Discover for Told {
+    impl Discover for Manual {
         fn watch(&self, _: &str) -> watch::Receiver<Endpoints> {
             self.0.subscribe()
         }
@@ -146,44 +146,44 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_second_is_asked_as_long_as_the_first_finds_nothing() {
-        let (first, second) = (Told::default(), Told::default());
+        let (first, second) = (Manual::default(), Manual::default());
         let receiver = first_of(first.clone(), second.clone()).watch("users");
         assert_eq!(seen(&receiver).await, None);
-        first.say(&[]);
+        first.set(&[]);
         assert_eq!(seen(&receiver).await, None);
-        second.say(&["http://b"]);
+        second.set(&["http://b"]);
         assert_eq!(seen(&receiver).await, urls(&["http://b"]));
-        first.say(&["http://a"]);
+        first.set(&["http://a"]);
         assert_eq!(seen(&receiver).await, urls(&["http://a"]));
-        first.say(&[]);
+        first.set(&[]);
         assert_eq!(seen(&receiver).await, urls(&["http://b"]));
-        second.say(&[]);
+        second.set(&[]);
         assert_eq!(seen(&receiver).await, urls(&[]));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_union_has_what_either_finds_each_once() {
-        let (first, second) = (Told::default(), Told::default());
+        let (first, second) = (Manual::default(), Manual::default());
         let receiver = union(first.clone(), second.clone()).watch("users");
-        second.say(&["http://b", "http://a"]);
+        second.set(&["http://b", "http://a"]);
         assert_eq!(seen(&receiver).await, urls(&["http://a", "http://b"]));
         let named = Endpoint { id: "z".into(), ..Endpoint::new("http://a") };
         first.0.send_replace(Endpoints::Known([named].into()));
         assert_eq!(seen(&receiver).await, urls(&["http://b", "http://a"]));
-        second.say(&[]);
+        second.set(&[]);
         assert_eq!(seen(&receiver).await, urls(&["http://a"]));
     }
 
     #[tokio::test(start_paused = true)]
     async fn what_was_said_last_stays_and_nobody_is_asked_in_vain() {
-        let (first, second) = (Told::default(), Told::default());
+        let (first, second) = (Manual::default(), Manual::default());
         let combined = union(first.clone(), second.clone());
-        assert!(format!("{combined:?}").starts_with("union(Told"));
+        assert!(format!("{combined:?}").starts_with("union(Manual"));
         let receiver = combined.watch("users");
-        first.say(&["http://a"]);
+        first.set(&["http://a"]);
         drop((combined, first));
         assert_eq!(seen(&receiver).await, urls(&["http://a"]));
-        second.say(&["http://b"]);
+        second.set(&["http://b"]);
         assert_eq!(seen(&receiver).await, urls(&["http://a", "http://b"]));
         assert_eq!(second.0.receiver_count(), 1);
         drop(receiver);

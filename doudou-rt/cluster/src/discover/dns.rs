@@ -1,4 +1,4 @@
-//! Endpoints that have an address in DNS.
+//! Discovery through DNS address records.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -13,17 +13,16 @@ use super::poll::{Found, Polled, Source};
 use super::{Discover, Endpoint, Endpoints};
 use crate::syntax::redact_url;
 
-/// What stands for the name of the service, in lower case.
+/// Placeholder for the lower-case service name.
 const SERVICE: &str = "{service}";
 
-/// All addresses (A and AAAA) of a name, each an endpoint: a headless service of Kubernetes, for
-/// example.
+/// Makes an endpoint of each A and AAAA record of a name, such as a headless Kubernetes service.
 ///
-/// The system's resolver is asked when a client begins to watch, and then every 30 seconds; after
-/// a failure within a second, then less and less often. As long as it fails, what it said last
-/// stays. That it fails is logged once and counted in `gdd_discover_failures_total`.
+/// Queries the system resolver when a client starts watching, then every 30 seconds. Failures are
+/// retried with backoff, starting within a second, and the last endpoints are kept. An outage is
+/// logged once; `gdd_discover_failures_total` counts every failure.
 ///
-/// With https the nodes need certificates for their addresses.
+/// With HTTPS, the nodes need certificates for their IP addresses.
 ///
 /// ```no_run
 /// # mod doudou_rt { pub use doudou_cluster as registry; }
@@ -36,28 +35,27 @@ const SERVICE: &str = "{service}";
 pub struct Dns(Polled<Addresses>);
 
 impl Dns {
-    /// Endpoints at all addresses of the host of a base URL.
+    /// Creates a provider that resolves the host of `base_url`.
     ///
-    /// `{service}` in the host stands for the name of the service that a client asks for, in
-    /// lower case; without it, whichever service is asked for is there.
+    /// `{service}` in the host is replaced by the lower-case service name. Without it, all services
+    /// get the same endpoints.
     ///
     /// # Errors
     ///
-    /// What is wrong with the base URL.
+    /// Fails if the base URL is invalid or contains credentials.
     pub fn new(base_url: &str) -> Result<Self, NameError> {
         let base_url = Template::new(base_url)?;
         Ok(Self(Polled::new(Addresses { base_url })))
     }
 
-    /// How often the name is looked up, at least. Default: 30 s. Less than a second counts as one.
+    /// Sets the refresh interval. Default: 30 s. Minimum: 1 s.
     #[must_use]
     pub fn every(self, interval: Duration) -> Self {
         Self(self.0.every(interval))
     }
 }
 
-/// Is to be called within a tokio runtime: the name is looked up there. Outside no endpoint is
-/// found, and an error logged.
+/// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Dns {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         self.0.watch(service)
@@ -70,57 +68,57 @@ impl fmt::Debug for Dns {
     }
 }
 
-/// Why a name can't be looked up.
+/// An invalid base URL for DNS discovery.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct NameError(pub(super) String);
 
-/// A base URL whose host may have a place for the name of the service.
+/// A base URL whose host may contain `{service}`.
 #[derive(Debug)]
 pub(super) struct Template {
-    /// As it was written.
+    /// The original text.
     pub(super) text: String,
     pub(super) base_url: BaseUrl,
-    /// What is before and after the name of the service.
-    place: Option<(String, String)>,
+    /// The parts of the host before and after the placeholder.
+    affixes: Option<(String, String)>,
 }
 
 impl Template {
     pub(super) fn new(text: &str) -> Result<Self, NameError> {
         let refuse = |reason: &str| NameError(format!("base URL `{}`: {reason}", redact_url(text)));
-        // A name that isn't in it otherwise.
+        // Substitute a valid label that occurs nowhere else in the URL.
         let lower = text.to_ascii_lowercase();
         let stand_in = (0..).map(|n| format!("s{n}")).find(|it| !lower.contains(it));
         let stand_in = stand_in.unwrap_or_default();
         let filled = text.replacen(SERVICE, &stand_in, 1);
         if filled.contains(SERVICE) {
-            return Err(refuse("`{service}` is in it twice"));
+            return Err(refuse("`{service}` may appear only once"));
         }
         let base_url = base_url::parse(&filled).map_err(|reason| refuse(&reason))?;
         if base_url.user.is_some() {
-            return Err(refuse("it should be without user and password"));
+            return Err(refuse("it must not contain a user or password"));
         }
         if base_url.root_path.contains(&stand_in) {
             return Err(refuse("`{service}` should be in its host"));
         }
-        let place = base_url.host.split_once(&stand_in);
-        let place = place.map(|(before, after)| (before.to_owned(), after.to_owned()));
-        Ok(Self { text: text.to_owned(), base_url, place })
+        let affixes = base_url.host.split_once(&stand_in);
+        let affixes = affixes.map(|(before, after)| (before.to_owned(), after.to_owned()));
+        Ok(Self { text: text.to_owned(), base_url, affixes })
     }
 
     /// The host of a service.
     pub(super) fn host(&self, service: &str) -> Result<String, String> {
-        let Some((before, after)) = &self.place else { return Ok(self.base_url.host.clone()) };
+        let Some((before, after)) = &self.affixes else { return Ok(self.base_url.host.clone()) };
         let host = format!("{before}{service}{after}");
         if base_url::is_host(&host) {
             Ok(host)
         } else {
-            Err(format!("`{host}` is no name of a host"))
+            Err(format!("`{host}` is not a valid host name"))
         }
     }
 }
 
-/// Asks the system's resolver.
+/// Queries the system resolver.
 #[derive(Debug)]
 struct Addresses {
     base_url: Template,
@@ -133,10 +131,10 @@ impl Source for Addresses {
         let host = self.base_url.host(service)?;
         let name = host.trim_start_matches('[').trim_end_matches(']');
         let base_url = &self.base_url.base_url;
-        let port = base_url.port.unwrap_or_else(|| base_url.own_port());
+        let port = base_url.port.unwrap_or_else(|| base_url.default_port());
         let found = lookup_host((name, port)).await;
-        let found = found.map_err(|error| format!("`{name}` isn't resolved: {error}"))?;
-        // Each once, however many kinds of sockets the system lists it for.
+        let found = found.map_err(|error| format!("`{name}` does not resolve: {error}"))?;
+        // The resolver may repeat an address for each socket type.
         let addresses: BTreeSet<IpAddr> = found.map(|it| it.ip().to_canonical()).collect();
         let endpoint = |address| {
             let address = SocketAddr::new(address, port);
@@ -181,19 +179,19 @@ mod tests {
         assert!(template.host("a/b").is_err());
         assert!(Template::new("http://{service}.svc").unwrap().host("").is_err());
         assert!(template.host(&"a".repeat(64)).is_err());
-        for (wrong, told) in [
+        for (wrong, message) in [
             ("users:1", "base URL `users:1`: it should begin with http:// or https://"),
             (
                 "http://{service}.{service}",
-                "base URL `http://{service}.{service}`: `{service}` is in it twice",
+                "base URL `http://{service}.{service}`: `{service}` may appear only once",
             ),
             (
                 "http://a/{service}",
                 "base URL `http://a/{service}`: `{service}` should be in its host",
             ),
-            ("http://u:hunter2@a", "base URL `http://a`: it should be without user and password"),
+            ("http://u:hunter2@a", "base URL `http://a`: it must not contain a user or password"),
         ] {
-            assert_eq!(Dns::new(wrong).unwrap_err().to_string(), told);
+            assert_eq!(Dns::new(wrong).unwrap_err().to_string(), message);
         }
     }
 }

@@ -1,12 +1,11 @@
-//! Counts what goes wrong with providers.
+//! Counts discovery failures.
 
 use std::sync::LazyLock;
 
 use prometheus::{IntCounterVec, Opts};
 
-/// For the whole process; every server shows it.
 static FAILURES: LazyLock<prometheus::Result<IntCounterVec>> = LazyLock::new(|| {
-    let text = "What went wrong between the providers of endpoints and those they ask.";
+    let text = "Service discovery failures, by provider and operation.";
     let options = Opts::new("gdd_discover_failures_total", text);
     IntCounterVec::new(options, &["provider", "failure"])
 });
@@ -18,7 +17,7 @@ pub fn failure_counter() -> Option<IntCounterVec> {
 
 /// Counts a failure of a provider.
 pub(super) fn count(provider: &str, failure: &str) {
-    // Name and labels are constant: making the counter doesn't fail.
+    // Creating the counter cannot fail: its name and labels are constant.
     if let Ok(counter) = &*FAILURES {
         counter.with_label_values(&[provider, failure]).inc();
     }

@@ -1,4 +1,4 @@
-//! Endpoints that somebody wrote down.
+//! A fixed list of endpoints.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,15 +19,19 @@ impl StaticList {
     {
         let mut endpoints: Vec<Endpoint> = Vec::new();
         let mut wrong = Vec::new();
+        let items: Vec<_> = items.into_iter().collect();
+        base_url::check_split(&items).map_err(|reason| ListError(reason.to_owned()))?;
         for item in items {
             let item = item.as_ref().trim();
             match endpoint(item) {
                 Ok(found) if endpoints.iter().any(|known| known.id == found.id) => {
-                    wrong.push(format!("`{}` is there twice; leave one out", found.id));
+                    wrong.push(format!("`{}` is listed twice; remove one", found.id));
                 }
                 Ok(found) => endpoints.push(found),
                 Err(reason) => {
-                    wrong.push(format!("base URL `{}`: {reason}", redact_url(item)));
+                    let shown = redact_url(item);
+                    let url = shown.split(';').next().unwrap_or_default();
+                    wrong.push(format!("base URL `{url}`: {reason}"));
                 }
             }
         }
@@ -44,20 +48,20 @@ impl StaticList {
     pub fn from_variable(variable: &str, value: Option<String>) -> Result<Self, ListError> {
         let Some(value) = value.filter(|value| !value.trim().is_empty()) else {
             return Err(ListError(format!(
-                "variable `{variable}` isn't set, it should be the base URL of the service, or \
-                 those of its nodes with commas between them"
+                "variable `{variable}` isn't set, it should be the base URL of the service, or a \
+                 comma-separated list of node URLs"
             )));
         };
         value.parse().map_err(|ListError(text)| ListError(format!("variable `{variable}`: {text}")))
     }
 }
 
-/// Reads a list with commas between its items.
+/// Parses a comma-separated list.
 impl FromStr for StaticList {
     type Err = ListError;
 
     fn from_str(text: &str) -> Result<Self, ListError> {
-        // One comma too many at the end is no item.
+        // Allow a trailing comma.
         let items = text.trim().strip_suffix(',').unwrap_or(text);
         Self::new(items.split(','))
     }
@@ -69,7 +73,7 @@ impl Discover for StaticList {
     }
 }
 
-/// Why there is no list: an item or the variable is missing or wrong.
+/// An empty, invalid or missing endpoint list.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ListError(String);
@@ -78,22 +82,22 @@ fn endpoint(item: &str) -> Result<Endpoint, String> {
     let mut parts = item.split(';').map(str::trim);
     let url = base_url::parse(parts.next().unwrap_or_default())?;
     let mut endpoint = Endpoint::new(&url.text());
-    endpoint.id = url.shown().into();
+    endpoint.id = url.redacted().into();
     for option in parts {
         match option.split_once('=') {
             Some(("weight", weight)) => {
-                endpoint.weight = weight.parse().map_err(|_| {
-                    format!("its weight is `{weight}`, but must be a whole number from 0")
-                })?;
+                endpoint.weight = weight
+                    .parse()
+                    .map_err(|_| "the weight must be a whole number from 0".to_owned())?;
             }
             Some(("zone", zone)) => endpoint.zone = zone.into(),
-            _ => return Err(format!("`{option}` should be `weight=…` or `zone=…`")),
+            _ => return Err("only `;weight=…` and `;zone=…` may follow".to_owned()),
         }
     }
     Ok(endpoint)
 }
 
-/// The list, without users and passwords.
+/// Omits credentials.
 impl fmt::Debug for StaticList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("StaticList")?;
@@ -137,7 +141,7 @@ mod tests {
 
     #[test]
     fn everything_that_is_wrong_is_told_at_once() {
-        for (text, told) in [
+        for (text, message) in [
             ("", "base URL ``: it should begin with http:// or https://"),
             (
                 "a:1,,http://b,http://c?x",
@@ -145,17 +149,15 @@ mod tests {
                  base URL ``: it should begin with http:// or https://; \
                  base URL `http://c?…`: it should end with the path, without `?` and `#`",
             ),
-            ("http://a:80,HTTP://A/", "`http://a` is there twice; leave one out"),
+            ("http://a:80,HTTP://A/", "`http://a` is listed twice; remove one"),
             (
                 "http://a;weight=-1",
-                "base URL `http://a;weight=-1`: its weight is `-1`, but must be a whole number from 0",
+                "base URL `http://a`: the weight must be a whole number \
+                 from 0",
             ),
-            (
-                "http://a;wait=1",
-                "base URL `http://a;wait=1`: `wait=1` should be `weight=…` or `zone=…`",
-            ),
+            ("http://a;wait=1", "base URL `http://a`: only `;weight=…` and `;zone=…` may follow"),
         ] {
-            assert_eq!(refusal(text), told, "{text}");
+            assert_eq!(refusal(text), message, "{text}");
         }
         let none: [&str; 0] = [];
         let error = StaticList::new(none).unwrap_err();
@@ -168,7 +170,7 @@ mod tests {
         assert_eq!(
             error.to_string(),
             "variable `DOUDOU_TEST_NO_SUCH_SERVICE` isn't set, it should be the base URL of the \
-             service, or those of its nodes with commas between them"
+             service, or a comma-separated list of node URLs"
         );
         let read = |value: &str| StaticList::from_variable("USERSVC", Some(value.to_owned()));
         assert!(read(" ").unwrap_err().to_string().starts_with("variable `USERSVC` isn't set"));

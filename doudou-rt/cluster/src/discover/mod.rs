@@ -28,15 +28,14 @@ pub use list::{ListError, StaticList};
 #[cfg(feature = "srv")]
 pub use srv::Srv;
 
-/// Whoever knows where services are served: a cluster, a list, DNS, etcd.
+/// A source of service endpoints, such as a cluster, a list, DNS or etcd.
 ///
-/// A client takes any of them, and so it can be given one that isn't here.
+/// Implement it to connect clients to another discovery system.
 pub trait Discover: Send + Sync + fmt::Debug + 'static {
-    /// The endpoints of a service: those of now, and from then on all changes.
+    /// Returns a receiver for the current endpoints of a service and all later changes.
     ///
-    /// A client calls it once for each service and keeps the receiver as long as it lives. A
-    /// provider that works in the background for a service stops when nobody has a receiver of it
-    /// any more. When the provider is gone, what it said last stays.
+    /// A client calls this once and keeps the receiver. Background work for a service should stop
+    /// when its last receiver is dropped. If the sender is dropped, clients keep the last value.
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints>;
 }
 

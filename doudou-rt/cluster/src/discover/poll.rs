@@ -1,4 +1,4 @@
-//! Asks again and again those who don't tell by themselves.
+//! Polls sources that cannot push changes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,36 +12,36 @@ use super::{Endpoint, Endpoints, failures};
 
 const TARGET: &str = "doudou_rt::registry::discover::poll";
 
-/// How long an answer counts, unless it says so itself or the program does.
+/// Default polling interval.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// The shortest time between two questions, whatever an answer says.
+/// Lower limit for a TTL.
 const SHORTEST: Duration = Duration::from_secs(5);
 
-/// The wait after the first failure; the next are longer.
+/// Initial retry delay.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 
-/// How long an answer may take.
+/// Timeout of one query.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Whoever is asked where services are.
+/// A source of endpoints that must be polled.
 pub(super) trait Source: Send + Sync + 'static {
     /// The provider's name, for logs and metrics.
     const PROVIDER: &'static str;
 
-    /// Where a service is, or why that can't be said.
+    /// Queries the endpoints of a service.
     fn find(&self, service: &str) -> impl Future<Output = Result<Found, String>> + Send;
 }
 
-/// An answer.
+/// A query result.
 #[derive(Debug)]
 pub(super) struct Found {
     pub(super) endpoints: Vec<Endpoint>,
-    /// How long it counts, if it says so.
+    /// Time to live, if the source gives one.
     pub(super) valid: Option<Duration>,
 }
 
-/// Asks a source for every service that is watched.
+/// Polls a source for each watched service.
 pub(super) struct Polled<S> {
     source: Arc<S>,
     interval: Duration,
@@ -57,32 +57,40 @@ impl<S: Source> Polled<S> {
         &self.source
     }
 
-    /// The longest time between two questions, at least a second.
+    /// Sets the polling interval, to at least one second.
     pub(super) fn every(self, interval: Duration) -> Self {
         Self { interval: interval.max(Duration::from_secs(1)), ..self }
     }
 
-    /// What [`Discover::watch`](super::Discover::watch) returns.
+    /// Implements [`Discover::watch`](super::Discover::watch).
     pub(super) fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         let (source, interval) = (self.source.clone(), self.interval);
-        self.watched.watch(service, |service, publisher| ask(source, interval, service, publisher))
+        self.watched.watch(service, |service, publisher| poll(source, interval, service, publisher))
     }
 }
 
-async fn ask<S: Source>(source: Arc<S>, interval: Duration, service: String, publisher: Publisher) {
+async fn poll<S: Source>(
+    source: Arc<S>,
+    interval: Duration,
+    service: String,
+    publisher: Publisher,
+) {
     let provider = S::PROVIDER;
     let mut backoff = Backoff::new(FIRST_RETRY, interval);
     loop {
         let answer = timeout(TIMEOUT, source.find(&service)).await;
-        let wait = match answer.unwrap_or_else(|_| Err("no answer came in time".to_owned())) {
+        let wait = match answer.unwrap_or_else(|_| Err("the query timed out".to_owned())) {
             Ok(found) => {
                 if backoff.succeeded() {
-                    tracing::info!(target: TARGET, provider, service, "the service is found again");
+                    tracing::info!(
+                        target: TARGET, provider, service,
+                        "service discovery recovered"
+                    );
                 }
                 publisher.publish(found.endpoints);
                 let shortest = SHORTEST.min(interval);
                 let wait = found.valid.map_or(interval, |valid| valid.clamp(shortest, interval));
-                backoff.about(wait)
+                backoff.jittered(wait)
             }
             Err(error) => {
                 failures::count(provider, "look_up");
@@ -92,8 +100,7 @@ async fn ask<S: Source>(source: Arc<S>, interval: Duration, service: String, pub
                         provider,
                         service,
                         error,
-                        "looking for the service failed; what was known is kept, and it is tried \
-                         again and again"
+                        "service discovery failed; keeping the last endpoints and retrying"
                     );
                 }
                 backoff.failed()
@@ -112,7 +119,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers as it is told, and notes when it was asked.
+    /// A scripted source that records the time of each query.
     #[derive(Clone)]
     struct Scripted(Arc<Mutex<Script>>);
 
@@ -135,7 +142,7 @@ mod tests {
             self.change(|script| script.answer = Ok((urls.to_vec(), None)));
         }
 
-        /// The times between the questions since the last time that this was asked.
+        /// Returns the intervals between queries since the previous call.
         fn waits(&self) -> Vec<Duration> {
             let mut waits = Vec::new();
             self.change(|script| {
@@ -184,7 +191,7 @@ mod tests {
         timeout(seconds(31), receiver.changed()).await.unwrap().unwrap();
         assert_eq!(*receiver.borrow_and_update(), known(&["http://a", "http://b"]));
 
-        // The same in another order is no news.
+        // A different order is not a change.
         source.answer(&["http://b", "http://a"]);
         sleep(seconds(120)).await;
         assert!(!receiver.has_changed().unwrap());
@@ -257,7 +264,7 @@ mod tests {
         let receiver = polled.watch("users");
         sleep(seconds(10)).await;
         assert!(source.waits().iter().all(|it| *it >= seconds(1)));
-        // The provider may go; who watches is told on.
+        // Watchers keep receiving updates after the provider is dropped.
         drop(polled);
         sleep(seconds(10)).await;
         assert!(source.waits().len() >= 8);

@@ -1,4 +1,4 @@
-//! Endpoints that have SRV records in DNS.
+//! Discovery through DNS SRV records.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,14 +19,12 @@ use super::dns::{NameError, Template};
 use super::poll::{Found, Polled, Source};
 use super::{Discover, Endpoint, Endpoints};
 
-/// The targets of the SRV records of a name, with the ports and weights that the records say: a
-/// headless service of Kubernetes, or Consul.
+/// Finds endpoints, ports and weights in SRV records, as served by Kubernetes or Consul.
 ///
-/// Targets of the lowest priority are the endpoints; those of a higher one only when no record of
-/// the lower has a target that can be called. The name is looked up when a client begins to
-/// watch, and then when the answer isn't valid any more, every 5 to 30 seconds. An answer without
-/// records means that there is no endpoint. As long as there is no answer, what was said last
-/// stays; that it fails is logged once and counted in `gdd_discover_failures_total`.
+/// Uses the lowest priority that has a usable target. Queries when a client starts watching, then
+/// when the TTL expires, every 5 to 30 seconds. An empty response means no endpoints. During an
+/// outage the last endpoints are kept. The outage is logged once; `gdd_discover_failures_total`
+/// counts every failure.
 ///
 /// ```no_run
 /// # mod doudou_rt { pub use doudou_cluster as registry; }
@@ -40,25 +38,23 @@ use super::{Discover, Endpoint, Endpoints};
 pub struct Srv(Polled<Records>);
 
 impl Srv {
-    /// Endpoints at all targets of the host of a base URL, with the scheme and the path of the
-    /// URL.
+    /// Creates a provider that queries the host of `base_url`. Endpoints use its scheme and path.
     ///
-    /// `{service}` in the host stands for the name of the service that a client asks for, in
-    /// lower case; without it, whichever service is asked for is there.
+    /// `{service}` in the host is replaced by the lower-case service name. Without it, all services
+    /// get the same endpoints.
     ///
     /// # Errors
     ///
-    /// What is wrong with the base URL; it must not have a port.
+    /// Fails if the base URL is invalid or contains a port or credentials.
     pub fn new(base_url: &str) -> Result<Self, NameError> {
         Self::with_name_servers(base_url, [])
     }
 
-    /// Asks these name servers in place of those that the system is configured for; an empty list
-    /// means the system's.
+    /// Like [`new`](Self::new), with explicit name servers. An empty list selects the system's.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new).
+    /// See [`new`](Self::new).
     pub fn with_name_servers(
         base_url: &str,
         servers: impl IntoIterator<Item = SocketAddr>,
@@ -66,15 +62,14 @@ impl Srv {
         Ok(Self(Polled::new(Records::new(base_url, servers.into_iter().collect())?)))
     }
 
-    /// How often the name is looked up, at least. Default: 30 s. Less than a second counts as one.
+    /// Sets the refresh interval. Default: 30 s. Minimum: 1 s.
     #[must_use]
     pub fn every(self, interval: Duration) -> Self {
         Self(self.0.every(interval))
     }
 }
 
-/// Is to be called within a tokio runtime: the name is looked up there. Outside no endpoint is
-/// found, and an error logged.
+/// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Srv {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         self.0.watch(service)
@@ -87,12 +82,12 @@ impl fmt::Debug for Srv {
     }
 }
 
-/// Asks name servers.
+/// Queries name servers for SRV records.
 struct Records {
     template: Template,
-    /// Empty for those of the system.
+    /// Empty selects the system's name servers.
     servers: Vec<SocketAddr>,
-    /// Made when it is needed, and anew after a failure: the configuration may have changed.
+    /// Created lazily, and again after a failure in case the system configuration changed.
     resolver: Mutex<Option<TokioResolver>>,
 }
 
@@ -101,7 +96,7 @@ impl Records {
         let template = Template::new(base_url)?;
         if template.base_url.port.is_some() {
             return Err(NameError(format!(
-                "base URL `{base_url}`: it should be without a port, which the records say"
+                "base URL `{base_url}`: remove the port; the SRV records provide it"
             )));
         }
         Ok(Self { template, servers, resolver: Mutex::default() })
@@ -123,7 +118,7 @@ impl Records {
             let config = ResolverConfig::from_name_servers(servers.collect());
             TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
         };
-        // Answers are asked for when they are due, and not before.
+        // The poller already follows the TTL.
         builder.options_mut().cache_size = 0;
         builder.options_mut().timeout = Duration::from_secs(3);
         let resolver = builder.build()?;
@@ -135,7 +130,7 @@ impl Records {
         self.resolver.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The endpoint of a record; `None` if nothing can be called there.
+    /// Converts a record to an endpoint. Returns `None` for an unusable target or port.
     fn endpoint(&self, record: &SRV) -> Option<Endpoint> {
         let target = record.target.to_ascii();
         let host = target.trim_end_matches('.');
@@ -170,7 +165,7 @@ impl Source for Records {
             }
             Err(error) => {
                 *self.lock() = None;
-                return Err(format!("the records of `{host}` aren't found: {error}"));
+                return Err(format!("the SRV query for `{host}` failed: {error}"));
             }
         };
         let mut by_priority: BTreeMap<u16, Vec<Endpoint>> = BTreeMap::new();
@@ -201,10 +196,10 @@ mod tests {
 
     use super::*;
 
-    /// What the server answers: a code, a time to live, and priority, weight, port and target.
+    /// Response code, TTL and records as (priority, weight, port, target).
     type Answer = (ResponseCode, u32, Vec<(u16, u16, u16, &'static str)>);
 
-    /// A name server that knows one name. What is long it says over TCP alone.
+    /// A name server for one name. Large responses are only sent over TCP.
     struct NameServer {
         address: SocketAddr,
         answer: Arc<Mutex<Option<Answer>>>,
@@ -262,7 +257,7 @@ mod tests {
         }
     }
 
-    /// Both on the same port.
+    /// Binds UDP and TCP to the same port.
     async fn sockets() -> (UdpSocket, TcpListener) {
         loop {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -315,7 +310,7 @@ mod tests {
         let expected = [("http://a.users/api", 0), ("http://b.users:6060/api", 3)];
         assert_eq!(urls(&found.endpoints), expected);
         assert_eq!(found.valid, Some(Duration::from_secs(17)));
-        // `.` says that there is none, and nothing listens on port 0.
+        // The target `.` means no service, and port 0 is unusable.
         server.answers(17, &[(10, 1, 6060, "."), (10, 1, 0, "a."), (20, 1, 6060, "c.")]);
         let found = source.find("users").await.unwrap();
         assert_eq!(urls(&found.endpoints), [("http://c:6060/api", 1)]);
@@ -343,7 +338,7 @@ mod tests {
         for code in [ResponseCode::ServFail, ResponseCode::Refused] {
             server.fails(code);
             let error = source.find("users").await.unwrap_err();
-            assert!(error.starts_with(&format!("the records of `{NAME}` aren't found")), "{error}");
+            assert!(error.starts_with(&format!("the SRV query for `{NAME}` failed")), "{error}");
         }
         server.fails(ResponseCode::NXDomain);
         assert_eq!(source.find("users").await.unwrap().endpoints, []);
@@ -378,7 +373,7 @@ mod tests {
     fn a_base_url_with_a_port_is_refused() {
         assert_eq!(
             Srv::new("http://users:6060").unwrap_err().to_string(),
-            "base URL `http://users:6060`: it should be without a port, which the records say"
+            "base URL `http://users:6060`: remove the port; the SRV records provide it"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The services that somebody watches, each with a task that ends when nobody does any more.
+//! Runs one background task per watched service.
 
 use std::collections::HashMap;
 use std::pin::pin;
@@ -11,13 +11,13 @@ use super::{Endpoint, Endpoints};
 
 const TARGET: &str = "doudou_rt::registry::discover::watched";
 
-/// What is published of a service, by its name in lower case. Clones are the same.
+/// Publishers by lower-case service name. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Watched(Arc<Mutex<HashMap<String, Publisher>>>);
 
 impl Watched {
-    /// What is published of a service. If nobody watches it yet, `work` begins: a future that
-    /// doesn't end by itself and is dropped when nobody watches any more.
+    /// Subscribes to a service. The first subscriber spawns `work`, which is cancelled when the
+    /// last one is dropped.
     pub(super) fn watch<F>(
         &self,
         service: &str,
@@ -37,7 +37,7 @@ impl Watched {
             tracing::error!(
                 target: TARGET,
                 service,
-                "services can be looked for within a tokio runtime only; none is found here"
+                "service discovery needs a tokio runtime; create the client inside one"
             );
             publisher.publish(Vec::new());
             return receiver;
@@ -58,7 +58,7 @@ impl Watched {
                 }
                 () = publisher.0.closed() => {
                     let mut watched = self.lock();
-                    // Somebody may have come back in the meantime.
+                    // A new watcher may have subscribed before the lock was taken.
                     if publisher.0.is_closed() {
                         watched.remove(&service);
                         return;
@@ -73,13 +73,12 @@ impl Watched {
     }
 }
 
-/// Tells those who watch a service.
+/// Sends endpoint lists to the watchers of a service.
 #[derive(Debug, Clone)]
 pub(super) struct Publisher(watch::Sender<Endpoints>);
 
 impl Publisher {
-    /// Publishes what is known of a service now, if that is news. The order doesn't matter, and
-    /// of two endpoints with one id the first holds.
+    /// Publishes the endpoints if they changed, ignoring order. Keeps the first of duplicate ids.
     pub(super) fn publish(&self, mut endpoints: Vec<Endpoint>) {
         endpoints.sort_by(|a, b| a.id.cmp(&b.id));
         endpoints.dedup_by(|a, b| a.id == b.id);
@@ -100,7 +99,7 @@ mod tests {
 
     use super::*;
 
-    /// Counts those that are there.
+    /// Counts running tasks.
     struct Working(Arc<AtomicUsize>);
 
     impl Working {

@@ -1,4 +1,4 @@
-//! The task that feeds the core of a node, and carries out what it wants.
+//! The task that feeds events to the protocol and performs its I/O.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -12,51 +12,50 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::{Instant, sleep};
 
 use super::Advertised;
-use super::door::Request;
+use super::acceptor::Request;
 use super::load::{self, Load};
-use super::outbox::{Errands, Outbox, Outcome};
-use super::sockets::{Sockets, narrowed};
+use super::outbox::{Outbox, Outcome, Spawner};
+use super::sockets::{Sockets, to_canonical};
 use super::{Node, StartError, TARGET, address, log, snapshot};
 use crate::protocol::{Clock, Core};
 use crate::{Event, Members, Record, Registry};
 
-/// How many of what has come are taken before it is looked for what is due.
+/// Maximum inputs of each kind handled between timer checks.
 const BATCH: usize = 64;
 
-/// How long what is due may wait while more datagrams come than are taken.
-const PATIENCE: Duration = Duration::from_millis(100);
+/// Maximum delay of timers while datagrams are backlogged.
+const MAX_TIMER_DELAY: Duration = Duration::from_millis(100);
 
-/// What is later than this is so because the process, or the machine, stood still.
+/// A timer that is later than this indicates that the process was paused.
 const STALL: Duration = Duration::from_millis(250);
 
-/// How often the members are told at most.
-const LOOK: Duration = Duration::from_millis(20);
+/// Minimum interval between publications of the member list.
+const PUBLISH_INTERVAL: Duration = Duration::from_millis(20);
 
-/// How long a node that has seeds keeps to itself that it is alone: whoever asks for a service
-/// meanwhile waits.
+/// Time for which a node with seeds delays publishing that it is alone. Calls wait meanwhile.
 const ALONE: Duration = Duration::from_secs(2);
 
-/// How often the members are written down at most.
+/// Minimum interval between writes of the snapshot file.
 const SAVE: Duration = Duration::from_secs(2);
 
-/// How long the leave may take.
+/// Maximum duration of a graceful leave.
 pub(super) const LEAVE: Duration = Duration::from_secs(1);
 
-/// The longest datagram there is.
+/// Maximum size of a UDP datagram, in bytes.
 const DATAGRAM: usize = 65_535;
 
-/// What a node is told to do.
+/// A command to a running node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Command {
-    /// Tell everybody that it is about to end.
+    /// Announce that the node is draining.
     Drain,
-    /// Tell everybody that it ends.
+    /// Announce the departure and stop.
     Leave,
     #[cfg(all(test, feature = "test-util"))]
     Panic,
 }
 
-/// The time of the runtime, which a test may own.
+/// The tokio clock, which tests can control.
 pub(super) struct Time<S> {
     start: Instant,
     sockets: S,
@@ -72,14 +71,14 @@ impl<S: Sockets> Clock for Time<S> {
     }
 }
 
-/// A core, which hasn't started.
+/// Creates the protocol state machine without starting it.
 pub(super) fn core<S: Sockets>(
     node: &Node<S>,
     record: Record,
     address: SocketAddr,
 ) -> Result<Core<Outbox<S>, Time<S>, StdRng>, StartError> {
-    let outbox = Outbox::new(node.udp.clone(), node.is_wide);
-    let time = Time { start: node.born, sockets: node.sockets.clone() };
+    let outbox = Outbox::new(node.udp.clone(), node.is_ipv6);
+    let time = Time { start: node.started, sockets: node.sockets.clone() };
     let random = node.sockets.random().map_err(|_| StartError::Random)?;
     let settings = node.config.settings.clone();
     Core::new(settings, record, address, outbox, time, random)
@@ -90,28 +89,28 @@ pub(super) fn core<S: Sockets>(
 ///
 /// # Cancel safety
 ///
-/// Dropping the future ends the node without a word to the others.
+/// Dropping the future stops the node without notifying peers.
 pub(super) async fn run<S: Sockets>(
     node: &Node<S>,
     registry: &Registry,
     commands: &mut mpsc::Receiver<Command>,
 ) -> Result<(), StartError> {
     let (address, is_found) =
-        address::first(&node.sockets, &node.config, node.local.port(), node.is_wide).await;
+        address::first(&node.sockets, &node.config, node.local.port(), node.is_ipv6).await;
     let mut actor = Actor::new(node, registry, core(node, node.record.clone(), address)?, address);
     if let Advertised::Name(_) = node.config.advertised {
-        actor.look_up_name(if is_found { address::AGAIN } else { address::SOON });
+        actor.look_up_name(if is_found { address::REFRESH } else { address::FIRST_RETRY });
     }
     if let Some(file) = node.config.snapshot.clone() {
         actor.remember(file).await;
     }
     actor.core.start();
     let (requests, incoming) = mpsc::channel(BATCH);
-    let door = node.door.clone();
+    let acceptor = node.acceptor.clone();
     tokio::select! {
         biased;
         () = actor.work(incoming, commands) => {}
-        () = door.keep::<S>(&node.listener, requests) => {}
+        () = acceptor.run::<S>(&node.listener, requests) => {}
     }
     Ok(())
 }
@@ -121,24 +120,24 @@ struct Actor<'a, S: Sockets> {
     registry: &'a Registry,
     core: Core<Outbox<S>, Time<S>, StdRng>,
     record: Record,
-    errands: Errands<S>,
+    spawner: Spawner<S>,
     buffer: Vec<u8>,
-    /// What is due has been waiting for datagrams since.
+    /// Time since which due timers have waited behind datagrams.
     late_since: Option<Instant>,
-    told: Option<Arc<Members>>,
+    published: Option<Arc<Members>>,
     events: Vec<Event>,
-    /// Something has happened since the members were told.
+    /// Whether any input was handled since the last publication.
     has_worked: bool,
-    look_at: Instant,
-    /// The end of the time in which nobody is told that the node is alone.
+    publish_at: Instant,
+    /// A member list without peers is not published before this time.
     alone_until: Option<Instant>,
     address: SocketAddr,
-    /// When the name is looked up again after it couldn't be.
-    again: Duration,
+    /// Delay before retrying a failed lookup of the advertised name.
+    retry_delay: Duration,
     load: Load,
     weigh_at: Option<Instant>,
     leave_until: Option<Instant>,
-    /// What was written down last, and when it is written down again if it has changed.
+    /// Members last written to the snapshot file.
     saved: Vec<(SocketAddr, String)>,
     save_at: Instant,
     has_failed_to_save: bool,
@@ -158,16 +157,16 @@ impl<'a, S: Sockets> Actor<'a, S> {
             registry,
             core,
             record: node.record.clone(),
-            errands: Errands::new(node, settings.timing.tcp_timeout),
+            spawner: Spawner::new(node, settings.timing.tcp_timeout),
             buffer: vec![0; DATAGRAM],
             late_since: None,
-            told: None,
+            published: None,
             events: Vec::new(),
             has_worked: true,
-            look_at: now,
+            publish_at: now,
             alone_until: (!settings.seeds.is_empty()).then(|| now + ALONE),
             address,
-            again: address::SOON,
+            retry_delay: address::FIRST_RETRY,
             load: Load::default(),
             weigh_at: node.config.weight_interval.map(|_| now),
             leave_until: None,
@@ -186,8 +185,8 @@ impl<'a, S: Sockets> Actor<'a, S> {
         let mut alarm = pin!(sleep(Duration::ZERO));
         let mut is_commanded = true;
         loop {
-            self.errands.begin(self.core.transport());
-            self.look();
+            self.spawner.begin(self.core.transport());
+            self.publish();
             let is_over = self.leave_until.is_some_and(|end| Instant::now() >= end);
             if is_over || self.core.has_left() {
                 return;
@@ -196,22 +195,22 @@ impl<'a, S: Sockets> Actor<'a, S> {
             tokio::select! {
                 biased;
                 ready = S::readable(&udp) => if let Err(error) = ready {
-                    tracing::warn!(target: TARGET, %error, "couldn't wait for datagrams");
+                    tracing::warn!(target: TARGET, %error, "couldn't poll the gossip socket");
                     sleep(STALL).await;
                 },
                 Some(request) = incoming.recv() => self.serve(request),
-                Some(end) = self.errands.tasks.join_next() => self.take(end),
+                Some(end) = self.spawner.tasks.join_next() => self.take(end),
                 command = commands.recv(), if is_commanded => match command {
-                    Some(command) => self.obey(command),
+                    Some(command) => self.handle_command(command),
                     None => is_commanded = false,
                 },
                 () = alarm.as_mut() => {}
             }
-            // What has come is looked at before what is due: an answer may have come in time that
-            // the process only now gets to see.
+            // Handle input before timers: an ack may have arrived in time while the process was
+            // paused.
             let is_stalled = self.is_late_by(STALL);
             if is_stalled {
-                // The runtime asks the system what has come.
+                // Let the runtime poll the sockets.
                 yield_now().await;
             }
             let mut all_taken = self.receive();
@@ -220,11 +219,11 @@ impl<'a, S: Sockets> Actor<'a, S> {
                 self.serve(request);
             }
             for _ in 0..BATCH {
-                let Some(end) = self.errands.tasks.try_join_next() else { break };
+                let Some(end) = self.spawner.tasks.try_join_next() else { break };
                 self.take(end);
             }
             while let Ok(command) = commands.try_recv() {
-                self.obey(command);
+                self.handle_command(command);
             }
             for _ in 0..if is_stalled { BATCH } else { 0 } {
                 all_taken = all_taken || self.receive();
@@ -239,16 +238,16 @@ impl<'a, S: Sockets> Actor<'a, S> {
         }
     }
 
-    /// Takes datagrams; `false` when there may be more.
+    /// Handles a batch of datagrams. Returns `false` if more may be waiting.
     fn receive(&mut self) -> bool {
         for _ in 0..BATCH {
             match S::try_receive(&self.node.udp, &mut self.buffer) {
                 Ok((length, from)) => {
                     let datagram = self.buffer.get(..length).unwrap_or_default();
-                    self.core.received(narrowed(from), datagram);
+                    self.core.received(to_canonical(from), datagram);
                 }
                 Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return true,
-                // What came of an earlier datagram, on some systems.
+                // Some systems report errors of earlier sends here.
                 Err(_) => {}
             }
         }
@@ -256,7 +255,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     fn serve(&mut self, Request { from, frame, answer }: Request) {
-        // Whoever asked may be gone.
+        // The peer may have disconnected.
         let _ = answer.send(self.core.requested(from, &frame));
     }
 
@@ -268,22 +267,22 @@ impl<'a, S: Sockets> Actor<'a, S> {
             Ok(Outcome::LookedUp(id, found)) => self.core.looked_up(id, found),
             Ok(Outcome::Address(found)) => self.follow_name(found),
             Ok(Outcome::Saved(end)) => self.note_saved(end.as_ref().err()),
-            Err(error) => tracing::error!(target: TARGET, %error, "a task of the cluster failed"),
+            Err(error) => tracing::error!(target: TARGET, %error, "a cluster task failed"),
         }
     }
 
-    fn obey(&mut self, command: Command) {
+    fn handle_command(&mut self, command: Command) {
         match command {
             Command::Drain => {
                 self.record.draining = true;
-                self.tell_record();
+                self.announce_record();
             }
             Command::Leave => {
                 self.core.leave();
                 self.leave_until.get_or_insert_with(|| Instant::now() + LEAVE);
             }
             #[cfg(all(test, feature = "test-util"))]
-            Command::Panic => panic!("a test wants it"),
+            Command::Panic => panic!("injected by a test"),
         }
     }
 
@@ -298,7 +297,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     fn core_now(&self) -> Duration {
-        self.node.born.elapsed()
+        self.node.started.elapsed()
     }
 
     fn is_late_by(&self, time: Duration) -> bool {
@@ -306,40 +305,43 @@ impl<'a, S: Sockets> Actor<'a, S> {
         self.core.next_wake().is_some_and(|due| due + time < now)
     }
 
-    /// Whether what is due has waited long enough for datagrams.
+    /// Returns whether timers should run despite a datagram backlog.
     fn has_waited(&mut self) -> bool {
         if !self.is_late_by(Duration::ZERO) {
             return true;
         }
-        self.late_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE
+        self.late_since.get_or_insert_with(Instant::now).elapsed() > MAX_TIMER_DELAY
     }
 
-    /// When something is to be done again.
+    /// Returns the next wake-up time.
     fn next(&self) -> Instant {
-        let core = self.core.next_wake().map(|due| self.node.born + due);
-        let look = self.has_worked.then_some(self.look_at);
-        let alone = self.alone_until.filter(|_| self.told.is_none());
-        let times = [core, look, alone, self.weigh_at, self.leave_until];
+        let core = self.core.next_wake().map(|due| self.node.started + due);
+        let publish = self.has_worked.then_some(self.publish_at);
+        let alone = self.alone_until.filter(|_| self.published.is_none());
+        let times = [core, publish, alone, self.weigh_at, self.leave_until];
         let first = times.into_iter().flatten().min();
-        first.unwrap_or_else(|| Instant::now() + address::AGAIN)
+        first.unwrap_or_else(|| Instant::now() + address::REFRESH)
     }
 
-    /// Tells the registry what has changed, unless it was told only just now.
-    fn look(&mut self) {
+    /// Publishes changes to the registry, at a limited rate.
+    fn publish(&mut self) {
         let events = self.core.take_events();
-        let own = self.told.as_ref().map_or(&self.node.config.settings.name, |told| &told.this);
+        let own = self
+            .published
+            .as_ref()
+            .map_or(&self.node.config.settings.name, |published| &published.this);
         for event in &events {
             log::event(event, own, self.node);
         }
         self.events.extend(events);
         let now = Instant::now();
-        if !self.has_worked && self.alone_until.is_none() || now < self.look_at {
+        if !self.has_worked && self.alone_until.is_none() || now < self.publish_at {
             return;
         }
         self.has_worked = false;
-        self.look_at = now + LOOK;
+        self.publish_at = now + PUBLISH_INTERVAL;
         let unsent = self.core.transport().unsent;
-        self.node.seen.set(self.core.counters(), unsent);
+        self.node.stats.set(self.core.counters(), unsent);
         let members = self.core.members();
         if let Some(end) = self.alone_until {
             if members.active().count() < 2 && now < end {
@@ -348,14 +350,15 @@ impl<'a, S: Sockets> Actor<'a, S> {
             self.alone_until = None;
         }
         self.save(&members);
-        let is_same = self.told.as_ref().is_some_and(|told| Arc::ptr_eq(told, &members));
+        let is_same =
+            self.published.as_ref().is_some_and(|published| Arc::ptr_eq(published, &members));
         if !is_same || !self.events.is_empty() {
-            self.told = Some(members.clone());
+            self.published = Some(members.clone());
             self.registry.publish(members, self.events.drain(..));
         }
     }
 
-    /// Looks for the members that were there before the node started.
+    /// Loads join candidates from the snapshot file.
     async fn remember(&mut self, file: PathBuf) {
         let shown = file.display().to_string();
         let read = spawn_blocking(move || snapshot::read(&file)).await;
@@ -367,13 +370,12 @@ impl<'a, S: Sockets> Actor<'a, S> {
                 self.core.remember(addresses);
             }
             Err(error) => tracing::warn!(
-                target: TARGET, file = shown, %error, "couldn't read the file of GDD_MEM_SNAPSHOT"
+                target: TARGET, file = shown, %error, "couldn't read the GDD_MEM_SNAPSHOT file"
             ),
         }
     }
 
-    /// Writes down the others that are there, if they have changed. When nobody is there, those who
-    /// were last stay written down.
+    /// Saves the active peers if they changed. An empty list never overwrites the file.
     fn save(&mut self, members: &Members) {
         let Some(file) = self.node.config.snapshot.clone() else { return };
         if Instant::now() < self.save_at {
@@ -385,7 +387,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         }
         self.saved.clone_from(&others);
         self.save_at = Instant::now() + SAVE;
-        self.errands.tasks.spawn(async move {
+        self.spawner.tasks.spawn(async move {
             let written = spawn_blocking(move || snapshot::write(&file, &others)).await;
             Outcome::Saved(written.unwrap_or_else(|error| Err(error.into())))
         });
@@ -395,21 +397,21 @@ impl<'a, S: Sockets> Actor<'a, S> {
         if let Some(error) = error {
             self.saved.clear();
             if !self.has_failed_to_save {
-                tracing::warn!(target: TARGET, %error, "couldn't write the file of GDD_MEM_SNAPSHOT");
+                tracing::warn!(target: TARGET, %error, "couldn't write the GDD_MEM_SNAPSHOT file");
             }
         }
         self.has_failed_to_save = error.is_some();
     }
 
-    /// Looks the own name up after a while.
+    /// Schedules a lookup of the advertised name.
     fn look_up_name(&mut self, after: Duration) {
         let Advertised::Name(name) = &self.node.config.advertised else { return };
         let (name, sockets) = (name.clone(), self.node.sockets.clone());
-        let (before, is_wide) = (self.address, self.node.is_wide);
-        self.errands.tasks.spawn(async move {
+        let (before, is_ipv6) = (self.address, self.node.is_ipv6);
+        self.spawner.tasks.spawn(async move {
             sleep(after).await;
             let ip = Some(before.ip());
-            Outcome::Address(address::look_up(&sockets, &name, before.port(), ip, is_wide).await)
+            Outcome::Address(address::look_up(&sockets, &name, before.port(), ip, is_ipv6).await)
         });
     }
 
@@ -420,31 +422,31 @@ impl<'a, S: Sockets> Actor<'a, S> {
                     self.address = address;
                     self.core.set_address(address);
                 }
-                self.again = address::SOON;
-                self.look_up_name(address::AGAIN);
+                self.retry_delay = address::FIRST_RETRY;
+                self.look_up_name(address::REFRESH);
             }
             Err(error) => {
-                tracing::debug!(target: TARGET, error, "the name of GDD_MEM_HOST leads nowhere");
-                self.look_up_name(self.again);
-                self.again = (self.again * 2).min(address::AGAIN);
+                tracing::debug!(target: TARGET, error, "GDD_MEM_HOST does not resolve");
+                self.look_up_name(self.retry_delay);
+                self.retry_delay = (self.retry_delay * 2).min(address::REFRESH);
             }
         }
     }
 
-    /// Tells the others a weight that fits the load, if it has changed.
+    /// Recomputes the weight from the load and announces significant changes.
     fn weigh(&mut self) {
         let Some(interval) = self.node.config.weight_interval else { return };
         self.weigh_at = Some(Instant::now() + interval.max(load::PAUSE));
         let weight = load::weight(self.load.idle(), self.core.counters().health_score);
-        if load::is_news(self.record.weight, weight) {
+        if load::is_significant(self.record.weight, weight) {
             self.record.weight = weight;
-            self.tell_record();
+            self.announce_record();
         }
     }
 
-    fn tell_record(&mut self) {
+    fn announce_record(&mut self) {
         if let Err(error) = self.core.set_record(self.record.clone()) {
-            tracing::error!(target: TARGET, %error, "couldn't tell what has changed of this node");
+            tracing::error!(target: TARGET, %error, "couldn't update this node's record");
         }
     }
 }

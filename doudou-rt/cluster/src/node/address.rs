@@ -1,4 +1,4 @@
-//! Where others reach a node: an address, or a name that may lead elsewhere tomorrow.
+//! Resolves the advertised address of a node.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -9,28 +9,28 @@ use super::Advertised;
 use super::NodeConfig;
 use super::sockets::Sockets;
 
-/// How often a name is looked up again.
-pub(super) const AGAIN: Duration = Duration::from_secs(60);
+/// Interval between lookups of the advertised name.
+pub(super) const REFRESH: Duration = Duration::from_secs(60);
 
-/// How soon a name is looked up again that couldn't be; twice as late each time.
-pub(super) const SOON: Duration = Duration::from_secs(1);
+/// Delay after the first failed lookup. It doubles with each failure.
+pub(super) const FIRST_RETRY: Duration = Duration::from_secs(1);
 
-/// How long the first look-up may take. The node begins without it then.
+/// Timeout of the first lookup. After it, the node starts with the fallback address.
 const FIRST: Duration = Duration::from_secs(3);
 
-/// How long a look-up may take.
+/// Timeout of later lookups.
 pub(super) const LOOK_UP: Duration = Duration::from_secs(10);
 
-/// The address that a node begins with, and whether it is what its name leads to.
+/// Returns the initial address, and `false` if the advertised name did not resolve.
 pub(super) async fn first<S: Sockets>(
     sockets: &S,
     config: &NodeConfig,
     port: u16,
-    is_wide: bool,
+    is_ipv6: bool,
 ) -> (SocketAddr, bool) {
     let fallback = SocketAddr::new(config.fallback, port);
     let Advertised::Name(name) = &config.advertised else { return (fallback, true) };
-    let found = match timeout(FIRST, look_up(sockets, name, port, None, is_wide)).await {
+    let found = match timeout(FIRST, look_up(sockets, name, port, None, is_ipv6)).await {
         Ok(found) => found,
         Err(_) => Err(format!("no answer within {FIRST:?}")),
     };
@@ -41,32 +41,32 @@ pub(super) async fn first<S: Sockets>(
                 target: super::TARGET,
                 name,
                 error,
-                "the name of GDD_MEM_HOST leads nowhere yet; {fallback} is told until it does"
+                "GDD_MEM_HOST does not resolve yet; advertising {fallback} until it does"
             );
             (fallback, false)
         }
     }
 }
 
-/// Where a name leads: where it led before, if that is still so.
+/// Resolves a name, preferring the previous address.
 pub(super) async fn look_up<S: Sockets>(
     sockets: &S,
     name: &str,
     port: u16,
     before: Option<IpAddr>,
-    is_wide: bool,
+    is_ipv6: bool,
 ) -> Result<SocketAddr, String> {
     let found = match timeout(LOOK_UP, sockets.look_up(name, port)).await {
         Ok(found) => found.map_err(|error| error.to_string())?,
         Err(_) => return Err(format!("no answer within {LOOK_UP:?}")),
     };
-    choose(&found, before, is_wide).ok_or_else(|| "it has no address that fits".to_owned())
+    choose(&found, before, is_ipv6)
+        .ok_or_else(|| "no address matches the socket's IP version".to_owned())
 }
 
-/// One of the addresses of a name. A socket of IPv4 can't be reached by others, and IPv4 is what
-/// most nodes can send to.
-fn choose(found: &[SocketAddr], before: Option<IpAddr>, is_wide: bool) -> Option<SocketAddr> {
-    let fit = || found.iter().filter(|address| is_wide || address.is_ipv4());
+/// Picks the previous address, else IPv4, which most peers can reach. IPv6 needs an IPv6 socket.
+fn choose(found: &[SocketAddr], before: Option<IpAddr>, is_ipv6: bool) -> Option<SocketAddr> {
+    let fit = || found.iter().filter(|address| is_ipv6 || address.is_ipv4());
     let same = fit().find(|address| Some(address.ip()) == before);
     same.or_else(|| fit().find(|address| address.is_ipv4())).or_else(|| fit().next()).copied()
 }

@@ -6,29 +6,29 @@ use std::time::Duration;
 
 use crate::Settings;
 
-/// What a node is to be.
+/// The addresses and settings that a node starts with.
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
     /// Protocol settings.
     pub settings: Settings,
     /// The address or name that peers use to reach this node.
     pub advertised: Advertised,
-    /// What it is reached by as long as its name can't be looked up.
+    /// Address advertised while the advertised name does not resolve.
     pub fallback: IpAddr,
-    /// Where it listens.
+    /// Address to listen on.
     pub ip: IpAddr,
     /// Port to listen on, for UDP and TCP. 0 picks a free port.
     pub port: u16,
-    /// How often its weight is computed.
+    /// Interval for recomputing the weight from the load. `None` keeps the weight fixed.
     pub weight_interval: Option<Duration>,
-    /// The file of the members that were there.
+    /// File that stores peer addresses across restarts.
     pub snapshot: Option<PathBuf>,
-    /// Nothing below warnings is logged.
+    /// Whether to omit the log lines for startup and membership changes.
     pub is_quiet: bool,
 }
 
 impl NodeConfig {
-    /// The name that others reach the node by, if it has one.
+    /// Returns the advertised host name, if there is one.
     #[must_use]
     pub fn host(&self) -> Option<&str> {
         match &self.advertised {

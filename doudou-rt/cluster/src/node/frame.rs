@@ -1,4 +1,4 @@
-//! Frames on a stream: their length in four bytes, the highest first, and then their bytes.
+//! Length-prefixed frames: a big-endian `u32` followed by the payload.
 
 use std::io;
 
@@ -7,21 +7,21 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 /// The longest frame, in bytes.
 pub(super) const LIMIT: u32 = 8 << 20;
 
-/// How much memory a frame is given before any of it has come.
-const AT_FIRST: usize = 16 << 10;
+/// Maximum initial allocation for a frame, in bytes.
+const INITIAL_CAPACITY: usize = 16 << 10;
 
-/// Why there is no frame.
+/// An error from reading a frame.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FrameError {
-    /// What speaks there doesn't speak in frames, or in too long ones.
+    /// The length exceeds the limit. The peer may be using another protocol.
     #[error("a frame of {0} bytes is longer than {LIMIT}")]
     TooLong(u32),
-    /// The stream ended or broke before the frame did.
+    /// The connection ended before the frame was complete.
     #[error("the stream ended within a frame")]
     Ended(#[from] io::Error),
 }
 
-/// Reads a frame. Memory is taken as it comes, whatever length it says.
+/// Reads a frame. Memory grows with the bytes received, not with the declared length.
 ///
 /// # Cancel safety
 ///
@@ -32,7 +32,7 @@ pub(super) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8
         return Err(FrameError::TooLong(length));
     }
     let length = length as usize;
-    let mut frame = Vec::with_capacity(length.min(AT_FIRST));
+    let mut frame = Vec::with_capacity(length.min(INITIAL_CAPACITY));
     stream.take(length as u64).read_to_end(&mut frame).await?;
     if frame.len() < length {
         return Err(FrameError::Ended(io::ErrorKind::UnexpectedEof.into()));
@@ -44,7 +44,7 @@ pub(super) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8
 ///
 /// # Errors
 ///
-/// Those of the stream, and a frame that is too long.
+/// Fails on an I/O error or if the frame is too long.
 ///
 /// # Cancel safety
 ///
@@ -52,7 +52,7 @@ pub(super) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8
 pub(super) async fn write(stream: &mut (impl AsyncWrite + Unpin), frame: &[u8]) -> io::Result<()> {
     let length = u32::try_from(frame.len()).ok().filter(|length| *length <= LIMIT);
     let length = length.ok_or(io::ErrorKind::InvalidInput)?;
-    // In one piece: a small frame is one segment.
+    // A single write sends a small frame as one TCP segment.
     let mut bytes = Vec::with_capacity(4 + frame.len());
     bytes.extend_from_slice(&length.to_be_bytes());
     bytes.extend_from_slice(frame);

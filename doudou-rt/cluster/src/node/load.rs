@@ -1,21 +1,21 @@
-//! How busy the machine is, and the weight that a node has by it.
+//! Computes a node's weight from CPU load and probe health.
 
 use std::fs;
 use std::time::Duration;
 
-/// How often a weight is told at most.
+/// Minimum interval between weight updates.
 pub(super) const PAUSE: Duration = Duration::from_secs(1);
 
-/// The weight of a node that has nothing to do.
-const MOST: u32 = 100;
+/// Weight of an idle, healthy node.
+const MAX_WEIGHT: u32 = 100;
 
-/// The share of the processors' time that isn't used, between two looks.
+/// Samples the idle share of CPU time.
 #[derive(Debug, Default)]
 pub(super) struct Load {
     last: Option<Ticks>,
 }
 
-/// What the processors have spent since the machine started, in ticks of the kernel.
+/// CPU time since boot, in kernel ticks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Ticks {
     idle: u64,
@@ -23,8 +23,8 @@ struct Ticks {
 }
 
 impl Load {
-    /// The share since the last look, from 0 to 1; since the start of the machine at the first
-    /// one. Where the system doesn't tell, nothing is used.
+    /// Returns the idle share (0 to 1) since the previous call, or since boot on the first call.
+    /// Returns 1 if `/proc/stat` is unavailable.
     pub(super) fn idle(&mut self) -> f64 {
         let now = fs::read_to_string("/proc/stat").ok().and_then(|text| Ticks::read(&text));
         let Some(now) = now else { return 1.0 };
@@ -37,7 +37,7 @@ impl Load {
 impl Ticks {
     fn read(text: &str) -> Option<Self> {
         let line = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
-        // user nice system idle iowait irq softirq steal; what follows is counted in these.
+        // user nice system idle iowait irq softirq steal. These include the remaining columns.
         let ticks = line.split_ascii_whitespace().take(8).map(str::parse);
         let ticks = ticks.collect::<Result<Vec<u64>, _>>().ok()?;
         let idle = ticks.get(3)? + ticks.get(4).unwrap_or(&0);
@@ -45,19 +45,18 @@ impl Ticks {
     }
 }
 
-/// The weight of a node from what its processors have left, and from its health: how many of its
-/// last questions to others had no answer in time, from 0 to 8.
+/// Computes a weight from the idle share and the health score (recently missed probes, 0 to 8).
 ///
-/// The health counts three parts and the processors two, as go-doudou has it.
+/// Health counts 60 % and CPU 40 %, as in go-doudou.
 pub(super) fn weight(idle: f64, missed: u64) -> u32 {
     let health = 1.0 - missed.min(8) as f64 / 8.0;
     let share = 0.6 * health + 0.4 * idle.clamp(0.0, 1.0);
-    ((share * f64::from(MOST)).round() as u32).clamp(1, MOST)
+    ((share * f64::from(MAX_WEIGHT)).round() as u32).clamp(1, MAX_WEIGHT)
 }
 
-/// Whether a weight differs by a tenth of what was told.
-pub(super) fn is_news(told: u32, weight: u32) -> bool {
-    told.abs_diff(weight) * 10 >= told.max(1)
+/// Returns whether the weight differs from the announced one by at least 10 %.
+pub(super) fn is_significant(announced: u32, weight: u32) -> bool {
+    announced.abs_diff(weight) * 10 >= announced.max(1)
 }
 
 #[cfg(test)]
@@ -74,8 +73,8 @@ mod tests {
 
     #[test]
     fn less_than_a_tenth_is_no_news() {
-        assert!(!is_news(100, 91) && !is_news(50, 50));
-        assert!(is_news(100, 90) && is_news(1, 2) && is_news(0, 1));
+        assert!(!is_significant(100, 91) && !is_significant(50, 50));
+        assert!(is_significant(100, 90) && is_significant(1, 2) && is_significant(0, 1));
     }
 
     #[test]

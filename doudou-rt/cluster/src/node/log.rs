@@ -1,4 +1,4 @@
-//! What the log is told of the cluster.
+//! Log lines for startup and membership changes.
 
 use std::net::SocketAddr;
 
@@ -7,15 +7,14 @@ use super::sockets::Sockets;
 use super::{Node, TARGET};
 use crate::{Event, EventKind};
 
-/// Logs where a node listens, and warns of what shouldn't stay.
+/// Logs the advertised address, and warns if gossip is exposed without encryption.
 pub(super) fn start<S: Sockets>(node: &Node<S>) {
     let settings = &node.config.settings;
     if settings.keys.is_empty() && !node.local.ip().is_loopback() {
         tracing::warn!(
             target: TARGET,
-            "whoever reaches {} may read what the nodes of the cluster tell each other, and may \
-             throw nodes out; set GDD_MEM_SECRET_KEY on all nodes to what `openssl rand -base64 \
-             32` prints",
+            "gossip on {} is not encrypted: any host that reaches it can read it and evict nodes; \
+             set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`",
             node.local
         );
     }
@@ -27,23 +26,23 @@ pub(super) fn start<S: Sockets>(node: &Node<S>) {
     match &node.config.advertised {
         Advertised::Address(ip) => {
             let address = SocketAddr::new(*ip, node.local.port());
-            tracing::info!(target: TARGET, name, cluster, seeds, "a node of a cluster at {address}");
+            tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {address}");
         }
         Advertised::Name(host) => {
             let port = node.local.port();
-            tracing::info!(target: TARGET, name, cluster, seeds, "a node of a cluster at {host}:{port}");
+            tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {host}:{port}");
         }
     }
 }
 
-/// Logs what has happened to a member, unless it is the node itself, whose name is `own`.
+/// Logs an event, unless it concerns the local node `own`.
 pub(super) fn event<S: Sockets>(event: &Event, own: &str, node: &Node<S>) {
     let member = &*event.member;
     match event.kind {
-        // The core warns, with the addresses.
+        // The protocol logs conflicts itself, with both addresses.
         EventKind::Conflicted => {}
         _ if node.config.is_quiet || member == own => {}
-        EventKind::Updated => tracing::debug!(target: TARGET, member, "a node tells something new"),
+        EventKind::Updated => tracing::debug!(target: TARGET, member, "a node was updated"),
         kind => tracing::info!(target: TARGET, member, "a node {}", happened(kind)),
     }
 }
@@ -51,11 +50,11 @@ pub(super) fn event<S: Sockets>(event: &Event, own: &str, node: &Node<S>) {
 fn happened(kind: EventKind) -> &'static str {
     match kind {
         EventKind::Joined => "joined",
-        EventKind::Suspected => "doesn't answer",
-        EventKind::Restored => "answers again",
+        EventKind::Suspected => "is suspect",
+        EventKind::Restored => "recovered",
         EventKind::Left => "left",
-        EventKind::Died => "is taken for dead",
-        EventKind::Updated => "tells something new",
-        EventKind::Conflicted => "was refused its name",
+        EventKind::Died => "was declared dead",
+        EventKind::Updated => "was updated",
+        EventKind::Conflicted => "has a duplicate name",
     }
 }

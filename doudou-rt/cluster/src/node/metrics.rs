@@ -1,4 +1,4 @@
-//! What a node knows and has counted, for Prometheus.
+//! Prometheus metrics of a node.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -7,26 +7,25 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Gauge, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts};
 
-use super::seen::Seen;
+use super::metrics_snapshot::MetricsSnapshot;
 use crate::protocol::Counters;
 use crate::protocol::wire::Rejected;
 use crate::{MemberState, Registry};
 
-/// Looks at the node whenever it is asked. What the labels can be is settled here: no peer can add
-/// a series.
+/// Collects a node's metrics at scrape time. Label values are fixed, so peers cannot add series.
 #[derive(Debug)]
 pub struct ClusterMetrics {
     registry: Registry,
-    seen: Arc<Seen>,
+    stats: Arc<MetricsSnapshot>,
     descriptions: Vec<Desc>,
 }
 
-/// A hash in a metric is a number that a float holds exactly.
+/// Truncates a hash to a value that an `f64` represents exactly.
 const HASH_BITS: u64 = (1 << 52) - 1;
 
 impl ClusterMetrics {
-    pub(crate) fn new(registry: Registry, seen: Arc<Seen>) -> prometheus::Result<Self> {
-        let mut metrics = Self { registry, seen, descriptions: Vec::new() };
+    pub(crate) fn new(registry: Registry, stats: Arc<MetricsSnapshot>) -> prometheus::Result<Self> {
+        let mut metrics = Self { registry, stats, descriptions: Vec::new() };
         for metric in metrics.metrics()? {
             metrics.descriptions.extend(metric.desc().into_iter().cloned());
         }
@@ -34,14 +33,14 @@ impl ClusterMetrics {
     }
 
     fn metrics(&self) -> prometheus::Result<Vec<Box<dyn Collector>>> {
-        let (counters, unsent) = self.seen.counts();
-        let turned_away = self.seen.turned_away();
+        let (counters, unsent) = self.stats.counts();
+        let rejections = self.stats.rejections();
         let mut all = self.gauges(&counters)?;
         let it = &counters;
         for (name, help, label, values) in [
             (
                 "gdd_mem_probe_total",
-                "Questions whether a member lives, by how they were answered.",
+                "Failure detector probes, by result.",
                 "result",
                 &[
                     ("ack", it.probes_acked),
@@ -52,7 +51,7 @@ impl ClusterMetrics {
             ),
             (
                 "gdd_mem_push_pull_total",
-                "Comparisons of all that two nodes know.",
+                "Push/pull state syncs, by result.",
                 "result",
                 &[("ok", it.syncs), ("fail", it.syncs_failed)],
             ),
@@ -82,18 +81,18 @@ impl ClusterMetrics {
             ),
             (
                 "gdd_mem_streams_refused_total",
-                "Streams over TCP that brought no frame.",
+                "Rejected TCP connections, by reason.",
                 "reason",
                 &[
-                    ("cidr", turned_away.address.load(Relaxed)),
-                    ("crowd", turned_away.crowd.load(Relaxed)),
-                    ("frame", turned_away.frame.load(Relaxed)),
-                    ("slow", turned_away.slow.load(Relaxed)),
+                    ("cidr", rejections.address.load(Relaxed)),
+                    ("crowd", rejections.over_limit.load(Relaxed)),
+                    ("frame", rejections.frame.load(Relaxed)),
+                    ("slow", rejections.slow.load(Relaxed)),
                 ],
             ),
             (
                 "gdd_mem_rejected_total",
-                "What arrived and wasn't heard.",
+                "Rejected messages, by reason.",
                 "reason",
                 &Rejected::ALL.map(|why| (why.as_str(), it.rejected(why))),
             ),
@@ -111,15 +110,15 @@ impl ClusterMetrics {
                 "Members under suspicion that answered in time.",
                 it.suspicions_refuted,
             ),
-            ("gdd_mem_deaths_total", "Members that were taken for dead.", it.deaths),
-            ("gdd_mem_rejoins_total", "How often this node was taken for dead.", it.rejoins),
+            ("gdd_mem_deaths_total", "Members declared dead.", it.deaths),
+            ("gdd_mem_rejoins_total", "Rejoins of this node with a new generation.", it.rejoins),
             (
                 "gdd_mem_name_conflicts_total",
-                "How often two nodes that live wanted one name.",
+                "Name conflicts between live nodes.",
                 it.name_conflicts,
             ),
             ("gdd_mem_meta_pulled_total", "Records fetched over TCP.", it.records_pulled),
-            ("gdd_mem_meta_refused_total", "Records that were no good.", it.records_refused),
+            ("gdd_mem_meta_refused_total", "Invalid records received.", it.records_refused),
         ] {
             let counter = IntCounter::new(name, help)?;
             counter.inc_by(count);
@@ -129,7 +128,7 @@ impl ClusterMetrics {
     }
 
     fn gauges(&self, counters: &Counters) -> prometheus::Result<Vec<Box<dyn Collector>>> {
-        let members = Opts::new("gdd_mem_members", "Members by their state, this node among them.");
+        let members = Opts::new("gdd_mem_members", "Members by state, including this node.");
         let members = IntGaugeVec::new(members, &["state"])?;
         let known = self.registry.members();
         for state in
@@ -138,28 +137,28 @@ impl ClusterMetrics {
             let count = known.all.iter().filter(|member| member.state == state).count();
             members.with_label_values(&[state.as_str()]).set(signed(count as u64));
         }
-        let backlog = Opts::new("gdd_mem_backlog", "What is to be passed on.");
+        let backlog = Opts::new("gdd_mem_backlog", "Updates queued for gossip.");
         let backlog = IntGaugeVec::new(backlog, &["kind"])?;
         backlog.with_label_values(&["member"]).set(signed(counters.backlog_updates));
         backlog.with_label_values(&["meta"]).set(signed(counters.backlog_news));
         let sync = Gauge::new(
             "gdd_mem_last_sync_timestamp",
-            "When all that is known was compared last, in seconds since the epoch.",
+            "Time of the last successful push/pull sync, in Unix seconds.",
         )?;
         sync.set(counters.last_sync as f64 / 1_000.0);
         let mut all: Vec<Box<dyn Collector>> =
             vec![Box::new(members), Box::new(backlog), Box::new(sync)];
-        all.push(Box::new(self.seen.times.clone()));
+        all.push(Box::new(self.stats.times.clone()));
         for (name, help, value) in [
             (
                 "gdd_mem_health_score",
-                "0: well; up to 8: this node misses what others say.",
+                "Local health from 0 (best) to 8. Rises when this node's probes fail.",
                 counters.health_score,
             ),
             ("gdd_mem_meta_pending", "Records that are to be fetched.", counters.records_pending),
             (
                 "gdd_mem_view_hash",
-                "Of the members that are there: the same on all nodes that agree.",
+                "Hash of the active members. Equal on all nodes that agree.",
                 counters.view_hash & HASH_BITS,
             ),
         ] {

@@ -1,16 +1,16 @@
-//! A node on the network: its sockets, its task, its start and its leave.
+//! Runs the protocol on tokio: sockets, the node's task, startup and leave.
 
+mod acceptor;
 mod actor;
 mod address;
 mod config;
-mod door;
 mod frame;
 mod load;
 mod log;
 mod metrics;
+mod metrics_snapshot;
 mod outbox;
 mod registry;
-mod seen;
 mod snapshot;
 mod sockets;
 #[cfg(test)]
@@ -23,12 +23,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use acceptor::Acceptor;
 use actor::Command;
 pub use config::{Advertised, NodeConfig};
-use door::Door;
 pub use metrics::ClusterMetrics;
+use metrics_snapshot::MetricsSnapshot;
 pub use registry::Registry;
-use seen::Seen;
 pub use sockets::{Sockets, System};
 use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
@@ -36,14 +36,14 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::Record;
 
-/// What the cluster logs under.
+/// Log target for node-level messages.
 pub const TARGET: &str = "doudou_rt::registry";
 
-/// How many commands may wait for a node.
+/// Capacity of the command queue.
 const COMMANDS: usize = 8;
 
-/// How long a node that has failed rests before it begins anew.
-const REST: Duration = Duration::from_secs(1);
+/// Delay before a failed node task restarts.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// An error from starting a node.
 #[derive(Debug, thiserror::Error)]
@@ -67,7 +67,7 @@ pub enum StartError {
     Metrics(#[from] prometheus::Error),
 }
 
-/// A node that listens, and hasn't said a word yet.
+/// A node whose sockets are bound but which has not started.
 pub struct Node<S: Sockets = System> {
     config: NodeConfig,
     record: Record,
@@ -75,12 +75,12 @@ pub struct Node<S: Sockets = System> {
     udp: Arc<S::Udp>,
     listener: S::Listener,
     local: SocketAddr,
-    /// Datagrams go out of a socket of IPv6.
-    is_wide: bool,
-    door: Arc<Door>,
-    seen: Arc<Seen>,
-    /// Where its time begins.
-    born: Instant,
+    /// Whether the UDP socket is IPv6.
+    is_ipv6: bool,
+    acceptor: Arc<Acceptor>,
+    stats: Arc<MetricsSnapshot>,
+    /// Origin of the protocol's monotonic clock.
+    started: Instant,
 }
 
 impl<S: Sockets> fmt::Debug for Node<S> {
@@ -90,11 +90,11 @@ impl<S: Sockets> fmt::Debug for Node<S> {
 }
 
 impl Node {
-    /// A node that listens as planned, with what it will say of itself.
+    /// Binds the node's sockets.
     ///
     /// # Errors
     ///
-    /// The port is taken, or what it will say can't be said.
+    /// Fails if the port is taken, or the name, address or record is invalid.
     pub async fn bind(config: NodeConfig, record: Record) -> Result<Self, StartError> {
         Self::bind_to(config, record, System::default()).await
     }
@@ -107,47 +107,47 @@ impl<S: Sockets> Node<S> {
         let (udp, listener) = sockets.bind(config.ip, config.port).await.map_err(failed)?;
         let local = S::local_addr(&udp).map_err(failed)?;
         let timing = &config.settings.timing;
-        let door = Arc::new(Door::new(config.settings.allowed.clone(), timing.tcp_timeout));
+        let acceptor = Arc::new(Acceptor::new(config.settings.allowed.clone(), timing.tcp_timeout));
         let node = Self {
-            seen: Arc::new(Seen::new(door.clone())?),
-            is_wide: local.is_ipv6(),
+            stats: Arc::new(MetricsSnapshot::new(acceptor.clone())?),
+            is_ipv6: local.is_ipv6(),
             udp: Arc::new(udp),
-            born: Instant::now(),
+            started: Instant::now(),
             config,
             record,
             sockets,
             listener,
             local,
-            door,
+            acceptor,
         };
-        // Whether the core takes the record shows here, where somebody hears of it.
+        // Validate the record now, while the error can still reach the caller.
         let fallback = SocketAddr::new(node.config.fallback, local.port());
         actor::core(&node, node.record.clone(), fallback)?;
         Ok(node)
     }
 
-    /// What the node will have counted, for Prometheus, with what it tells `registry`.
+    /// Creates a collector for the node's counters and the members in `registry`.
     pub fn metrics(&self, registry: Registry) -> prometheus::Result<ClusterMetrics> {
-        ClusterMetrics::new(registry, self.seen.clone())
+        ClusterMetrics::new(registry, self.stats.clone())
     }
 
-    /// Whether it knows of others to join.
+    /// Returns whether seeds or a snapshot file are configured.
     pub fn has_seeds(&self) -> bool {
         !self.config.settings.seeds.is_empty() || self.config.snapshot.is_some()
     }
 
-    /// Lets the node join, and tell what it learns to `registry`.
+    /// Starts the node, which joins its seeds and publishes its view to `registry`.
     pub fn start(self, registry: Registry) -> RunningNode {
         log::start(&self);
-        let (commands, orders) = mpsc::channel(COMMANDS);
+        let (commands, queue) = mpsc::channel(COMMANDS);
         let (local, drain) = (self.local, self.config.settings.timing.drain);
         let mut task = JoinSet::new();
-        task.spawn(supervise(Arc::new(self), registry.clone(), orders));
+        task.spawn(supervise(Arc::new(self), registry.clone(), queue));
         RunningNode { registry, local, drain, commands, task }
     }
 }
 
-/// Runs a node until it has left, again and again if it fails: the program goes on.
+/// Runs a node until it leaves, restarting it after an error or panic.
 async fn supervise<S: Sockets>(
     node: Arc<Node<S>>,
     registry: Registry,
@@ -169,9 +169,9 @@ async fn supervise<S: Sockets>(
         tracing::error!(
             target: TARGET,
             error,
-            "this node of the cluster failed and begins anew in {REST:?}; the service goes on"
+            "the cluster node failed and restarts in {RESTART_DELAY:?}; the service keeps running"
         );
-        sleep(REST).await;
+        sleep(RESTART_DELAY).await;
         while let Ok(command) = commands.lock().await.try_recv() {
             if command == Command::Leave {
                 return;
@@ -187,18 +187,18 @@ pub struct RunningNode {
     local: SocketAddr,
     drain: Duration,
     commands: mpsc::Sender<Command>,
-    /// Dropped, it is aborted.
+    /// Aborted on drop.
     task: JoinSet<()>,
 }
 
 impl RunningNode {
-    /// What the node knows of its cluster.
+    /// Returns the node's view of the cluster.
     #[must_use]
     pub fn registry(&self) -> &Registry {
         &self.registry
     }
 
-    /// Where the node listens for others, over UDP and TCP.
+    /// Returns the local gossip address, for UDP and TCP.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.local
@@ -213,13 +213,13 @@ impl RunningNode {
 
     /// Announces the departure and stops the node.
     pub async fn leave(mut self) {
-        // A node that doesn't take the command has ended already.
+        // Sending fails only if the node has already stopped.
         let _ = self.commands.send(Command::Leave).await;
         let _ = timeout(actor::LEAVE * 2, self.task.join_next()).await;
     }
 
-    /// Tells the others that nothing new should be begun with this node. The time that this takes
-    /// is up to the caller; zero if there is nobody to tell.
+    /// Announces that the node is draining. Returns the time to wait before leaving, which is zero
+    /// without peers.
     pub async fn drain(&self) -> Duration {
         let _ = self.commands.send(Command::Drain).await;
         let others = self.registry.members().active().count().saturating_sub(1);

@@ -1,4 +1,4 @@
-//! What the core sends: datagrams at once, the rest as tasks.
+//! Outgoing I/O. Datagrams are sent immediately; TCP exchanges and lookups run as tasks.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -8,114 +8,114 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::seen::Seen;
-use super::sockets::{Sockets, widened};
+use super::metrics_snapshot::MetricsSnapshot;
+use super::sockets::{Sockets, to_mapped};
 use super::{Node, address, frame};
 use crate::protocol::{ExchangeError, ExchangeId, LookupId, Transport};
 
-/// How many exchanges run at once; more wait, within their time.
+/// Maximum concurrent TCP exchanges. Time spent queued counts towards their timeout.
 const EXCHANGES: usize = 32;
 
-/// How many tasks there may be, waiting or not.
+/// Maximum number of tasks, including queued ones.
 const TASKS: usize = 1024;
 
-/// What the core wants done, in its order.
-enum Order {
+/// An asynchronous operation requested by the protocol.
+enum Operation {
     Exchange(ExchangeId, SocketAddr, Vec<u8>),
     LookUp(LookupId, String, u16),
 }
 
-/// What has come of an order.
+/// The result of a background task.
 pub(super) enum Outcome {
     Answered(ExchangeId, Result<Vec<u8>, ExchangeError>),
     LookedUp(LookupId, Result<Vec<SocketAddr>, String>),
-    /// The members have been written down, or not.
+    /// Result of writing the snapshot file.
     Saved(std::io::Result<()>),
-    /// Where the own name leads.
+    /// Result of resolving the advertised name.
     Address(Result<SocketAddr, String>),
 }
 
-/// The transport of the core. It keeps orders until they are carried out.
+/// The protocol's transport. Queues operations until they are spawned.
 pub(super) struct Outbox<S: Sockets> {
     udp: Arc<S::Udp>,
-    /// Datagrams go out of a socket of IPv6.
-    is_wide: bool,
-    orders: Vec<Order>,
-    /// Datagrams that the system didn't take.
+    /// Whether the UDP socket is IPv6.
+    is_ipv6: bool,
+    queue: Vec<Operation>,
+    /// Number of datagrams that could not be sent.
     pub(super) unsent: u64,
 }
 
 impl<S: Sockets> Outbox<S> {
-    pub(super) fn new(udp: Arc<S::Udp>, is_wide: bool) -> Self {
-        Self { udp, is_wide, orders: Vec::new(), unsent: 0 }
+    pub(super) fn new(udp: Arc<S::Udp>, is_ipv6: bool) -> Self {
+        Self { udp, is_ipv6, queue: Vec::new(), unsent: 0 }
     }
 }
 
 impl<S: Sockets> Transport for Outbox<S> {
     fn send(&mut self, to: SocketAddr, datagram: &[u8]) {
-        let to = if self.is_wide { widened(to) } else { to };
-        // A datagram may be lost anyway: nothing waits for one.
+        let to = if self.is_ipv6 { to_mapped(to) } else { to };
+        // The protocol tolerates loss, so never wait for buffer space.
         if S::try_send(&self.udp, datagram, to).is_err() {
             self.unsent += 1;
         }
     }
 
     fn exchange(&mut self, id: ExchangeId, to: SocketAddr, frame: Vec<u8>) {
-        self.orders.push(Order::Exchange(id, to, frame));
+        self.queue.push(Operation::Exchange(id, to, frame));
     }
 
     fn look_up(&mut self, id: LookupId, host: &str, port: u16) {
-        self.orders.push(Order::LookUp(id, host.to_owned(), port));
+        self.queue.push(Operation::LookUp(id, host.to_owned(), port));
     }
 }
 
-/// What carries orders out.
-pub(super) struct Errands<S> {
+/// Runs queued operations as tasks.
+pub(super) struct Spawner<S> {
     sockets: S,
-    /// Where streams come from.
+    /// Source address of outgoing connections.
     ip: IpAddr,
-    seen: Arc<Seen>,
+    stats: Arc<MetricsSnapshot>,
     exchanges: Arc<Semaphore>,
-    /// For an exchange.
+    /// Timeout of one exchange.
     limit: Duration,
     pub(super) tasks: JoinSet<Outcome>,
 }
 
-impl<S: Sockets> Errands<S> {
+impl<S: Sockets> Spawner<S> {
     pub(super) fn new(node: &Node<S>, limit: Duration) -> Self {
         Self {
             sockets: node.sockets.clone(),
             ip: node.local.ip(),
-            seen: node.seen.clone(),
+            stats: node.stats.clone(),
             exchanges: Arc::new(Semaphore::new(EXCHANGES)),
             limit,
             tasks: JoinSet::new(),
         }
     }
 
-    /// Begins what was ordered.
+    /// Spawns the queued operations.
     pub(super) fn begin(&mut self, outbox: &mut Outbox<S>) {
-        for order in outbox.orders.drain(..) {
+        for operation in outbox.queue.drain(..) {
             let is_full = self.tasks.len() >= TASKS;
-            match order {
-                Order::Exchange(id, ..) if is_full => {
+            match operation {
+                Operation::Exchange(id, ..) if is_full => {
                     let error = Err(ExchangeError::TimedOut);
                     self.tasks.spawn(async move { Outcome::Answered(id, error) });
                 }
-                Order::LookUp(id, ..) if is_full => {
-                    let error = Err("too much is going on".to_owned());
+                Operation::LookUp(id, ..) if is_full => {
+                    let error = Err("too many pending tasks".to_owned());
                     self.tasks.spawn(async move { Outcome::LookedUp(id, error) });
                 }
-                Order::Exchange(id, to, frame) => {
+                Operation::Exchange(id, to, frame) => {
                     let (sockets, ip, limit) = (self.sockets.clone(), self.ip, self.limit);
-                    let (places, seen) = (self.exchanges.clone(), self.seen.clone());
+                    let (permits, stats) = (self.exchanges.clone(), self.stats.clone());
                     self.tasks.spawn(async move {
                         let exchange = async {
-                            let _place = places.acquire().await;
+                            let _permit = permits.acquire().await;
                             let start = Instant::now();
                             let answer = exchange(&sockets, ip, to, &frame).await;
                             if answer.is_ok() {
-                                seen.times.observe(start.elapsed().as_secs_f64());
+                                stats.times.observe(start.elapsed().as_secs_f64());
                             }
                             answer
                         };
@@ -123,7 +123,7 @@ impl<S: Sockets> Errands<S> {
                         Outcome::Answered(id, answer.unwrap_or(Err(ExchangeError::TimedOut)))
                     });
                 }
-                Order::LookUp(id, host, port) => {
+                Operation::LookUp(id, host, port) => {
                     let sockets = self.sockets.clone();
                     self.tasks.spawn(async move {
                         let look_up = timeout(address::LOOK_UP, sockets.look_up(&host, port));
@@ -139,7 +139,7 @@ impl<S: Sockets> Errands<S> {
     }
 }
 
-/// Sends a frame on a stream of its own, and takes the answer.
+/// Sends a frame on a new connection and reads the response.
 async fn exchange<S: Sockets>(
     sockets: &S,
     ip: IpAddr,

@@ -1,4 +1,4 @@
-//! The registry from outside: what the node knows, and what has happened.
+//! The published state of a node: members, events and endpoints.
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
@@ -8,7 +8,7 @@ use tokio::sync::{broadcast, watch};
 
 use crate::{Endpoint, EndpointState, Endpoints, Event, Member, MemberState, Members};
 
-/// How many events are kept, and how many a subscriber may be late.
+/// Number of events kept, and the maximum lag of a subscriber.
 const EVENTS: usize = 256;
 
 /// The members and events that a node has published. Clones share the same state.
@@ -19,12 +19,12 @@ struct Shared {
     members: watch::Sender<Arc<Members>>,
     events: broadcast::Sender<Event>,
     recent: Mutex<VecDeque<Event>>,
-    /// What clients watch, by the name of the service in lower case.
+    /// Watched endpoint lists, by lower-case service name.
     watched: Mutex<HashMap<String, watch::Sender<Endpoints>>>,
 }
 
 impl Registry {
-    /// The view of a node that hasn't started.
+    /// Creates an empty view for a node that has not started.
     #[must_use]
     pub fn new() -> Self {
         Self(Arc::new(Shared {
@@ -35,7 +35,7 @@ impl Registry {
         }))
     }
 
-    /// The members as the node knows them now.
+    /// Returns the current members.
     pub fn members(&self) -> Arc<Members> {
         self.0.members.borrow().clone()
     }
@@ -50,14 +50,14 @@ impl Registry {
         self.0.events.subscribe()
     }
 
-    /// The last 256 events, the oldest first.
+    /// Returns the last 256 events, oldest first.
     pub fn recent_events(&self) -> Vec<Event> {
         lock(&self.0.recent).iter().cloned().collect()
     }
 
-    /// Takes over what the node knows now, and what has led to it.
+    /// Replaces the member list and broadcasts the events that led to it.
     pub fn publish(&self, members: Arc<Members>, events: impl IntoIterator<Item = Event>) {
-        // Held until the members are there, so that whoever begins to watch sees them or is told.
+        // Hold the lock until the members are stored, so that a new watcher cannot miss the update.
         let mut watched = lock(&self.0.watched);
         watched.retain(|service, endpoints| {
             if endpoints.is_closed() {
@@ -79,7 +79,7 @@ impl Registry {
                 recent.pop_front();
             }
             recent.push_back(event.clone());
-            // Nobody needs to listen.
+            // Having no subscribers is not an error.
             let _ = self.0.events.send(event);
         }
     }
@@ -96,8 +96,8 @@ impl Registry {
     }
 }
 
-/// Where the members serve a service; unknown as long as the node hasn't started, and as long as
-/// nobody is known to serve it while what a member says of itself is on its way.
+/// Returns the endpoints of a service. They are `Unknown` before the node starts, and while none is
+/// found but an active member's record is still missing.
 fn endpoints_of(members: &Members, service: &str) -> Endpoints {
     let found: Arc<[Endpoint]> =
         members.active().filter_map(|member| endpoint_of(member, service)).collect();
@@ -111,7 +111,7 @@ fn endpoints_of(members: &Members, service: &str) -> Endpoints {
 fn endpoint_of(member: &Member, service: &str) -> Option<Endpoint> {
     let record = member.record.as_ref().filter(|record| record.serves(service))?;
     let state = match member.state {
-        // Whether or not it still answers: it is about to end.
+        // Draining takes precedence over suspicion.
         _ if record.draining => EndpointState::Draining,
         MemberState::Suspect => EndpointState::Suspect,
         _ => EndpointState::Alive,
@@ -300,11 +300,11 @@ mod tests {
         registry.publish(members([users("a")]), []);
         let mut receiver = registry.watch_service("Usersvc");
         receiver.mark_unchanged();
-        let orders = member("b", MemberState::Alive, Some(record(&["Ordersvc"])));
-        registry.publish(members([users("a"), orders.clone()]), []);
+        let queue = member("b", MemberState::Alive, Some(record(&["Ordersvc"])));
+        registry.publish(members([users("a"), queue.clone()]), []);
         assert!(!receiver.has_changed().unwrap());
         let again = Member { generation: 8, ..users("a") };
-        registry.publish(members([again, orders]), []);
+        registry.publish(members([again, queue]), []);
         assert!(receiver.has_changed().unwrap());
         assert_eq!(&*known(&receiver)[0].id, "a#8");
     }

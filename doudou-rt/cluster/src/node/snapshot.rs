@@ -1,4 +1,4 @@
-//! The file of the members that were there: `GDD_MEM_SNAPSHOT`.
+//! The `GDD_MEM_SNAPSHOT` file: one `address name` line per peer.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -10,23 +10,23 @@ use tempfile::NamedTempFile;
 
 use crate::Members;
 
-/// How many members are written and read: enough that one of them will be there.
+/// Maximum members stored. Rejoining needs only one of them to be up.
 const MEMBERS: usize = 64;
 
-/// How much of the file is read, in bytes.
+/// Maximum bytes read from the file.
 const SIZE: u64 = 64 << 10;
 
-/// Where the others are that are there, with their names.
+/// Returns the addresses and names of active peers.
 pub(super) fn others(members: &Members) -> Vec<(SocketAddr, String)> {
     let others = members.active().filter(|member| member.name != members.this);
     others.take(MEMBERS).map(|member| (member.address, member.name.to_string())).collect()
 }
 
-/// Writes the members to a file, as a whole or not at all.
+/// Replaces the file atomically.
 pub(super) fn write(file: &Path, members: &[(SocketAddr, String)]) -> io::Result<()> {
     let mut text = String::new();
     for (address, name) in members {
-        // Writing to a text doesn't fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{address} {name}");
     }
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
@@ -38,7 +38,7 @@ pub(super) fn write(file: &Path, members: &[(SocketAddr, String)]) -> io::Result
     Ok(())
 }
 
-/// The addresses in a file; none if there is no file. What isn't one is left out.
+/// Reads the addresses, skipping invalid lines. A missing file counts as empty.
 pub(super) fn read(file: &Path) -> io::Result<Vec<SocketAddr>> {
     let mut bytes = Vec::new();
     match File::open(file) {
@@ -54,6 +54,18 @@ pub(super) fn read(file: &Path) -> io::Result<Vec<SocketAddr>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_released_format_is_read_and_written() {
+        let released =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/members.snapshot");
+        let address = "127.0.0.1:17002".parse().unwrap();
+        assert_eq!(read(&released).unwrap(), [address]);
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("members");
+        write(&file, &[(address, "node-2".to_owned())]).unwrap();
+        assert_eq!(fs::read(file).unwrap(), fs::read(released).unwrap());
+    }
 
     #[test]
     fn what_is_written_is_read_and_junk_is_left_out() {

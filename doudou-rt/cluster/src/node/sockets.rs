@@ -1,4 +1,4 @@
-//! The sockets of a node: those of the system, or those of a test.
+//! The operating system interface of a node, replaceable in tests.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
@@ -12,13 +12,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use tokio::sync::{Semaphore, oneshot};
 
-/// How many free ports are tried, since one may be free for TCP and taken for UDP.
+/// Number of ephemeral ports to try. A free TCP port may be taken for UDP.
 const ATTEMPTS: usize = 32;
 
-/// How many hosts are looked up at once.
+/// Maximum concurrent DNS lookups.
 const LOOK_UPS: usize = 4;
 
-/// Where datagrams, streams and names come from.
+/// Provides sockets, name resolution, wall-clock time and randomness.
 pub trait Sockets: Clone + Send + Sync + 'static {
     /// A UDP socket.
     type Udp: Send + Sync + 'static;
@@ -27,48 +27,48 @@ pub trait Sockets: Clone + Send + Sync + 'static {
     /// A TCP connection.
     type Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static;
 
-    /// Listens for datagrams and for streams on one port; 0 takes a port that is free for both.
+    /// Binds UDP and TCP to the same port. Port 0 picks one that is free for both.
     fn bind(
         &self,
         ip: IpAddr,
         port: u16,
     ) -> impl Future<Output = io::Result<(Self::Udp, Self::Listener)>> + Send;
 
-    /// Where datagrams come in.
+    /// Returns the local address of the socket.
     fn local_addr(udp: &Self::Udp) -> io::Result<SocketAddr>;
 
-    /// Sends a datagram if there is room for it at once.
+    /// Sends a datagram without blocking.
     fn try_send(udp: &Self::Udp, datagram: &[u8], to: SocketAddr) -> io::Result<()>;
 
-    /// Takes a datagram that has come.
+    /// Receives a datagram without blocking.
     fn try_receive(udp: &Self::Udp, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)>;
 
-    /// Waits until a datagram may have come. Dropping the future loses nothing.
+    /// Waits until the socket may be readable. Cancel safe.
     fn readable(udp: &Self::Udp) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Waits for a stream. Dropping the future loses none.
+    /// Accepts a connection. Cancel safe.
     fn accept(
         listener: &Self::Listener,
     ) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send;
 
-    /// Opens a stream, from `ip` unless it is unspecified: what others know a node by.
+    /// Connects from `ip`, unless it is unspecified, so that peers see the node's own address.
     fn connect(
         &self,
         ip: IpAddr,
         to: SocketAddr,
     ) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
-    /// All addresses of a host, with the port.
+    /// Resolves all addresses of a host.
     fn look_up(
         &self,
         host: &str,
         port: u16,
     ) -> impl Future<Output = io::Result<Vec<SocketAddr>>> + Send;
 
-    /// Milliseconds since 1970.
+    /// Returns the wall-clock time in Unix milliseconds.
     fn unix_millis(&self) -> u64;
 
-    /// A source of random numbers that nobody can guess, outside of tests.
+    /// Returns a random number generator, which must be securely seeded outside tests.
     fn random(&self) -> Result<StdRng, SysError>;
 }
 
@@ -91,7 +91,7 @@ impl Sockets for System {
 
     async fn bind(&self, ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)> {
         match bind_some(ip, port).await {
-            // A machine without IPv6.
+            // Fall back to IPv4 on hosts without IPv6.
             Err(error) if ip.is_ipv6() && ip.is_unspecified() && !is_taken(&error) => {
                 bind_some(Ipv4Addr::UNSPECIFIED.into(), port).await
             }
@@ -133,17 +133,16 @@ impl Sockets for System {
         if let Ok(ip) = host.parse() {
             return Ok(vec![SocketAddr::new(ip, port)]);
         }
-        let place = self.look_ups.clone().acquire_owned().await.map_err(io::Error::other)?;
-        let (host, (tell, told)) = (host.to_owned(), oneshot::channel());
-        // The system's resolver can't be stopped. On a thread of the runtime it would hold up the
-        // end of the process.
+        let permit = self.look_ups.clone().acquire_owned().await.map_err(io::Error::other)?;
+        let (host, (sender, receiver)) = (host.to_owned(), oneshot::channel());
+        // The system resolver cannot be cancelled, so a runtime thread could block shutdown.
         thread::Builder::new().name("doudou-resolver".to_owned()).spawn(move || {
             let found = (host, port).to_socket_addrs().map(Iterator::collect);
-            drop(place);
-            // Nobody may wait any more.
-            let _ = tell.send(found);
+            drop(permit);
+            // The caller may have timed out.
+            let _ = sender.send(found);
         })?;
-        told.await.map_err(io::Error::other)?
+        receiver.await.map_err(io::Error::other)?
     }
 
     fn unix_millis(&self) -> u64 {
@@ -156,7 +155,7 @@ impl Sockets for System {
     }
 }
 
-/// Listens on a port, or on the first of some that is free for both.
+/// Binds both sockets. With port 0, retries until a port is free for both.
 async fn bind_some(ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)> {
     let attempts = if port == 0 { ATTEMPTS } else { 1 };
     let mut end = Err(io::ErrorKind::AddrInUse.into());
@@ -179,16 +178,16 @@ fn is_taken(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied)
 }
 
-/// The address that a datagram is sent to from a socket of IPv6, which knows IPv4 within it.
-pub(super) fn widened(to: SocketAddr) -> SocketAddr {
+/// Maps an IPv4 address to IPv6, for sending from an IPv6 socket.
+pub(super) fn to_mapped(to: SocketAddr) -> SocketAddr {
     match to {
         SocketAddr::V4(to) => SocketAddr::new(to.ip().to_ipv6_mapped().into(), to.port()),
         SocketAddr::V6(_) => to,
     }
 }
 
-/// The address that something came from, of which IPv4 within IPv6 is IPv4.
-pub(super) fn narrowed(from: SocketAddr) -> SocketAddr {
+/// Converts an IPv4-mapped address back to IPv4.
+pub(super) fn to_canonical(from: SocketAddr) -> SocketAddr {
     SocketAddr::new(from.ip().to_canonical(), from.port())
 }
 
@@ -213,7 +212,7 @@ mod tests {
         assert!(!found.is_empty() && found.iter().all(|it| it.ip().is_loopback()), "{found:?}");
         let address = system.look_up("2001:db8::1", 7).await.unwrap();
         assert_eq!(address, ["[2001:db8::1]:7".parse().unwrap()]);
-        assert!(system.look_up("nowhere.invalid", 7).await.is_err());
+        assert!(system.look_up("no\0name", 7).await.is_err());
         assert_eq!(system.look_ups.available_permits(), LOOK_UPS);
     }
 
@@ -221,8 +220,8 @@ mod tests {
     fn ipv4_within_ipv6_is_ipv4() {
         let (narrow, wide) =
             ("10.0.0.1:5".parse().unwrap(), "[::ffff:10.0.0.1]:5".parse().unwrap());
-        assert_eq!((widened(narrow), narrowed(wide)), (wide, narrow));
+        assert_eq!((to_mapped(narrow), to_canonical(wide)), (wide, narrow));
         let other = "[2001:db8::1]:5".parse().unwrap();
-        assert_eq!((widened(other), narrowed(other)), (other, other));
+        assert_eq!((to_mapped(other), to_canonical(other)), (other, other));
     }
 }

@@ -1,32 +1,32 @@
-//! What a node has counted, for its metrics and for tests.
+//! Protocol counters for metrics and tests.
 
 use crate::protocol::wire::Rejected;
 
-/// Everything counts from the start of the node; what says "now" is a state.
+/// Totals since the node started, and current gauges.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Counters {
-    /// Probes that the member answered.
+    /// Probes acknowledged directly.
     pub(crate) probes_acked: u64,
-    /// Probes that the member answered through another.
+    /// Probes acknowledged through another member.
     pub(crate) probes_indirect: u64,
-    /// Probes that the member answered over TCP alone: is UDP blocked?
+    /// Probes acknowledged only over TCP, which suggests that UDP is blocked.
     pub(crate) probes_tcp: u64,
     /// Probes without an answer.
     pub(crate) probes_failed: u64,
-    /// Members that came under suspicion, whoever suspected them.
+    /// Suspicions raised by any node.
     pub(crate) suspicions: u64,
-    /// Those among them that answered in time.
+    /// Suspicions refuted in time.
     pub(crate) suspicions_refuted: u64,
     /// Members that were declared dead.
     pub(crate) deaths: u64,
-    /// How often this node was declared dead, or had to take a new generation for another reason.
+    /// Number of times this node moved to a new generation.
     pub(crate) rejoins: u64,
-    /// How often foca would have told a member that had answered in time that it is dead.
+    /// Suspicion timers dropped because the member had refuted in time.
     pub(crate) undead_prevented: u64,
-    /// Exchanges of what both know, those of joining among them.
+    /// Successful push/pull syncs, including joins.
     pub(crate) syncs: u64,
     pub(crate) syncs_failed: u64,
-    /// Frames of TCP that this node sent, as a question or as an answer, and their bytes.
+    /// TCP requests and responses sent.
     pub(crate) frames_sent: u64,
     pub(crate) frame_bytes_sent: u64,
     pub(crate) frames_received: u64,
@@ -35,33 +35,32 @@ pub(crate) struct Counters {
     pub(crate) datagram_bytes_sent: u64,
     pub(crate) datagrams_received: u64,
     pub(crate) datagram_bytes_received: u64,
-    /// Packets for an earlier life of this node.
+    /// Packets addressed to another identity, such as an earlier generation.
     pub(crate) misdirected: u64,
-    /// By the order of [`Rejected::ALL`].
+    /// Indexed like [`Rejected::ALL`].
     rejected: [u64; Rejected::ALL.len()],
     /// Records that were fetched over TCP.
     pub(crate) records_pulled: u64,
-    /// Records that were no good.
+    /// Invalid records received.
     pub(crate) records_refused: u64,
-    /// How often two nodes that are alive wanted one name.
+    /// Name conflicts between live nodes.
     pub(crate) name_conflicts: u64,
-    /// Updates of members that are to be passed on now.
+    /// Membership updates currently queued for gossip.
     pub(crate) backlog_updates: u64,
-    /// Records and their digests that are to be passed on now.
+    /// Records and digests currently queued for gossip.
     pub(crate) backlog_news: u64,
-    /// Records that are to be fetched now.
+    /// Records currently waiting to be fetched.
     pub(crate) records_pending: u64,
-    /// 0: well, 8: this node misses what others say, so it suspects them for longer.
+    /// Local health, from 0 (best) to 8. Higher scores lengthen the suspicion timeout.
     pub(crate) health_score: u64,
-    /// When the last exchange succeeded, in milliseconds since 1970; 0 for never.
+    /// Time of the last successful sync in Unix milliseconds, or 0.
     pub(crate) last_sync: u64,
-    /// Of the members that are there, and their generations: the same on all nodes that believe
-    /// the same.
+    /// Hash of the active members and their generations. Equal on nodes that agree.
     pub(crate) view_hash: u64,
 }
 
 impl Counters {
-    /// How much was rejected for a reason.
+    /// Returns the number of messages rejected for a reason.
     pub(crate) fn rejected(&self, why: Rejected) -> u64 {
         self.rejected.get(why as usize).copied().unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! foca at work: what it applies is believed, what it wants is done, and some of it otherwise.
+//! Drives foca: mirrors its updates, and runs or overrides its actions.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -9,18 +9,18 @@ use foca::{Header, Member, Message, State, Timer};
 use rand::Rng;
 
 use super::swim::{self, Action, Outbox, Swim};
-use super::{Clock, Core, RECORD_PATIENCE, Transport};
+use super::{Clock, Core, FETCH_DELAY, Transport};
 use crate::MemberState;
 use crate::protocol::wire::{self, Id, Kind};
 
 const TARGET: &str = "doudou_rt::registry::core::detect";
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// Lets foca do something, and does what it wants done.
+    /// Calls foca and processes the resulting updates and actions.
     pub(super) fn swim<O>(&mut self, act: impl FnOnce(&mut Swim, &mut Outbox) -> O) -> O {
         let mut outbox = Outbox { actions: VecDeque::new(), tapped: self.tapped.clone() };
         let done = act(&mut self.foca, &mut outbox);
-        self.take_over_applied();
+        self.mirror_updates();
         for action in outbox.actions {
             self.act(action);
         }
@@ -31,8 +31,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         done
     }
 
-    /// Believes what foca believes.
-    fn take_over_applied(&mut self) {
+    /// Copies the updates that foca applied into the roster.
+    fn mirror_updates(&mut self) {
         let applied = mem::take(&mut self.tapped.lock().applied);
         let (now, at) = (self.clock.now(), self.wall());
         let own = self.id.key;
@@ -40,17 +40,17 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             let before = self.roster.get(member.id().key).map(|known| known.id.clone());
             let change = self.roster.apply(member, at, now);
             if let Some(old) = before.filter(|old| change.moved && old.addr != member.id().addr) {
-                self.tell_of_rival(&old, member.id());
+                self.notify_old_holder(&old, member.id());
             }
             self.counters.suspicions += u64::from(change.suspected);
             self.counters.suspicions_refuted += u64::from(change.restored);
             self.counters.deaths += u64::from(change.died);
             let key = member.id().key;
             if change.up {
-                let due = now + RECORD_PATIENCE + self.jitter(RECORD_PATIENCE);
+                let due = now + FETCH_DELAY + self.jitter(FETCH_DELAY);
                 self.records.want(key, member.id().generation, due);
             } else if change.down {
-                self.records.unwant(key);
+                self.records.cancel_fetch(key);
             }
         }
         while self.roster.len() > self.settings.max_members.saturating_add(1024)
@@ -62,15 +62,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         match action {
             Action::Send(to, packet, message) => {
                 if let Some(Message::Ping(number)) = message {
-                    self.remind(&to);
+                    self.notify_suspect(&to);
                     self.probes.begin(to.clone(), number, packet.clone(), &mut self.counters);
                     if self.probes.is_udp_blocked()
-                        && let Some(times) = self.alarms.ring("udp", self.clock.now())
+                        && let Some(times) = self.throttle.allow("udp", self.clock.now())
                     {
                         tracing::warn!(
                             target: TARGET,
                             times,
-                            "members answer over TCP alone: let UDP through to GDD_MEM_PORT"
+                            "probes succeed only over TCP; allow UDP traffic to GDD_MEM_PORT"
                         );
                     }
                 }
@@ -83,7 +83,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     _ => self.send(to.addr, &packet),
                 }
             }
-            // The dead are forgotten by the roster's clock.
+            // `tick` removes dead members instead.
             Action::Schedule(Timer::RemoveDown(_), _) => {}
             Action::Schedule(timer, after) => {
                 let is_suspicion = matches!(timer, Timer::ChangeSuspectToDown { .. });
@@ -111,8 +111,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 let is_suspect = known.is_some_and(|known| {
                     (known.state, known.incarnation) == (MemberState::Suspect, *incarnation)
                 });
-                // foca would keep one alive that has answered in time, and yet tell it that it is
-                // dead.
+                // foca would send `TurnUndead` even to a member that refuted in time.
                 if !is_suspect {
                     let is_alive = known.is_some_and(|known| known.state.is_active());
                     self.counters.undead_prevented += u64::from(is_alive);
@@ -127,34 +126,34 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             _ => None,
         };
         if let Err(error) = self.swim(|foca, outbox| foca.handle_timer(timer, outbox)) {
-            tracing::debug!(target: TARGET, %error, "a timer of the failure detector");
+            tracing::debug!(target: TARGET, %error, "a failure detector timer failed");
         }
         if let Some(suspect) = suspect {
-            self.tell_of_death(&suspect);
+            self.announce_death(&suspect);
         }
     }
 
-    /// Tells everybody of a death that this node has noticed: what is passed on by chance may miss
-    /// one. Of many deaths at a time the others hear by chance.
-    fn tell_of_death(&mut self, id: &Id) {
+    /// Sends a locally detected death directly to peers, since gossip may miss one. At most one
+    /// death per tick is sent this way.
+    fn announce_death(&mut self, id: &Id) {
         let known = self.roster.get(id.key).filter(|known| known.id == *id);
         let now = self.clock.now();
         let Some(known) = known.filter(|known| known.state == MemberState::Dead) else { return };
-        if now < self.tells_of_death_at {
+        if now < self.next_death_announcement {
             return;
         }
-        self.tells_of_death_at = now + super::TICK;
+        self.next_death_announcement = now + super::TICK;
         let dead = Member::new(id.clone(), known.incarnation, State::Down);
         let incarnation = self.incarnation();
-        let active = self.roster.active().take(super::leave::TOLD);
+        let active = self.roster.active().take(super::leave::MAX_NOTIFIED);
         for to in active.map(|known| known.id.clone()).collect::<Vec<_>>() {
             let packet = wire::gossip(&self.id, incarnation, &to, &dead);
             self.send(to.addr, &packet);
         }
     }
 
-    /// Tells a suspect what is said of it, so that it can answer.
-    fn remind(&mut self, id: &Id) {
+    /// Notifies a suspect directly, so that it can refute.
+    fn notify_suspect(&mut self, id: &Id) {
         let known = self.roster.get(id.key).filter(|known| known.id == *id);
         let Some(known) = known.filter(|known| known.state == MemberState::Suspect) else { return };
         let suspected = Member::new(id.clone(), known.incarnation, State::Suspect);
@@ -162,7 +161,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.send(id.addr, &packet);
     }
 
-    /// Tells a member that it is dead to some, whose word it couldn't hear otherwise.
+    /// Notifies a member that it was declared dead, so that it rejoins.
     pub(super) fn notify_dead(&mut self, id: Id) {
         let addr = id.addr;
         let header = Header {
@@ -188,13 +187,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.transport.send(to, &datagram);
     }
 
-    /// Fits foca to the size of the cluster, when that has changed by a quarter.
+    /// Reconfigures foca when the cluster size has changed by a quarter.
     fn resize(&mut self) {
         let members = self.foca.num_members() + 1;
         if members * 4 > self.sized_for * 5 || members * 4 < self.sized_for * 3 {
             self.sized_for = members;
             if let Err(error) = self.foca.set_config(swim::config(&self.settings, members)) {
-                tracing::debug!(target: TARGET, %error, "the failure detector keeps its configuration");
+                tracing::debug!(target: TARGET, %error, "couldn't resize the failure detector");
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The exchanges over streams that this node has begun.
+//! Outgoing TCP exchanges.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,83 +10,83 @@ use rand::Rng;
 use super::{Clock, Core, ExchangeError, ExchangeId, Transport};
 use crate::protocol::wire::{Answer, Id, Kind, Rejected, Request, nonce_of};
 
-/// More aren't begun at a time.
-const MOST: usize = 64;
+/// Maximum concurrent exchanges.
+const MAX_PENDING: usize = 64;
 
-/// More members aren't doubted at a time.
-const DOUBTS: usize = 8;
+/// Maximum concurrent checks of reported deaths.
+const MAX_DEATH_CHECKS: usize = 8;
 
-/// What runs, by its id.
+/// Pending exchanges by id.
 #[derive(Debug, Default)]
 pub(super) struct Exchanges {
     running: BTreeMap<ExchangeId, Exchange>,
     next: u64,
 }
 
-/// An exchange without its answer.
+/// An exchange awaiting its response.
 #[derive(Debug)]
 pub(super) struct Exchange {
-    pub(super) asked: Asked,
+    pub(super) asked: RequestKind,
     pub(super) to: SocketAddr,
-    /// What the answer is bound to.
+    /// The request's nonce, to which the response is bound.
     nonce: Vec<u8>,
     began: Duration,
 }
 
-/// What was asked.
+/// The purpose of an exchange.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Asked {
+pub(super) enum RequestKind {
     Join,
     Compare,
     Push,
-    /// For the records of these members.
+    /// Fetch the records of these members.
     Pull(Vec<u64>),
     Ping,
-    /// Whether this node is still where it was, for another claims its name.
+    /// Check whether the holder of a contested name is alive.
     Holder(Id),
-    /// Whether others believe that the rival has the name.
+    /// Claim this node's name from a rival. `is_accepted` is whether peers accept the rival.
     Claim {
         rival: Id,
-        is_believed: bool,
+        is_accepted: bool,
     },
-    /// Whether it is still there, for another node takes it for dead.
-    Doubted(Id),
+    /// Check a member that a peer reports as dead.
+    VerifyDeath(Id),
     Leave,
 }
 
 impl Exchanges {
-    /// How many of a kind began within the last `span`.
+    /// Counts the matching exchanges that started within `span`.
     pub(super) fn count(
         &self,
         now: Duration,
         span: Duration,
-        is: impl Fn(&Asked) -> bool,
+        is: impl Fn(&RequestKind) -> bool,
     ) -> usize {
         let recent = |exchange: &&Exchange| now.saturating_sub(exchange.began) < span;
         self.running.values().filter(recent).filter(|exchange| is(&exchange.asked)).count()
     }
 
-    /// Whether one was asked to let this node in within the last `span`, and hasn't answered.
+    /// Returns whether a join to `addr` is pending and started within `span`.
     pub(super) fn is_joining(&self, now: Duration, span: Duration, addr: SocketAddr) -> bool {
         let mut running = self.running.values();
         running.any(|exchange| {
             exchange.to == addr
-                && exchange.asked == Asked::Join
+                && exchange.asked == RequestKind::Join
                 && now.saturating_sub(exchange.began) < span
         })
     }
 
-    /// Whether a node is being asked for this already.
-    pub(super) fn runs(&self, asked: &Asked, to: SocketAddr) -> bool {
+    /// Returns whether an identical exchange is pending.
+    pub(super) fn runs(&self, asked: &RequestKind, to: SocketAddr) -> bool {
         self.running.values().any(|exchange| exchange.to == to && exchange.asked == *asked)
     }
 
-    /// Nobody waits for the answers any more.
+    /// Abandons all pending exchanges.
     pub(super) fn clear(&mut self) {
         self.running.clear();
     }
 
-    /// A name for a look-up.
+    /// Allocates an id for an exchange or lookup.
     pub(super) fn next(&mut self) -> u64 {
         self.next += 1;
         self.next
@@ -94,9 +94,14 @@ impl Exchanges {
 }
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// Begins an exchange, unless too many run.
-    pub(super) fn ask(&mut self, to: SocketAddr, request: &Request, asked: Asked) -> bool {
-        if self.exchanges.running.len() >= MOST {
+    /// Starts an exchange. Returns `false` if too many are pending.
+    pub(super) fn start_exchange(
+        &mut self,
+        to: SocketAddr,
+        request: &Request,
+        asked: RequestKind,
+    ) -> bool {
+        if self.exchanges.running.len() >= MAX_PENDING {
             return false;
         }
         let frame = self.envelope.seal(Kind::Request, &[], &request.encode(), &mut self.rng);
@@ -110,7 +115,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         true
     }
 
-    /// The answer to an exchange, or why there is none.
+    /// Handles the result of an exchange.
     pub(crate) fn answered(&mut self, id: ExchangeId, answer: Result<&[u8], ExchangeError>) {
         let Some(exchange) = self.exchanges.running.remove(&id) else { return };
         if !self.is_listening() {
@@ -124,107 +129,109 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 let answer = opened
                     .and_then(|content| Answer::decode(&content).map_err(|_| Rejected::Decode));
                 match answer {
-                    Ok(answer) => self.take_answer(exchange, answer),
+                    Ok(answer) => self.on_response(exchange, answer),
                     Err(why) => {
                         self.reject(why, exchange.to);
-                        self.miss_answer(exchange, ExchangeError::Broken);
+                        self.on_exchange_failed(exchange, ExchangeError::Broken);
                     }
                 }
             }
-            Err(error) => self.miss_answer(exchange, error),
+            Err(error) => self.on_exchange_failed(exchange, error),
         }
         self.refresh();
     }
 
-    fn take_answer(&mut self, exchange: Exchange, answer: Answer) {
+    fn on_response(&mut self, exchange: Exchange, answer: Answer) {
         match (&exchange.asked, answer) {
             (
-                Asked::Join | Asked::Compare | Asked::Push,
+                RequestKind::Join | RequestKind::Compare | RequestKind::Push,
                 Answer::Sync { from, verdict, seen, members, digests, records },
             ) => {
                 if !self.allows(from.id.addr.ip()) {
                     self.reject(Rejected::Cidr, exchange.to);
-                    self.miss_answer(exchange, ExchangeError::Broken);
+                    self.on_exchange_failed(exchange, ExchangeError::Broken);
                     return;
                 }
                 self.synced(&exchange, &from, verdict, seen, members, &digests, records);
             }
-            (Asked::Pull(keys), Answer::Records { records }) => self.pulled(keys, records),
-            (Asked::Ping, Answer::Pong { packet }) => {
+            (RequestKind::Pull(keys), Answer::Records { records }) => self.pulled(keys, records),
+            (RequestKind::Ping, Answer::Pong { packet }) => {
                 if !packet.is_empty()
-                    && let Err(why) = self.hear(&packet, true)
+                    && let Err(why) = self.handle_packet(&packet, true)
                 {
                     self.reject(why, exchange.to);
                 }
             }
-            (Asked::Holder(holder), Answer::Who { from }) => self.holder_answered(holder, from.id),
-            (Asked::Holder(holder), Answer::Done) => self.holder_silent(holder),
-            (Asked::Claim { rival, is_believed }, answer) => {
-                self.claim_answered(rival, *is_believed, &answer);
+            (RequestKind::Holder(holder), Answer::Who { from }) => {
+                self.holder_answered(holder, from.id);
             }
-            (Asked::Doubted(id), Answer::Who { from }) => {
+            (RequestKind::Holder(holder), Answer::Done) => self.holder_silent(holder),
+            (RequestKind::Claim { rival, is_accepted }, answer) => {
+                self.claim_answered(rival, *is_accepted, &answer);
+            }
+            (RequestKind::VerifyDeath(id), Answer::Who { from }) => {
                 if from.id.key != id.key {
-                    self.is_dead(id.clone());
+                    self.declare_dead(id.clone());
                 }
             }
-            (Asked::Leave, _) => {}
-            _ => self.miss_answer(exchange, ExchangeError::Broken),
+            (RequestKind::Leave, _) => {}
+            _ => self.on_exchange_failed(exchange, ExchangeError::Broken),
         }
     }
 
-    fn miss_answer(&mut self, exchange: Exchange, error: ExchangeError) {
+    fn on_exchange_failed(&mut self, exchange: Exchange, error: ExchangeError) {
         match exchange.asked {
-            Asked::Join => self.join_failed(exchange.to, error),
-            Asked::Compare | Asked::Push => self.counters.syncs_failed += 1,
-            Asked::Pull(keys) => self.pull_failed(&keys),
-            Asked::Holder(holder) => self.holder_silent(&holder),
-            Asked::Claim { rival, is_believed } => self.claim_failed(&rival, is_believed),
-            Asked::Doubted(id) => self.is_dead(id),
-            Asked::Ping | Asked::Leave => {}
+            RequestKind::Join => self.join_failed(exchange.to, error),
+            RequestKind::Compare | RequestKind::Push => self.counters.syncs_failed += 1,
+            RequestKind::Pull(keys) => self.pull_failed(&keys),
+            RequestKind::Holder(holder) => self.holder_silent(&holder),
+            RequestKind::Claim { rival, is_accepted } => self.claim_failed(&rival, is_accepted),
+            RequestKind::VerifyDeath(id) => self.declare_dead(id),
+            RequestKind::Ping | RequestKind::Leave => {}
         }
     }
 
-    /// Gives up what the transport has forgotten.
+    /// Times out exchanges that the transport never completed.
     pub(super) fn expire_exchanges(&mut self) {
         let now = self.clock.now();
-        let patience = self.settings.timing.tcp_timeout * 2 + super::TICK;
-        let is_over = |exchange: &Exchange| now.saturating_sub(exchange.began) >= patience;
+        let timeout = self.settings.timing.tcp_timeout * 2 + super::TICK;
+        let is_over = |exchange: &Exchange| now.saturating_sub(exchange.began) >= timeout;
         let running = self.exchanges.running.iter();
         let over = running.filter(|(_, exchange)| is_over(exchange)).map(|(id, _)| *id);
         for id in over.collect::<Vec<_>>() {
             if let Some(exchange) = self.exchanges.running.remove(&id) {
-                self.miss_answer(exchange, ExchangeError::TimedOut);
+                self.on_exchange_failed(exchange, ExchangeError::TimedOut);
             }
         }
     }
 
-    /// Asks a member that another node takes for dead whether it is there. The news of a death may
-    /// have passed this node by, and it could take a round of probes to find out by itself.
-    pub(super) fn doubt(&mut self, id: Id) {
+    /// Checks a member that a peer reports as dead. This node may have missed the gossip, and its
+    /// own probes could take a full round to notice.
+    pub(super) fn verify_death(&mut self, id: Id) {
         let (now, span) = (self.clock.now(), self.settings.timing.tcp_timeout);
-        let asked = Asked::Doubted(id);
-        let running = |asked: &Asked| matches!(asked, Asked::Doubted(_));
-        if let Asked::Doubted(Id { addr, .. }) = asked
+        let asked = RequestKind::VerifyDeath(id);
+        let running = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));
+        if let RequestKind::VerifyDeath(Id { addr, .. }) = asked
             && !self.exchanges.runs(&asked, addr)
-            && self.exchanges.count(now, span, running) < DOUBTS
+            && self.exchanges.count(now, span, running) < MAX_DEATH_CHECKS
         {
-            self.ask(addr, &Request::Who, asked);
+            self.start_exchange(addr, &Request::Who, asked);
         }
     }
 
-    /// A member that was doubted isn't there.
-    fn is_dead(&mut self, id: Id) {
+    /// Declares a member dead after the check failed.
+    fn declare_dead(&mut self, id: Id) {
         let known = self.roster.get(id.key).filter(|known| known.id == id);
         if let Some(incarnation) = known.map(|known| known.incarnation) {
             self.apply([Member::new(id, incarnation, State::Down)]);
         }
     }
 
-    /// Tries a probe that had no answer over a stream: UDP may be blocked, or lossy.
+    /// Retries an unanswered probe over TCP, in case UDP is blocked or lossy.
     pub(super) fn ping_by_stream(&mut self, id: &Id) {
         if let Some(packet) = self.probes.unanswered(id) {
             let request = Request::Ping { packet: packet.to_vec() };
-            self.ask(id.addr, &request, Asked::Ping);
+            self.start_exchange(id.addr, &request, RequestKind::Ping);
         }
     }
 }

@@ -1,47 +1,44 @@
-//! What a node needs of the world.
+//! The I/O and clock interfaces that a driver of the protocol implements.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// Carries what a node sends. Nothing here waits, and nothing fails at once: what comes of it is
-/// told to the node later, or never.
+/// Non-blocking output. The driver reports results to the protocol later.
 pub(crate) trait Transport {
     /// Sends a datagram, which may be lost.
     fn send(&mut self, to: SocketAddr, datagram: &[u8]);
 
-    /// Sends a frame over a stream of its own. The frame that answers, or why there is none, is
-    /// told under this id.
+    /// Sends a frame on a new TCP connection. The result is reported under `id`.
     fn exchange(&mut self, id: ExchangeId, to: SocketAddr, frame: Vec<u8>);
 
-    /// Looks a host up. All its addresses with the port, or why there are none, are told under
-    /// this id.
+    /// Resolves a host. The result is reported under `id`.
     fn look_up(&mut self, id: LookupId, host: &str, port: u16);
 }
 
-/// Names an exchange among those of a node.
+/// Identifies an exchange within a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct ExchangeId(pub(crate) u64);
 
-/// Names a look-up among those of a node.
+/// Identifies a DNS lookup within a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct LookupId(pub(crate) u64);
 
-/// Why a frame had no answer.
+/// The reason an exchange failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ExchangeError {
-    /// Nobody listens there.
+    /// The connection was refused.
     Refused,
-    /// Nothing came in time.
+    /// The exchange timed out.
     TimedOut,
-    /// The stream ended, or what came was no frame.
+    /// The connection broke or the response was invalid.
     Broken,
 }
 
-/// Tells the time.
+/// A source of time.
 pub(crate) trait Clock {
-    /// The time since some moment before the node started. It never goes back.
+    /// Returns monotonic time since an arbitrary origin.
     fn now(&self) -> Duration;
 
-    /// Milliseconds since 1970, as far as the machine knows. It may be set.
+    /// Returns wall-clock time in Unix milliseconds. It may jump.
     fn unix_millis(&self) -> u64;
 }

@@ -1,8 +1,8 @@
-//! The ways in: seeds, and members that were lost.
+//! Joining through seeds and reconnecting to lost members.
 //!
-//! A node that is alone asks its seeds and the dead that it remembers, for ever. One that isn't
-//! still looks for seeds that aren't members and for the dead, so that halves of a cluster find
-//! each other again; all nodes together ask about the same number however many they are.
+//! An isolated node retries its seeds and dead members forever. A connected node also contacts them
+//! occasionally, which heals partitions. The cluster-wide rate of those attempts does not grow with
+//! the cluster size.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
@@ -10,56 +10,55 @@ use std::time::Duration;
 
 use rand::Rng;
 
-use super::exchanges::Asked;
+use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
 use crate::MemberState;
 use crate::protocol::wire::{Purpose, Request};
 
 const TARGET: &str = "doudou_rt::registry::core::join";
 
-/// How often a node looks for members that are lost, give or take a quarter. It is also the
-/// longest that one that is alone waits between two attempts.
+/// Interval between reconnection attempts (±25 %), and the maximum backoff of an isolated node.
 const REJOIN: Duration = Duration::from_secs(10);
 
-/// How long a node that is alone waits after its first attempt.
-const FIRST: Duration = Duration::from_millis(500);
+/// Initial backoff of an isolated node.
+const FIRST_BACKOFF: Duration = Duration::from_millis(500);
 
-/// How many nodes look for a member that is lost, each time.
-const LOOKING: usize = 6;
+/// Expected number of nodes that contact a lost member per interval.
+const RECONNECTING_NODES: usize = 6;
 
-/// How many are asked at the same time.
+/// Maximum concurrent join requests.
 const PARALLEL: usize = 3;
 
-/// One that hasn't answered for so long doesn't keep the node from asking others.
+/// Requests older than this no longer count towards [`PARALLEL`].
 const SLOW: Duration = Duration::from_secs(4);
 
-/// How many are asked in one attempt by a node that is alone, and by one that isn't.
-const MOST_ALONE: usize = 12;
-const MOST: usize = 3;
+/// Maximum addresses tried per attempt while isolated. The next limit applies otherwise.
+const MAX_CONTACTS_ALONE: usize = 12;
+const MAX_CONTACTS: usize = 3;
 
-/// How many addresses that lead to members under others are remembered.
+/// Maximum number of remembered address aliases.
 const ALIASES: usize = 256;
 
-/// How many addresses of a host are looked at.
+/// Maximum addresses considered per seed.
 const ADDRESSES: usize = 256;
 
-/// How a node finds others.
+/// The state of join attempts.
 #[derive(Debug)]
 pub(super) struct Joining {
-    /// When the next attempt is.
+    /// Time of the next attempt.
     pub(super) at: Duration,
-    /// How many attempts have found nobody.
+    /// Consecutive attempts that found no peer.
     failures: u32,
-    /// Whom to ask in this attempt, and how many of them.
+    /// Candidates of this attempt. At most `left` more are contacted.
     waiting: VecDeque<SocketAddr>,
     left: usize,
     /// The hosts that are looked up in this attempt.
     look_ups: BTreeMap<LookupId, String>,
-    /// Addresses, and the members that answer there.
+    /// Maps contacted addresses to the keys of the members that responded.
     aliases: BTreeMap<SocketAddr, u64>,
     /// Whether this node has been a member under its name.
     pub(super) was_member: bool,
-    /// Where members were before this node started, until it has joined one.
+    /// Addresses from the snapshot file. Cleared by the first join.
     remembered: Vec<SocketAddr>,
 }
 
@@ -77,14 +76,14 @@ impl Joining {
         }
     }
 
-    /// Somebody is there.
+    /// Records a successful join.
     pub(super) fn has_joined(&mut self) {
         self.failures = 0;
         self.was_member = true;
         self.remembered.clear();
     }
 
-    /// A member answers at an address that may not be the one it says.
+    /// Records that a member responds at `addr`, which may differ from its advertised address.
     pub(super) fn has_alias(&mut self, addr: SocketAddr, key: u64) {
         if self.aliases.len() >= ALIASES {
             self.aliases.pop_first();
@@ -94,13 +93,13 @@ impl Joining {
 }
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// Asks those that should be members and aren't.
+    /// Starts a join attempt with seeds and lost members.
     pub(super) fn attempt(&mut self) {
         let active = self.roster.active_len();
         let is_alone = active == 0;
         self.joining.waiting.clear();
         self.joining.look_ups.clear();
-        self.joining.left = if is_alone { MOST_ALONE } else { MOST };
+        self.joining.left = if is_alone { MAX_CONTACTS_ALONE } else { MAX_CONTACTS };
         if is_alone || self.is_chosen(1) {
             for seed in self.settings.seeds.clone() {
                 match seed.host.parse::<IpAddr>() {
@@ -136,30 +135,29 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.contact();
     }
 
-    /// Where members were before this node started: they are asked beside the seeds until one has
-    /// been joined.
+    /// Adds addresses from a previous run, which are tried with the seeds until the first join.
     pub(crate) fn remember(&mut self, addresses: Vec<SocketAddr>) {
         self.joining.remembered = addresses;
     }
 
-    /// Whether this node is one of those that look for so many that are lost.
+    /// Decides randomly whether this node contacts one of `lost` members in this round.
     fn is_chosen(&mut self, lost: usize) -> bool {
         let active = self.roster.active_len().max(1);
-        self.below(active) < lost.saturating_mul(LOOKING)
+        self.below(active) < lost.saturating_mul(RECONNECTING_NODES)
     }
 
-    /// How long to wait after an attempt that found nobody: some part of a time that doubles.
+    /// Returns an exponential backoff with jitter.
     fn backoff(&mut self) -> Duration {
-        let most = (FIRST * (1 << self.joining.failures.min(5))).min(REJOIN);
+        let most = (FIRST_BACKOFF * (1 << self.joining.failures.min(5))).min(REJOIN);
         most / 4 + self.jitter(most * 3 / 4)
     }
 
-    /// A time, give or take a quarter.
+    /// Applies ±25 % of jitter.
     pub(super) fn around(&mut self, time: Duration) -> Duration {
         time * 3 / 4 + self.jitter(time / 2)
     }
 
-    /// The addresses of a seed, or why there are none.
+    /// Handles the result of a seed lookup.
     pub(crate) fn looked_up(&mut self, id: LookupId, addresses: Result<Vec<SocketAddr>, String>) {
         let Some(host) = self.joining.look_ups.remove(&id) else { return };
         if !self.is_listening() {
@@ -173,11 +171,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.contact();
             }
             Err(error) => {
-                if let Some(times) = self.alarms.ring("look-up", self.clock.now()) {
+                if let Some(times) = self.throttle.allow("look-up", self.clock.now()) {
                     tracing::warn!(
                         target: TARGET,
                         %host, %error, times,
-                        "a seed has no address: see GDD_MEM_SEED; it is looked up again"
+                        "a seed does not resolve, retrying; check GDD_MEM_SEED"
                     );
                 }
             }
@@ -185,19 +183,22 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.refresh();
     }
 
-    /// Puts an address among those to ask, at any place, unless it is that of a member.
+    /// Queues a candidate at a random position, unless it is already an active member.
     fn consider(&mut self, addr: SocketAddr) {
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
         let is_own = addr == self.id.addr
             || self.joining.aliases.get(&addr).is_some_and(|key| *key == self.id.key);
-        // One that doesn't answer must not keep all places of those that do.
+        // An unresponsive address must not occupy all parallel slots.
         let is_asked = self.exchanges.is_joining(self.clock.now(), SLOW, addr);
         if is_own || is_asked || addr.port() == 0 || self.joining.waiting.contains(&addr) {
             return;
         }
         if !self.allows(addr.ip()) {
-            if let Some(times) = self.alarms.ring("seed", self.clock.now()) {
-                tracing::warn!(target: TARGET, %addr, times, "a seed isn't allowed: see GDD_MEM_CIDRS_ALLOWED");
+            if let Some(times) = self.throttle.allow("seed", self.clock.now()) {
+                tracing::warn!(
+                    target: TARGET, %addr, times,
+                    "skipping a seed outside GDD_MEM_CIDRS_ALLOWED"
+                );
             }
             return;
         }
@@ -205,50 +206,50 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if alias.is_some_and(|known| known.state.is_active()) || self.roster.is_active_at(addr) {
             return;
         }
-        let place = self.below(self.joining.waiting.len() + 1);
-        self.joining.waiting.insert(place, addr);
+        let index = self.below(self.joining.waiting.len() + 1);
+        self.joining.waiting.insert(index, addr);
     }
 
-    /// Asks the next ones.
+    /// Sends join requests to the next candidates.
     pub(super) fn contact(&mut self) {
         let now = self.clock.now();
         while self.joining.left > 0
-            && self.exchanges.count(now, SLOW, |asked| *asked == Asked::Join) < PARALLEL
+            && self.exchanges.count(now, SLOW, |asked| *asked == RequestKind::Join) < PARALLEL
         {
             let Some(addr) = self.joining.waiting.pop_front() else { break };
             self.joining.left -= 1;
             let request = self.sync_request(Purpose::Join);
-            if !self.ask(addr, &request, Asked::Join) {
+            if !self.start_exchange(addr, &request, RequestKind::Join) {
                 break;
             }
         }
     }
 
-    /// Somebody has answered this attempt, and knows the others.
-    pub(super) fn is_welcome(&mut self) {
+    /// Ends the attempt after a successful join.
+    pub(super) fn on_joined(&mut self) {
         self.joining.waiting.clear();
         self.joining.has_joined();
         self.attempt_after_a_while();
     }
 
-    /// The next attempt comes soon.
+    /// Schedules the next attempt after `pause`.
     pub(super) fn attempt_in(&mut self, pause: Duration) {
         self.joining.at = self.clock.now() + pause;
     }
 
-    /// The next attempt comes at once, unless there were several already.
+    /// Retries immediately, or with backoff after repeated failures.
     pub(super) fn attempt_again(&mut self) {
         let pause = if self.joining.failures > 8 { self.backoff() } else { Duration::ZERO };
         self.attempt_in(pause);
     }
 
-    /// The next attempt is the one that a member would make.
+    /// Schedules the next attempt at the regular interval.
     pub(super) fn attempt_after_a_while(&mut self) {
         let pause = self.around(REJOIN);
         self.attempt_in(pause);
     }
 
-    /// The next attempt comes as after one that found nobody.
+    /// Schedules the next attempt with backoff.
     pub(super) fn attempt_later(&mut self) {
         let pause = self.backoff();
         self.attempt_in(pause);
@@ -257,19 +258,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     pub(super) fn join_failed(&mut self, addr: SocketAddr, error: ExchangeError) {
         self.counters.syncs_failed += 1;
         if self.roster.active_len() == 0
-            && let Some(times) = self.alarms.ring("join", self.clock.now())
+            && let Some(times) = self.throttle.allow("join", self.clock.now())
         {
             let why = match error {
-                ExchangeError::Refused => "nobody listens there",
-                ExchangeError::TimedOut => "there is no answer",
-                ExchangeError::Broken => "what answers there isn't a node of this cluster",
+                ExchangeError::Refused => "connection refused",
+                ExchangeError::TimedOut => "timed out",
+                ExchangeError::Broken => "the peer is not a node of this cluster",
             };
-            tracing::warn!(target: TARGET, %addr, times, "couldn't join: {why}; it is tried again for ever");
+            tracing::warn!(target: TARGET, %addr, times, "couldn't join: {why}; retrying");
         }
         self.contact();
     }
 
-    /// A node that has just joined tells enough others for all to know in a moment.
+    /// Runs extra gossip rounds so that a join spreads quickly.
     pub(super) fn spread(&mut self) {
         let rounds = (self.roster.active_len() + 1).ilog2() + 1;
         for _ in 0..rounds {
@@ -277,11 +278,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// What to ask others with.
+    /// Builds a push/pull request.
     pub(super) fn sync_request(&self, purpose: Purpose) -> Request {
         let (mut members, mut digests, mut records) = (Vec::new(), Vec::new(), Vec::new());
         if purpose == Purpose::Join {
-            members = self.told();
+            members = self.updates();
             digests = self.digests();
             records.extend(self.records.body(self.id.key));
         }

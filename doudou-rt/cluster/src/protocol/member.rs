@@ -7,22 +7,22 @@ use std::time::SystemTime;
 
 use super::record::Record;
 
-/// A node of the cluster.
+/// A node in the cluster.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Member {
-    /// `GDD_MEM_NAME`: no two nodes that are alive have the same.
+    /// Node name (`GDD_MEM_NAME`), unique among live nodes.
     pub name: Arc<str>,
-    /// Where it gossips, over UDP and TCP.
+    /// Gossip address, for UDP and TCP.
     pub address: SocketAddr,
-    /// Rises whenever the node starts anew. Its order is what counts; it is the time of the start
-    /// in milliseconds since 1970, unless the clock was wrong.
+    /// Increases with every restart. Usually the start time in Unix milliseconds, but only its
+    /// order is reliable.
     pub generation: u64,
-    /// What this node believes of it.
+    /// State of the member as seen by this node.
     pub state: MemberState,
-    /// When it came to be believed.
+    /// Time at which this node saw the member enter that state.
     pub since: SystemTime,
-    /// What it says about itself; `None` until it has arrived.
+    /// Metadata published by the member, or `None` until it arrives.
     pub record: Option<Arc<Record>>,
 }
 
@@ -41,22 +41,22 @@ impl Member {
     }
 }
 
-/// What a node believes of another.
+/// The state of a member as seen by the local node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum MemberState {
-    /// It answers.
+    /// The member responds to probes.
     Alive,
-    /// It doesn't answer, and is given time to.
+    /// The member missed a probe and has time to refute the suspicion.
     Suspect,
-    /// It said that it leaves.
+    /// The member announced its departure.
     Left,
-    /// It didn't answer in time.
+    /// The member did not refute a suspicion in time.
     Dead,
 }
 
 impl MemberState {
-    /// `alive`, `suspect`, `left` or `dead`.
+    /// Returns `alive`, `suspect`, `left` or `dead`.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -67,7 +67,7 @@ impl MemberState {
         }
     }
 
-    /// Whether it counts as being there: alive or suspect.
+    /// Returns whether the state is alive or suspect.
     #[must_use]
     pub const fn is_active(self) -> bool {
         matches!(self, Self::Alive | Self::Suspect)
@@ -80,39 +80,39 @@ impl fmt::Display for MemberState {
     }
 }
 
-/// All that a node knows at a moment of the members of its cluster. It doesn't change any more.
+/// An immutable snapshot of the member list.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Members {
-    /// In the order of their names, this node among them. Those that left or died are in it for
+    /// Members sorted by name, including this node. Departed and dead members stay listed for
     /// `GDD_MEM_DEAD_TIMEOUT`.
     pub all: Vec<Member>,
-    /// The name of this node; empty as long as it hasn't started.
+    /// Name of this node. Empty until the node starts.
     pub this: Arc<str>,
 }
 
 impl Members {
-    /// The member with a name.
+    /// Finds a member by name.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Member> {
         let index = self.all.binary_search_by(|member| (*member.name).cmp(name)).ok()?;
         self.all.get(index)
     }
 
-    /// Those that are there: alive or suspect.
+    /// Returns the members that are alive or suspect.
     pub fn active(&self) -> impl Iterator<Item = &Member> {
         self.all.iter().filter(|member| member.state.is_active())
     }
 }
 
-/// What happened in the cluster, as this node learned it.
+/// A membership change observed by this node.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Event {
-    /// When this node learned it.
+    /// Time at which this node observed the change.
     pub at: SystemTime,
     /// The name of the member.
     pub member: Arc<str>,
-    /// What it was.
+    /// The kind of change.
     pub kind: EventKind,
 }
 
@@ -124,28 +124,28 @@ impl Event {
     }
 }
 
-/// What can happen to a member.
+/// A kind of membership change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum EventKind {
-    /// It is new, or there again.
+    /// The member joined or rejoined.
     Joined,
-    /// It doesn't answer.
+    /// The member missed a probe.
     Suspected,
-    /// It was suspected and answered.
+    /// The member refuted a suspicion.
     Restored,
-    /// It said that it leaves.
+    /// The member announced its departure.
     Left,
-    /// It is taken for dead.
+    /// The member was declared dead.
     Died,
-    /// It says something else about itself, or is at another address.
+    /// The member's record, address or generation changed.
     Updated,
-    /// Another node that is alive wanted its name, and was refused.
+    /// Another live node claimed the member's name and was rejected.
     Conflicted,
 }
 
 impl EventKind {
-    /// `joined`, `suspected`, `restored`, `left`, `died`, `updated` or `conflicted`.
+    /// Returns `joined`, `suspected`, `restored`, `left`, `died`, `updated` or `conflicted`.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {

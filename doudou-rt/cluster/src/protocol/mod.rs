@@ -1,31 +1,30 @@
-//! A node of the cluster without its sockets and its clock: it is fed with what arrives and woken
-//! when it asked for it, and so a test owns the network and the time.
+//! The membership protocol as a state machine without I/O. A driver passes in messages and calls
+//! `wake` at the requested time. The same inputs and seed produce the same output.
 //!
-//! foca detects failures and spreads what it knows; around it are the ways in (`join`), the
-//! comparison of all that two nodes know (`sync`), what members say about themselves (`records`,
-//! `tell`), who may have a name (`names`), and the way out (`leave`). Everything that a node
-//! decides comes from what it was given, so the same seed gives the same bytes.
+//! foca provides SWIM failure detection and gossip. This module adds joining (`join`), push/pull
+//! (`sync`), node metadata (`records`, `disseminate`), name conflicts (`names`) and leaving
+//! (`leave`).
 
-mod alarms;
 mod counters;
 mod detect;
+mod disseminate;
 mod exchanges;
-mod hear;
 mod io;
 mod join;
 mod leave;
 pub(crate) mod member;
 mod names;
 mod probe;
+mod receive;
 pub(crate) mod record;
 mod records;
 mod roster;
 pub(crate) mod settings;
 mod swim;
 mod sync;
-mod tell;
 #[cfg(test)]
 mod tests;
+mod throttle;
 mod timers;
 pub(crate) mod wire;
 
@@ -39,7 +38,6 @@ use foca::Timer;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use self::alarms::Alarms;
 use self::exchanges::Exchanges;
 use self::join::Joining;
 use self::leave::Leaving;
@@ -50,6 +48,7 @@ use self::records::Records;
 use self::roster::Roster;
 use self::settings::Settings;
 use self::swim::{Outbox, Swim, Tapped};
+use self::throttle::LogThrottle;
 use self::timers::Timers;
 use self::wire::{Envelope, Id, Rejected};
 use crate::{Event, MemberState, Members, Record};
@@ -59,13 +58,13 @@ pub(crate) use io::{Clock, ExchangeError, ExchangeId, LookupId, Transport};
 
 const TARGET: &str = "doudou_rt::registry::core";
 
-/// How often a node looks for what is too old.
+/// Interval between expiry passes.
 const TICK: Duration = Duration::from_secs(1);
 
-/// A record that hasn't come so long after its member is asked for.
-const RECORD_PATIENCE: Duration = Duration::from_millis(200);
+/// Time to wait for a new member's record before fetching it.
+const FETCH_DELAY: Duration = Duration::from_millis(200);
 
-/// Why a node can't be.
+/// An invalid node name, address or record.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum CoreError {
@@ -73,13 +72,13 @@ pub(crate) enum CoreError {
         "`{0}` can't be the name of a node: it must have 1 to 63 bytes without control characters"
     )]
     Name(String),
-    #[error("{0} can't be the address of a node: others must reach it there")]
+    #[error("{0} can't be advertised; set GDD_MEM_HOST to an address that peers can reach")]
     Address(SocketAddr),
     #[error(transparent)]
     Record(#[from] RecordError),
 }
 
-/// A node.
+/// The protocol state of one node.
 pub(crate) struct Core<T, C, R> {
     settings: Settings,
     transport: T,
@@ -88,11 +87,11 @@ pub(crate) struct Core<T, C, R> {
     envelope: Envelope,
 
     id: Id,
-    /// The generation with which it began.
+    /// The node's first generation.
     origin: u64,
     /// The highest generation that was seen under its name.
     seen: u64,
-    /// When it came to be what it is.
+    /// Time of the node's last state change.
     since: SystemTime,
     /// The version of its record.
     version: u64,
@@ -104,7 +103,7 @@ pub(crate) struct Core<T, C, R> {
     sized_for: usize,
     /// Whether foca says that this node was declared dead.
     is_declared_dead: bool,
-    /// Whose ping is answered over a stream, and the answer.
+    /// Captures the ack for a peer that pinged over TCP.
     capture: Option<(Id, Option<Vec<u8>>)>,
 
     roster: Roster,
@@ -118,19 +117,19 @@ pub(crate) struct Core<T, C, R> {
     is_started: bool,
     sync_at: Option<Duration>,
     tick_at: Duration,
-    /// When it may tell everybody of a death again.
-    tells_of_death_at: Duration,
+    /// Earliest time for the next direct death announcement.
+    next_death_announcement: Duration,
 
     members: Option<Arc<Members>>,
     counters: Counters,
-    alarms: Alarms,
+    throttle: LogThrottle,
 }
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// A node that others reach at `address`. Nothing is sent before [`start`](Self::start).
+    /// Creates a node that advertises `address`. It sends nothing before [`start`](Self::start).
     ///
-    /// Outside of tests `rng` must be a cryptographic generator that the system has seeded: the
-    /// nonces of all envelopes come from it.
+    /// `rng` supplies the nonces, so outside tests it must be a securely seeded cryptographic
+    /// generator.
     pub(crate) fn new(
         mut settings: Settings,
         record: Record,
@@ -139,7 +138,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         clock: C,
         mut rng: R,
     ) -> Result<Self, CoreError> {
-        sane(&mut settings);
+        clamp_settings(&mut settings);
         let origin = clock.unix_millis();
         let now = clock.now();
         let Some(id) = Id::new(&settings.name, address, origin) else {
@@ -172,10 +171,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             is_started: false,
             sync_at: None,
             tick_at: now + TICK,
-            tells_of_death_at: now,
+            next_death_announcement: now,
             members: None,
             counters: Counters::default(),
-            alarms: Alarms::default(),
+            throttle: LogThrottle::default(),
             id,
             settings,
             transport,
@@ -186,7 +185,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         Ok(core)
     }
 
-    /// Joins the seeds, and sets everything in motion.
+    /// Starts the timers and contacts the seeds.
     pub(crate) fn start(&mut self) {
         if self.is_started || self.leaving.is_some() {
             return;
@@ -200,7 +199,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.wake();
     }
 
-    /// When [`wake`](Self::wake) must be called, on the scale of [`Clock::now`].
+    /// Returns the [`Clock::now`] time at which to call [`wake`](Self::wake).
     pub(crate) fn next_wake(&self) -> Option<Duration> {
         if !self.is_started {
             return None;
@@ -213,18 +212,17 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         own.into_iter().chain([pull, self.timers.next()]).flatten().min()
     }
 
-    /// Does all that is due. The datagrams that have arrived should be given to the node before.
+    /// Runs due timers. Deliver pending datagrams first.
     pub(crate) fn wake(&mut self) {
         if !self.is_started {
             return;
         }
         if self.leaving.is_some() {
-            self.go_on_leaving();
+            self.continue_leave();
             return;
         }
         let now = self.clock.now();
-        // A node that was stopped for a while gives the others the time that it would have given
-        // them: nobody is suspected because of an answer that couldn't be read.
+        // After a pause, postpone the timers so that unread acks cause no false suspicions.
         if let Some(late) = self.timers.next().and_then(|next| now.checked_sub(next))
             && late > self.settings.timing.probe_interval / 2
         {
@@ -251,17 +249,20 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.refresh();
     }
 
-    /// This node is reached elsewhere now: it goes on in a new life at once.
+    /// Changes the advertised address and starts a new generation.
     pub(crate) fn set_address(&mut self, address: SocketAddr) {
         let is_one = Id::new(&self.id.name, address, 0).filter(|id| id.addr != self.id.addr);
         if let Some(Id { addr, .. }) = is_one.filter(|_| self.leaving.is_none()) {
-            tracing::info!(target: TARGET, from = %self.id.addr, to = %addr, "the address of this node has changed");
+            tracing::info!(
+                target: TARGET, from = %self.id.addr, to = %addr,
+                "the address of this node has changed"
+            );
             self.renew_now(addr);
             self.refresh();
         }
     }
 
-    /// What this node believes now; the same value until something changes.
+    /// Returns the member list. The same `Arc` is returned until the list changes.
     pub(crate) fn members(&mut self) -> Arc<Members> {
         if mem::take(&mut self.roster.changed) {
             self.members = None;
@@ -276,9 +277,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     fn listed(&self) -> Vec<crate::Member> {
         let now = self.clock.now();
-        let patience = self.settings.timing.dead_timeout;
+        let timeout = self.settings.timing.dead_timeout;
         let others = self.roster.iter().filter(|known| {
-            known.state.is_active() || now.saturating_sub(known.since_now) < patience
+            known.state.is_active() || now.saturating_sub(known.since_now) < timeout
         });
         let others = others.map(|known| crate::Member {
             name: known.id.name.clone(),
@@ -286,7 +287,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             generation: known.id.generation,
             state: known.state,
             since: known.since,
-            record: self.shown(known),
+            record: self.record_of(known),
         });
         let own = crate::Member {
             name: self.id.name.clone(),
@@ -301,7 +302,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         all
     }
 
-    /// What has happened since this was asked last.
+    /// Takes the events since the previous call.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
         mem::take(&mut self.roster.events).into()
     }
@@ -310,51 +311,24 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         &self.counters
     }
 
-    /// How many things of all kinds this node keeps.
-    #[cfg(test)]
-    pub(crate) fn kept(&self) -> usize {
-        let foca = self.foca.iter_membership_state().count()
-            + self.foca.updates_backlog()
-            + self.foca.custom_broadcast_backlog();
-        foca + self.roster.len() + self.records.iter().count() + self.records.pending()
-    }
-
     pub(crate) fn transport(&mut self) -> &mut T {
         &mut self.transport
     }
 
-    /// What it believes, for people.
-    #[cfg(test)]
-    pub(crate) fn brief(&self) -> String {
-        let known = self.roster.iter();
-        let known: Vec<_> =
-            known.map(|it| format!("{:?}/{} {}", it.id, it.incarnation, it.state)).collect();
-        format!(
-            "{:?}: {} rejoins, {} conflicts: {known:?}",
-            self.id, self.counters.rejoins, self.counters.name_conflicts
-        )
-    }
-
-    /// How many names are remembered.
-    #[cfg(test)]
-    pub(crate) fn known_names(&self) -> usize {
-        self.roster.len()
-    }
-
-    /// Forgets what is too old.
+    /// Removes expired state.
     fn tick(&mut self) {
         let now = self.clock.now();
         self.expire_exchanges();
         self.names.forget(now);
         let timing = &self.settings.timing;
         let (listed, remembered) = (timing.dead_timeout, swim::remembered(timing));
-        // As long as others may still bring it up.
+        // Keep a departed member while peers may still mention it.
         let left = listed.max(timing.sync_interval * 3);
         let is_crowded = self.roster.down_len() > 1024.max(2 * self.roster.active_len());
         let mut expired = Vec::new();
         for known in self.roster.down() {
             let age = now.saturating_sub(known.since_now);
-            // It isn't listed any more.
+            // Invalidate the cached list, which still shows this member.
             self.members.take_if(|_| age >= listed && age < listed + TICK * 2);
             let is_over = match known.state {
                 MemberState::Left => age >= left,
@@ -374,7 +348,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     fn forget(&mut self, id: Id) {
         let key = id.key;
-        // foca forgets only those that are down.
+        // foca only removes members that are down.
         let _ = self.swim(|foca, outbox| foca.handle_timer(Timer::RemoveDown(id), outbox));
         self.roster.remove(key);
         if self.roster.get(key).is_none() {
@@ -382,31 +356,31 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Forgets the one that has been down for longest, if there is one.
+    /// Evicts the member that has been down longest. Returns whether one was evicted.
     fn forget_oldest(&mut self) -> bool {
         let oldest =
             self.roster.down().min_by_key(|known| known.since_now).map(|known| known.id.clone());
         let Some(id) = oldest else { return false };
         let key = id.key;
         let outbox = Outbox { actions: VecDeque::new(), tapped: self.tapped.clone() };
-        // It asks for nothing.
+        // This timer produces no actions.
         let _ = self.foca.handle_timer(Timer::RemoveDown(id), outbox);
         self.roster.remove(key);
         self.records.remove(key);
         self.roster.get(key).is_none()
     }
 
-    /// Counts what is now, rather than what has happened.
+    /// Updates the gauges.
     fn refresh(&mut self) {
         self.counters.backlog_updates = self.foca.updates_backlog() as u64;
         self.counters.backlog_news = self.foca.custom_broadcast_backlog() as u64;
         self.counters.records_pending = self.records.pending() as u64;
         self.counters.health_score = self.probes.score().into();
-        self.counters.view_hash = self.roster.view().wrapping_add(roster::print(&self.id));
+        self.counters.view_hash = self.roster.view().wrapping_add(roster::fingerprint(&self.id));
     }
 
-    /// Whether this node takes in what arrives. One that leaves is deaf, for it would answer the
-    /// news that it is gone by coming back.
+    /// Returns whether input is handled. A leaving node ignores it, or it would refute its own
+    /// leave.
     fn is_listening(&self) -> bool {
         self.is_started && self.leaving.is_none()
     }
@@ -419,50 +393,47 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.roster.active_len() + 1 >= self.settings.max_members
     }
 
-    /// Counts something that isn't heard, and says so now and then.
+    /// Counts a rejected message and logs a throttled warning.
     fn reject(&mut self, why: Rejected, from: SocketAddr) {
         self.counters.reject(why);
-        let Some(times) = self.alarms.ring(why.as_str(), self.clock.now()) else { return };
+        let Some(times) = self.throttle.allow(why.as_str(), self.clock.now()) else { return };
         let what = match why {
             Rejected::Protocol => {
-                "something else than doudou speaks to the port of the cluster: is GDD_MEM_SEED or \
-                 GDD_MEM_PORT of another program wrong?"
+                "not doudou's gossip protocol; check GDD_MEM_SEED and GDD_MEM_PORT of the sender"
             }
-            Rejected::Version => "a node speaks another version: update the older one",
+            Rejected::Version => "unknown protocol version; update the older node",
             Rejected::Auth if self.envelope.seals() => {
-                "a node with another key or of another cluster: compare GDD_MEM_SECRET_KEY and \
+                "authentication failed; compare GDD_MEM_SECRET_KEY and \
                  GDD_MEM_CLUSTER"
             }
-            Rejected::Auth => "a node that has a key, which this one lacks: set GDD_MEM_SECRET_KEY",
-            Rejected::Label => {
-                "a node of another cluster: compare GDD_MEM_CLUSTER and GDD_MEM_SEED"
-            }
-            Rejected::Decode => "a node sent something that means nothing: compare the versions",
-            Rejected::Size => {
-                "a node sent more than is taken, or too little: GDD_MEM_UDP_BUFFER must be the same \
-                 everywhere"
-            }
+            Rejected::Auth => "the sender uses encryption; set GDD_MEM_SECRET_KEY",
+            Rejected::Label => "wrong cluster label; compare GDD_MEM_CLUSTER and GDD_MEM_SEED",
+            Rejected::Decode => "malformed content; compare the versions of both nodes",
+            Rejected::Size => "invalid size; GDD_MEM_UDP_BUFFER must be the same on all nodes",
             Rejected::Cidr => "an address isn't allowed: see GDD_MEM_CIDRS_ALLOWED",
             Rejected::Full => "there are too many members: see GDD_MEM_MAX_MEMBERS",
         };
-        tracing::warn!(target: TARGET, %from, reason = why.as_str(), times, "not heard: {what}");
+        tracing::warn!(
+            target: TARGET, %from, reason = why.as_str(), times,
+            "rejected a message: {what}"
+        );
     }
 
     fn wall(&self) -> SystemTime {
         SystemTime::UNIX_EPOCH + Duration::from_millis(self.clock.unix_millis())
     }
 
-    /// A number below `end`, which isn't 0.
+    /// Returns a random number below `end`.
     fn below(&mut self, end: usize) -> usize {
         (self.rng.next_u64() % (end as u64).max(1)) as usize
     }
 
-    /// A time between nothing and `most`.
+    /// Returns a random duration below `most`.
     fn jitter(&mut self, most: Duration) -> Duration {
         most.mul_f64((self.rng.next_u32() >> 8) as f64 / f64::from(1 << 24))
     }
 
-    /// One of those that are there.
+    /// Picks a random active peer.
     fn any_active(&mut self) -> Option<Id> {
         let count = self.roster.active_len();
         let chosen = self.below(count);
@@ -470,8 +441,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 }
 
-/// Keeps times and counts within what can work.
-fn sane(settings: &mut Settings) {
+/// Clamps the settings to usable ranges.
+fn clamp_settings(settings: &mut Settings) {
     let timing = &mut settings.timing;
     timing.probe_interval = timing.probe_interval.max(Duration::from_millis(10));
     if timing.probe_timeout.is_zero() || timing.probe_timeout >= timing.probe_interval {

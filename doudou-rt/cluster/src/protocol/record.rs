@@ -1,4 +1,4 @@
-//! What a node says about itself.
+//! Node metadata and its encoding.
 
 use std::net::SocketAddr;
 
@@ -8,44 +8,44 @@ use serde::{Deserialize, Serialize};
 use super::wire::{Fields, FieldsWriter, number};
 use crate::syntax::{is_host_name, is_root_path};
 
-/// What a node says about itself to all others. It travels in at most 64 KiB.
+/// Metadata that a node publishes to the cluster. At most 64 KiB when encoded.
 ///
-/// From other nodes it comes validated: texts are bounded and without control characters, the
-/// host is the name of one, the root path is one, and the data is JSON.
+/// Records from peers are validated: strings are bounded and have no control characters, the host
+/// and root path are well formed, and the data is JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Record {
     /// `GDD_SERVICE_NAME`, or the names of the services.
     pub service: String,
-    /// The services that it serves, in their order.
+    /// Services offered by the node, in routing order.
     pub services: Vec<ServedService>,
-    /// Whether it speaks https.
+    /// Whether the services use HTTPS.
     pub https: bool,
-    /// The name under which others reach it, if it isn't reached by the address it gossips from.
+    /// Advertised host name. With `None`, callers use the IP address of the gossip socket.
     pub host: Option<String>,
-    /// The port of the services; 0 without any.
+    /// Service port, or 0 for a node without services.
     pub port: u16,
-    /// The port of `/go-doudou/`; that of the services unless it has its own, `None` without one.
+    /// Port of `/go-doudou/`, or `None` if the management pages are disabled.
     pub manage_port: Option<u16>,
     /// `GDD_ROUTE_ROOT_PATH`: `/api`, or empty.
     pub root_path: String,
-    /// `GDD_MEM_WEIGHT`: its share of the requests in relation to that of others.
+    /// Relative share of requests (`GDD_WEIGHT` or `GDD_MEM_WEIGHT`).
     pub weight: u32,
-    /// `GDD_MEM_ZONE`: where it is; empty if nobody said.
+    /// Zone of the node (`GDD_MEM_ZONE`). Empty if not set.
     pub zone: String,
-    /// Whether it is about to end, so that nobody should begin anything new with it.
+    /// Whether the node is shutting down and should get no new requests.
     pub draining: bool,
-    /// When the node started, in milliseconds since 1970.
+    /// Start time of the node, in Unix milliseconds.
     pub registered_at: u64,
     /// The version of the runtime.
     pub doudou_version: String,
     /// The version of the compiler.
     pub rust_version: String,
-    /// Who built it; empty if nobody said.
+    /// User that built the program. Empty if not set.
     pub build_user: String,
-    /// When it was built; empty if nobody said.
+    /// Build time. Empty if not set.
     pub build_time: String,
-    /// What the program adds, as JSON; empty for nothing.
+    /// Application data as JSON. Empty if not set.
     pub data: String,
 }
 
@@ -53,37 +53,37 @@ pub struct Record {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ServedService {
-    /// Its name: that of the trait.
+    /// Name of the service trait.
     pub name: String,
-    /// The version of its document; empty without one.
+    /// Version of the OpenAPI document. Empty if there is none.
     pub version: String,
 }
 
 impl Record {
-    /// The URL at which the services of a node with this record are, when it gossips from
-    /// `address`: without a slash at its end. `None` when it only calls.
+    /// Returns the base URL of the services, without a trailing slash, for a node with the gossip
+    /// address `address`. Returns `None` for a node without services.
     #[must_use]
     pub fn base_url(&self, address: SocketAddr) -> Option<String> {
         (self.port != 0).then(|| self.url(address, self.port))
     }
 
-    /// The URL below which `/go-doudou/` is; `None` when the node has no such pages.
+    /// Returns the base URL for `/go-doudou/`, or `None` if the management pages are disabled.
     #[must_use]
     pub fn manage_url(&self, address: SocketAddr) -> Option<String> {
         Some(self.url(address, self.manage_port?))
     }
 
-    /// Whether the node serves a service of this name: the case of ASCII letters doesn't matter.
+    /// Returns whether the node offers the named service, ignoring ASCII case.
     #[must_use]
     pub fn serves(&self, service: &str) -> bool {
         let names = self.services.iter().map(|service| &service.name).chain([&self.service]);
         names.into_iter().any(|name| name.eq_ignore_ascii_case(service))
     }
 
-    /// The most that an encoded record may have, in bytes.
+    /// Maximum size of an encoded record, in bytes.
     pub(crate) const MAX_LEN: usize = 64 << 10;
 
-    /// What others get of the record, if they would take it.
+    /// Encodes the record. Fails if peers would reject it.
     pub(crate) fn encode(&self) -> Result<Vec<u8>, RecordError> {
         self.check()?;
         let mut fields = FieldsWriter::default();
@@ -115,7 +115,7 @@ impl Record {
         Ok(bytes)
     }
 
-    /// The record that another node has encoded. What a later version has added is ignored.
+    /// Decodes and validates a record. Unknown fields are ignored.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         if bytes.len() > Self::MAX_LEN {
             return Err(RecordError::TooLarge { bytes: bytes.len() });
@@ -128,7 +128,7 @@ impl Record {
                 tag::SERVICES if record.services.len() < SERVICES => {
                     record.services.push(ServedService::decode(value)?);
                 }
-                tag::SERVICES => return Err(RecordError::Invalid { what: "services" }),
+                tag::SERVICES => return Err(RecordError::Malformed),
                 tag::HTTPS => record.https = numeral::<u8>(value)? != 0,
                 tag::HOST => record.host = Some(text(value)?),
                 tag::PORT => record.port = numeral(value)?,
@@ -150,14 +150,14 @@ impl Record {
         Ok(record)
     }
 
-    /// Whether others would take the record.
+    /// Validates the fields.
     pub(crate) fn check(&self) -> Result<(), RecordError> {
         let texts = [
-            ("the name of the service", &self.service),
+            ("the service name (GDD_SERVICE_NAME)", &self.service),
             ("GDD_MEM_ZONE", &self.zone),
             ("the version of the runtime", &self.doudou_version),
             ("the version of the compiler", &self.rust_version),
-            ("who built it", &self.build_user),
+            ("the build user", &self.build_user),
             ("the time of the build", &self.build_time),
         ];
         let services = self.services.iter();
@@ -168,21 +168,29 @@ impl Record {
             ]
         });
         for (what, text) in texts.into_iter().chain(named) {
-            if text.len() > TEXT || text.chars().any(char::is_control) {
-                return Err(RecordError::Invalid { what });
+            if text.len() > TEXT {
+                return Err(RecordError::Invalid { what, reason: "is longer than 255 bytes" });
+            }
+            if text.chars().any(char::is_control) {
+                return Err(RecordError::Invalid { what, reason: "contains a control character" });
             }
         }
         let is_json = || serde_json::from_str::<IgnoredAny>(&self.data).is_ok();
         let faults = [
-            ("services", self.services.len() > SERVICES),
-            ("the host", self.host.as_deref().is_some_and(|host| !is_host_name(host))),
-            ("the port", self.port == 0 && !self.services.is_empty()),
-            ("the port of the management", self.manage_port == Some(0)),
-            ("GDD_ROUTE_ROOT_PATH", self.root_path.len() > PATH || !is_root_path(&self.root_path)),
-            ("the data, which must be JSON,", !self.data.is_empty() && !is_json()),
+            ("the node", "has more than 256 services", self.services.len() > SERVICES),
+            (
+                "GDD_MEM_HOST",
+                "is not a valid host name",
+                self.host.as_deref().is_some_and(|host| !is_host_name(host)),
+            ),
+            ("the service port", "is 0", self.port == 0 && !self.services.is_empty()),
+            ("the management port", "is 0", self.manage_port == Some(0)),
+            ("GDD_ROUTE_ROOT_PATH", "is longer than 1024 bytes", self.root_path.len() > PATH),
+            ("GDD_ROUTE_ROOT_PATH", "is not a path like `/api`", !is_root_path(&self.root_path)),
+            ("the node's data", "is not JSON", !self.data.is_empty() && !is_json()),
         ];
-        match faults.into_iter().find(|(_, is_fault)| *is_fault) {
-            Some((what, _)) => Err(RecordError::Invalid { what }),
+        match faults.into_iter().find(|(.., is_fault)| *is_fault) {
+            Some((what, reason, _)) => Err(RecordError::Invalid { what, reason }),
             None => Ok(()),
         }
     }
@@ -222,10 +230,10 @@ impl ServedService {
 const TEXT: usize = 255;
 const PATH: usize = 1024;
 
-/// The most services.
+/// Maximum number of services in a record.
 const SERVICES: usize = 256;
 
-/// The numbers of the fields on the wire. One that was given is never given again.
+/// Field tags on the wire. Never reuse a tag.
 mod tag {
     pub(super) const SERVICE: u8 = 1;
     pub(super) const SERVICES: u8 = 2;
@@ -244,25 +252,23 @@ mod tag {
     pub(super) const BUILD_TIME: u8 = 15;
     pub(super) const DATA: u8 = 16;
 
-    /// Within a service.
+    /// Tags inside a service entry start again at 1.
     pub(super) const NAME: u8 = 1;
     pub(super) const VERSION: u8 = 2;
 }
 
-/// Why others wouldn't take a record.
+/// The reason a record is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum RecordError {
-    /// It has too much to say.
-    #[error(
-        "what this node says about itself has {bytes} bytes, but no more than 65536 travel: shorten its data"
-    )]
+    /// The encoding exceeds [`Record::MAX_LEN`].
+    #[error("the node's record has {bytes} bytes, but the limit is 65536; shorten its data")]
     TooLarge { bytes: usize },
-    /// A part of it can't be.
-    #[error("{what} is too long, or has characters that it can't have")]
-    Invalid { what: &'static str },
-    /// It is no record.
-    #[error("this isn't what a node says about itself")]
+    /// A field is invalid.
+    #[error("{what} {reason}")]
+    Invalid { what: &'static str, reason: &'static str },
+    /// The bytes cannot be decoded.
+    #[error("malformed node record")]
     Malformed,
 }
 

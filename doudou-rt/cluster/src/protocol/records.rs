@@ -1,4 +1,4 @@
-//! What members say about themselves: what is known, and what is to be fetched.
+//! Stores member records and queues missing ones for fetching.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,21 +8,20 @@ use crate::Record;
 use crate::hash::hash;
 use crate::protocol::wire::{Body, Digest};
 
-/// Records of nodes that aren't members are kept this long, for the news that they are may be on
-/// their way.
+/// Lifetime of a record that arrives before its member is known.
 const EARLY: Duration = Duration::from_secs(10);
-/// And so many of them.
+/// Maximum number of records kept for unknown members.
 const EARLY_MAX: usize = 256;
 
-/// How often a record is asked for. After that the next push/pull brings it up again.
+/// Maximum fetch attempts. After that, the next push/pull requests the record again.
 const TRIES: u8 = 8;
 
-/// Records by the keys of their members, that of this node among them.
+/// Records by member key, including the local record.
 #[derive(Debug, Default)]
 pub(super) struct Records {
     held: BTreeMap<u64, Held>,
     wanted: BTreeMap<u64, Wanted>,
-    /// When to ask for which.
+    /// Pending fetches as (due time, member key).
     queue: BTreeSet<(Duration, u64)>,
 }
 
@@ -30,7 +29,7 @@ pub(super) struct Records {
 pub(super) struct Held {
     pub(super) digest: Digest,
     pub(super) bytes: Arc<[u8]>,
-    /// `None` if the member says something that this node doesn't take.
+    /// `None` if the record is invalid.
     pub(super) record: Option<Arc<Record>>,
     since: Duration,
 }
@@ -38,22 +37,22 @@ pub(super) struct Held {
 /// A record that is to be fetched.
 #[derive(Debug, Clone, Copy)]
 struct Wanted {
-    /// What is known about it.
+    /// The announced version, if known.
     digest: Option<Digest>,
     due: Duration,
     tries: u8,
 }
 
-/// What came of a digest or a record.
+/// The result of receiving a digest or record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Heard {
-    /// It isn't newer than what was heard before.
+pub(super) enum Received {
+    /// Not newer than the known version.
     Old,
-    /// It is held now.
+    /// Stored.
     Taken,
-    /// It is newer, and is to be fetched.
+    /// Newer, and queued for fetching.
     Missing,
-    /// It is newer, and no good.
+    /// Newer, but invalid.
     Refused,
 }
 
@@ -70,33 +69,33 @@ impl Records {
         self.wanted.len()
     }
 
-    /// Holds the record of this node.
+    /// Stores the local record.
     pub(super) fn put(&mut self, digest: Digest, bytes: Arc<[u8]>, record: Arc<Record>) {
         let held = Held { digest, bytes, record: Some(record), since: Duration::ZERO };
         self.held.insert(digest.key, held);
     }
 
-    /// A digest has come; `due` is when its record may be asked for.
-    pub(super) fn hear(&mut self, digest: Digest, due: Duration) -> Heard {
+    /// Handles a digest, scheduling a fetch at `due` if the record is missing.
+    pub(super) fn offer_digest(&mut self, digest: Digest, due: Duration) -> Received {
         if let Some(held) = self.held.get_mut(&digest.key) {
             if !digest.is_newer_than(&held.digest) {
-                return Heard::Old;
+                return Received::Old;
             }
-            // The same words in a new life.
+            // The content is unchanged, so no fetch is needed.
             if (held.digest.hash, held.digest.len) == (digest.hash, digest.len) {
                 held.digest = digest;
                 self.satisfied(&digest);
-                return Heard::Taken;
+                return Received::Taken;
             }
         }
         let wanted = self.wanted.get(&digest.key);
-        let heard = wanted.and_then(|wanted| wanted.digest);
-        if heard.is_some_and(|heard| !digest.is_newer_than(&heard)) {
-            return Heard::Old;
+        let received = wanted.and_then(|wanted| wanted.digest);
+        if received.is_some_and(|received| !digest.is_newer_than(&received)) {
+            return Received::Old;
         }
         let due = wanted.map_or(due, |wanted| wanted.due.min(due));
         self.schedule(digest.key, Wanted { digest: Some(digest), due, tries: 0 });
-        Heard::Missing
+        Received::Missing
     }
 
     fn schedule(&mut self, key: u64, wanted: Wanted) {
@@ -106,21 +105,21 @@ impl Records {
         self.queue.insert((wanted.due, key));
     }
 
-    /// A record has come.
-    pub(super) fn take(&mut self, digest: Digest, bytes: &[u8], now: Duration) -> Heard {
+    /// Validates and stores a received record.
+    pub(super) fn take(&mut self, digest: Digest, bytes: &[u8], now: Duration) -> Received {
         if self.digest(digest.key).is_some_and(|held| !digest.is_newer_than(held)) {
-            return Heard::Old;
+            return Received::Old;
         }
         if digest.len as usize != bytes.len() || digest.hash != hash(bytes) {
-            return Heard::Refused;
+            return Received::Refused;
         }
         let record = Record::decode(bytes).ok().map(Arc::new);
-        let heard = if record.is_some() { Heard::Taken } else { Heard::Refused };
-        // One that is no good is held too, or it would be fetched again and again.
+        let received = if record.is_some() { Received::Taken } else { Received::Refused };
+        // Keep the digest of an invalid record to avoid fetching it again.
         let bytes = if record.is_some() { bytes.into() } else { Arc::default() };
         self.held.insert(digest.key, Held { digest, bytes, record, since: now });
         self.satisfied(&digest);
-        heard
+        received
     }
 
     fn satisfied(&mut self, digest: &Digest) {
@@ -130,11 +129,11 @@ impl Records {
                 None => true,
             });
         if is_satisfied {
-            self.unwant(digest.key);
+            self.cancel_fetch(digest.key);
         }
     }
 
-    /// A member is there, and its record should be too.
+    /// Schedules a fetch unless the record of this generation is stored or queued.
     pub(super) fn want(&mut self, key: u64, generation: u64, due: Duration) {
         let is_held = self.digest(key).is_some_and(|held| held.generation >= generation);
         if !is_held && !self.wanted.contains_key(&key) {
@@ -142,29 +141,29 @@ impl Records {
         }
     }
 
-    /// When the next record is to be asked for.
+    /// Returns the time of the next fetch.
     pub(super) fn next_due(&self) -> Option<Duration> {
         self.queue.first().map(|(due, _)| *due)
     }
 
-    /// The records that are to be asked for now, at most so many, and how often they were before.
-    /// They come up again at `again`, unless they have been asked for too often.
+    /// Returns up to `most` due keys with their attempt counts, and schedules their retry at
+    /// `again`. Drops keys that have no attempts left.
     pub(super) fn due(&mut self, now: Duration, again: Duration, most: usize) -> Vec<(u64, u8)> {
         let due = self.queue.iter().take_while(|(due, _)| *due <= now).take(most);
         let due: Vec<_> = due.map(|(_, key)| *key).collect();
-        let ask = |key| {
+        let reschedule = |key| {
             let wanted = *self.wanted.get(&key)?;
             if wanted.tries >= TRIES {
-                self.unwant(key);
+                self.cancel_fetch(key);
                 return None;
             }
             self.schedule(key, Wanted { due: again, tries: wanted.tries + 1, ..wanted });
             Some((key, wanted.tries))
         };
-        due.into_iter().filter_map(ask).collect()
+        due.into_iter().filter_map(reschedule).collect()
     }
 
-    /// Those that were asked for come up again at `at`, for nobody has answered.
+    /// Reschedules failed fetches.
     pub(super) fn missed(&mut self, keys: &[u64], at: Duration) {
         for key in keys {
             if let Some(wanted) = self.wanted.get(key).copied() {
@@ -173,7 +172,7 @@ impl Records {
         }
     }
 
-    /// What to send of a record.
+    /// Returns a valid record in its wire form.
     pub(super) fn body(&self, key: u64) -> Option<Body> {
         let held = self.held.get(&key).filter(|held| held.record.is_some())?;
         Some(Body { digest: held.digest, bytes: held.bytes.to_vec() })
@@ -183,14 +182,14 @@ impl Records {
         self.held.values()
     }
 
-    /// Forgets the record of a node, and that it was wanted.
+    /// Removes a record and its pending fetch.
     pub(super) fn remove(&mut self, key: u64) {
         self.held.remove(&key);
-        self.unwant(key);
+        self.cancel_fetch(key);
     }
 
-    /// Nobody needs to ask for it any more.
-    pub(super) fn unwant(&mut self, key: u64) {
+    /// Cancels a pending fetch.
+    pub(super) fn cancel_fetch(&mut self, key: u64) {
         if let Some(wanted) = self.wanted.remove(&key) {
             self.queue.remove(&(wanted.due, key));
         }
@@ -207,11 +206,11 @@ impl Records {
         });
         let early = self.wanted.keys().filter(|key| !is_member(**key)).skip(EARLY_MAX);
         for key in early.copied().collect::<Vec<_>>() {
-            self.unwant(key);
+            self.cancel_fetch(key);
         }
     }
 
-    /// Whether a record of a node that isn't a member has room.
+    /// Returns whether a record of an unknown member can be stored.
     pub(super) fn has_room(&self, members: usize) -> bool {
         self.held.len() + self.wanted.len() < 2 * (members + EARLY_MAX)
     }

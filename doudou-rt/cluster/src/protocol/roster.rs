@@ -1,4 +1,4 @@
-//! What this node believes of the others.
+//! The local view of all peers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, SystemTime};
@@ -10,68 +10,67 @@ use crate::hash::mix;
 use crate::protocol::wire::Id;
 use crate::{Event, EventKind, MemberState};
 
-/// The events that wait for somebody to take them.
+/// Maximum number of queued events.
 const EVENTS: usize = 4096;
 
-/// Another node.
+/// The known state of a peer.
 #[derive(Debug, Clone)]
-pub(super) struct Known {
+pub(super) struct Peer {
     pub(super) id: Id,
     pub(super) incarnation: u16,
     pub(super) state: MemberState,
-    /// Since when, by the clock on the wall and by the one that never goes back.
+    /// Wall-clock time of the last state change. `since_now` is the monotonic time.
     pub(super) since: SystemTime,
     pub(super) since_now: Duration,
-    /// The earliest life whose record is still good.
+    /// Oldest generation whose record still applies.
     pub(super) record_from: u64,
 }
 
-/// The others by their keys. foca has the same list, and doesn't tell who is a suspect or since
-/// when.
+/// Peers by key. Mirrors foca's list, which does not report suspicions or timestamps.
 #[derive(Debug, Default)]
 pub(super) struct Roster {
-    members: BTreeMap<u64, Known>,
+    members: BTreeMap<u64, Peer>,
     active: usize,
-    /// The sum over those that are there, so that their order doesn't matter.
+    /// Order-independent hash of the active peers.
     view: u64,
-    /// Whether anything has changed that others may see.
+    /// Whether the published member list is outdated.
     pub(super) changed: bool,
     pub(super) events: VecDeque<Event>,
 }
 
-/// What came of an update.
+/// The effects of an update.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Change {
-    /// It is there, and wasn't in this life.
+    /// This generation became active.
     pub(super) up: bool,
-    /// It is there in another life, and was in one before.
+    /// A new identity replaced an active one.
     pub(super) moved: bool,
     pub(super) suspected: bool,
     pub(super) restored: bool,
     pub(super) died: bool,
-    /// It isn't there any more.
+    /// The member died or left.
     pub(super) down: bool,
 }
 
 impl Roster {
-    pub(super) fn get(&self, key: u64) -> Option<&Known> {
+    pub(super) fn get(&self, key: u64) -> Option<&Peer> {
         self.members.get(&key)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Known> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Peer> {
         self.members.values()
     }
 
-    pub(super) fn active(&self) -> impl Iterator<Item = &Known> {
+    pub(super) fn active(&self) -> impl Iterator<Item = &Peer> {
         self.iter().filter(|known| known.state.is_active())
     }
 
-    /// Those that aren't there any more.
-    pub(super) fn down(&self) -> impl Iterator<Item = &Known> {
+    /// Returns the peers that died or left.
+    pub(super) fn down(&self) -> impl Iterator<Item = &Peer> {
         self.iter().filter(|known| !known.state.is_active()).take(self.down_len())
     }
 
-    /// How many are there.
+    /// Returns the number of active peers.
     pub(super) fn active_len(&self) -> usize {
         self.active
     }
@@ -88,7 +87,7 @@ impl Roster {
         self.view
     }
 
-    /// Whether a life of a member is there.
+    /// Returns whether exactly this identity is active.
     pub(super) fn has(&self, id: &Id) -> bool {
         self.get(id.key).is_some_and(|known| known.id == *id && known.state.is_active())
     }
@@ -97,7 +96,7 @@ impl Roster {
         self.active().any(|known| known.id.addr == addr)
     }
 
-    /// Takes over what foca has applied.
+    /// Records an update that foca has applied.
     pub(super) fn apply(&mut self, member: &Member<Id>, at: SystemTime, now: Duration) -> Change {
         let (id, incarnation) = (member.id(), member.incarnation());
         let state = match member.state() {
@@ -117,8 +116,7 @@ impl Roster {
         let is_active = state.is_active();
         let was_suspect = is_same && old.is_some_and(|old| old.state == MemberState::Suspect);
         let is_suspect = state == MemberState::Suspect;
-        // Whoever is at the same address and never seemed to be gone most likely says what it
-        // said before, until it is heard.
+        // A member that stayed active at the same address keeps its record until a new one arrives.
         let record_from = match old {
             Some(old) if is_same || (was_active && is_active && old.id.addr == id.addr) => {
                 old.record_from
@@ -131,16 +129,16 @@ impl Roster {
             _ => (at, now),
         };
         if let Some(old) = old.filter(|_| was_active) {
-            self.view = self.view.wrapping_sub(print(&old.id));
+            self.view = self.view.wrapping_sub(fingerprint(&old.id));
             self.active -= 1;
         }
         if is_active {
-            self.view = self.view.wrapping_add(print(id));
+            self.view = self.view.wrapping_add(fingerprint(id));
             self.active += 1;
         }
         let (id, key) = (id.clone(), id.key);
         let name = id.name.clone();
-        let known = Known { id, incarnation, state, since, since_now, record_from };
+        let known = Peer { id, incarnation, state, since, since_now, record_from };
         self.members.insert(key, known);
         self.changed |= is_new_state;
 
@@ -162,19 +160,19 @@ impl Roster {
         ];
         let kinds = kinds.into_iter().filter(|(happened, _)| *happened).map(|(_, kind)| kind);
         for kind in kinds {
-            self.happened(Event { at, member: name.clone(), kind });
+            self.push_event(Event { at, member: name.clone(), kind });
         }
         change
     }
 
-    pub(super) fn happened(&mut self, event: Event) {
+    pub(super) fn push_event(&mut self, event: Event) {
         if self.events.len() == EVENTS {
             self.events.pop_front();
         }
         self.events.push_back(event);
     }
 
-    /// A member that was taken for dead has left, as somebody else knows.
+    /// Corrects a member's state from dead to left.
     pub(super) fn has_left(&mut self, id: &Id) {
         if let Some(known) = self.members.get_mut(&id.key)
             && known.id == *id
@@ -186,7 +184,7 @@ impl Roster {
         }
     }
 
-    /// Forgets a member that isn't there.
+    /// Removes a member unless it is active.
     pub(super) fn remove(&mut self, key: u64) {
         if self.members.get(&key).is_some_and(|known| !known.state.is_active()) {
             self.members.remove(&key);
@@ -195,7 +193,7 @@ impl Roster {
     }
 }
 
-/// What a life of a member adds to the hash of a view.
-pub(super) fn print(id: &Id) -> u64 {
+/// Returns an identity's contribution to the view hash.
+pub(super) fn fingerprint(id: &Id) -> u64 {
     mix(id.key ^ mix(id.generation))
 }

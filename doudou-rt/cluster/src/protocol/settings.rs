@@ -1,4 +1,4 @@
-//! What a node of a cluster goes by.
+//! Protocol settings.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -8,18 +8,18 @@ use std::time::Duration;
 
 use crate::syntax::is_host_name;
 
-/// Everything that a node decides by, read from `GDD_MEM_*` once.
+/// The protocol settings of a node, fixed at startup.
 #[derive(Clone)]
 pub struct Settings {
     /// `GDD_MEM_NAME`: at most 63 bytes.
     pub name: Arc<str>,
-    /// `GDD_MEM_CLUSTER`: nodes with another label aren't heard.
+    /// `GDD_MEM_CLUSTER`: packets with a different label are rejected.
     pub cluster: String,
-    /// `GDD_MEM_SECRET_KEY`: the first seals, all open. Without one nothing is encrypted.
+    /// `GDD_MEM_SECRET_KEY`: the first key encrypts, all keys decrypt. Empty disables encryption.
     pub keys: Vec<[u8; 32]>,
-    /// `GDD_MEM_CIDRS_ALLOWED`: who is heard; empty means everybody.
+    /// `GDD_MEM_CIDRS_ALLOWED`: accepted peer addresses.
     pub allowed: AddressFilter,
-    /// `GDD_MEM_SEED`, without what turns out to be this node.
+    /// `GDD_MEM_SEED`: nodes to join. A seed that resolves to this node is skipped.
     pub seeds: Vec<Seed>,
     /// `GDD_MEM_ON_CONFLICT`.
     pub on_conflict: OnConflict,
@@ -27,7 +27,7 @@ pub struct Settings {
     pub timing: Timing,
     /// `GDD_MEM_UDP_BUFFER`: the largest datagram, in bytes.
     pub datagram: usize,
-    /// `GDD_MEM_MAX_MEMBERS`: more aren't taken in.
+    /// `GDD_MEM_MAX_MEMBERS`: joins beyond this size are rejected.
     pub max_members: usize,
 }
 
@@ -93,7 +93,7 @@ pub struct Seed {
 }
 
 impl Seed {
-    /// The port of a seed that doesn't name one: go-doudou's.
+    /// Default seed port, the same as in go-doudou.
     pub const PORT: u16 = 56_199;
 }
 
@@ -129,22 +129,22 @@ impl FromStr for Seed {
     }
 }
 
-/// The text isn't a seed.
+/// The error for a seed that is not `host` or `host:port`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct InvalidSeed;
 
-/// What a node does when a node that is alive has its name.
+/// The action a node takes when a live node already has its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum OnConflict {
-    /// It keeps trying, and says so: it is no member as long as the other is.
+    /// Logs a warning and keeps retrying. The node stays out of the cluster while the name is
+    /// taken.
     #[default]
     Fail,
-    /// It takes a name with a suffix.
+    /// Appends a numeric suffix to the name.
     Suffix,
 }
 
-/// The times and counts of the protocol. The profile gives the defaults, variables of their own
-/// win.
+/// Protocol intervals and counts. The profile sets defaults, which individual variables override.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Timing {
     /// Time between probes.
@@ -153,30 +153,30 @@ pub struct Timing {
     pub probe_timeout: Duration,
     /// Number of nodes that probe indirectly.
     pub indirect_checks: usize,
-    /// A suspect is dead this × max(1, log10 n) × the probe interval after the ping that it didn't
-    /// answer.
+    /// A suspect is declared dead `suspicion_mult` × max(1, log10 n) probe intervals after the
+    /// unanswered ping, in a cluster of n nodes.
     pub suspicion_mult: u32,
-    /// News are passed on this × ⌈log10(5(n − 1))⌉ times.
+    /// Each update is sent `retransmit_mult` × ⌈log10(5(n − 1))⌉ times.
     pub retransmit_mult: u32,
     /// Number of peers contacted in each gossip round.
     pub gossip_nodes: usize,
     /// Time between gossip rounds.
     pub gossip_interval: Duration,
-    /// Zero: never.
+    /// Time between push/pull syncs. Zero disables them.
     pub sync_interval: Duration,
-    /// How long a dead member stays listed.
+    /// Time for which a dead member stays listed.
     pub dead_timeout: Duration,
-    /// Within this a node gets the name of another that is silent, but doesn't seem dead. Zero:
-    /// never.
+    /// Maximum time to take over the name of a silent member that is not yet dead. Zero disables
+    /// takeovers.
     pub reclaim_timeout: Duration,
-    /// For a whole exchange over TCP.
+    /// Timeout of a whole TCP exchange.
     pub tcp_timeout: Duration,
-    /// Between the news that this node drains and its leave.
+    /// Delay between announcing the drain and leaving.
     pub drain: Duration,
 }
 
 impl Timing {
-    /// Notices a death within seconds.
+    /// Detects a failure within seconds.
     pub const LAN: Self = Self {
         probe_interval: Duration::from_secs(1),
         probe_timeout: Duration::from_millis(500),
@@ -192,7 +192,7 @@ impl Timing {
         drain: Duration::from_secs(1),
     };
 
-    /// As go-doudou has it: notices a death within a minute or two.
+    /// go-doudou's values. Detects a failure within one or two minutes.
     pub const WAN: Self = Self {
         probe_interval: Duration::from_secs(5),
         probe_timeout: Duration::from_secs(3),

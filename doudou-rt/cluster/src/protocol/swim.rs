@@ -1,7 +1,7 @@
-//! foca, as this node uses it.
+//! Configuration and adapters for foca.
 //!
-//! foca detects failures and spreads updates. What it doesn't tell is seen where it encodes: it
-//! writes down every update that it has applied, to pass it on, and the header of every packet.
+//! foca does not report every state change. It does encode every applied update and every packet
+//! header, so the codec observes them.
 
 use std::collections::VecDeque;
 use std::num::{NonZeroU8, NonZeroUsize};
@@ -16,24 +16,23 @@ use foca::{
 use rand::rngs::StdRng;
 
 use crate::protocol::settings::{Settings, Timing};
-use crate::protocol::wire::{self, Id, Malformed, News, OVERHEAD};
+use crate::protocol::wire::{self, Broadcast, Id, Malformed, OVERHEAD};
 
-pub(super) type Swim = Foca<Id, Tap, StdRng, Bulletin>;
+pub(super) type Swim = Foca<Id, Tap, StdRng, BroadcastKeys>;
 
-/// The incarnation of a member that left, in the update that says that it is down. For such an
-/// update foca gives it no meaning, and so both arrive together everywhere or not at all.
+/// Incarnation that marks a Down update as a graceful leave. foca ignores the value there, and a
+/// single update cannot be partly delivered.
 pub(super) const LEFT: u16 = u16::MAX;
 
-/// foca forgets the dead after an hour at the earliest: whoever forgets earlier takes old news of
-/// them for new.
+/// Minimum time to remember dead members, so that stale gossip cannot revive them.
 const REMEMBERED: Duration = Duration::from_secs(60 * 60);
 
-/// A foca of one member.
+/// Creates a foca instance without peers.
 pub(super) fn swim(id: Id, settings: &Settings, rng: StdRng, tapped: &Tapped) -> Swim {
-    Foca::with_custom_broadcast(id, config(settings, 1), rng, Tap(tapped.clone()), Bulletin)
+    Foca::with_custom_broadcast(id, config(settings, 1), rng, Tap(tapped.clone()), BroadcastKeys)
 }
 
-/// What foca goes by in a cluster of `members`.
+/// Returns foca's configuration for a cluster of `members` nodes.
 pub(super) fn config(settings: &Settings, members: usize) -> Config {
     let timing = &settings.timing;
     let count = |count: usize| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
@@ -46,7 +45,7 @@ pub(super) fn config(settings: &Settings, members: usize) -> Config {
         remove_down_after: Some(remembered(timing)),
         max_packet_size: count(packet_size(settings)),
         notify_down_members: true,
-        // Exchanges over TCP do this, with all members at once and while nobody is there too.
+        // Push/pull over TCP replaces these, and also works while the node is isolated.
         periodic_announce: None,
         periodic_announce_to_down_members: None,
         periodic_gossip: (!timing.gossip_interval.is_zero()).then(|| PeriodicParams {
@@ -61,39 +60,39 @@ pub(super) fn packet_size(settings: &Settings) -> usize {
     settings.datagram.clamp(576, 65_507) - OVERHEAD
 }
 
-/// How long the dead are remembered.
+/// Returns the time for which dead members are remembered.
 pub(super) fn remembered(timing: &Timing) -> Duration {
     timing.dead_timeout.max(REMEMBERED)
 }
 
 fn transmissions(timing: &Timing, members: usize) -> NonZeroU8 {
-    // A node misses what all others pass on k times each with a probability of about e^-k: with
-    // ⌈log10(n + 1)⌉ rounds one of fifty nodes missed every sixtieth death.
+    // If each peer sends an update k times, a node misses it with a probability of about e^-k. The
+    // usual ⌈log10(n + 1)⌉ rounds miss too many deaths at fifty nodes.
     let others = members.saturating_sub(1) as f64;
     let rounds = (5.0 * others).log10().ceil().max(1.0) as u32;
     let times = timing.retransmit_mult.saturating_mul(rounds);
     NonZeroU8::new(u8::try_from(times).unwrap_or(u8::MAX)).unwrap_or(NonZeroU8::MIN)
 }
 
-/// How long a suspect is given. It has been given the time of the probe that failed.
+/// Returns the suspicion timeout, less the interval that the failed probe already took.
 fn suspicion(timing: &Timing, members: usize) -> Duration {
     let scale = (members as f64).log10().max(1.0);
     let whole = timing.probe_interval.mul_f64(scale) * timing.suspicion_mult;
     whole.saturating_sub(timing.probe_interval).max(Duration::from_millis(1))
 }
 
-/// What foca has written since it was looked at.
+/// Data observed by the codec.
 #[derive(Debug, Default)]
 pub(super) struct Written {
-    /// Updates that it applied, in their order.
+    /// Applied updates, in order.
     pub(super) applied: Vec<Member<Id>>,
-    /// What the last packet is.
+    /// Message of the last encoded packet.
     pub(super) message: Option<Message<Id>>,
     /// The incarnation of this node.
     pub(super) incarnation: u16,
 }
 
-/// Shared between foca, which owns its codec and shows it to nobody, and the core.
+/// Shares the codec's observations with `Core`, since foca does not expose its codec.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tapped(Arc<Mutex<Written>>);
 
@@ -131,11 +130,11 @@ impl Codec<Id> for Tap {
     }
 }
 
-/// Names the news that foca passes on. What is new is decided before foca sees it.
+/// Assigns keys to custom broadcasts. Stale ones are filtered before they reach foca.
 #[derive(Debug)]
-pub(super) struct Bulletin;
+pub(super) struct BroadcastKeys;
 
-/// The member that news are about.
+/// Key of the member that a broadcast describes.
 #[derive(Debug)]
 pub(super) struct Subject(u64);
 
@@ -145,25 +144,27 @@ impl Invalidates for Subject {
     }
 }
 
-impl BroadcastHandler<Id> for Bulletin {
+impl BroadcastHandler<Id> for BroadcastKeys {
     type Key = Subject;
     type Error = Malformed;
 
     fn receive_item(&mut self, data: &[u8], _: Option<&Id>) -> Result<Option<Subject>, Malformed> {
-        match News::decode(data)? {
-            News::Digest(digest) | News::Record(digest, _) => Ok(Some(Subject(digest.key))),
+        match Broadcast::decode(data)? {
+            Broadcast::Digest(digest) | Broadcast::Record(digest, _) => {
+                Ok(Some(Subject(digest.key)))
+            }
         }
     }
 }
 
-/// What foca wants done, in its order.
+/// An action requested by foca.
 #[derive(Debug)]
 pub(super) enum Action {
     Send(Id, Vec<u8>, Option<Message<Id>>),
     Schedule(Timer<Id>, Duration),
-    /// Nobody else is there any more.
+    /// The last active peer is gone.
     Alone,
-    /// Somebody is there.
+    /// The first peer became active.
     Together,
     /// This node was declared dead.
     Dead,
@@ -181,7 +182,7 @@ impl Runtime<Id> for Outbox {
             Notification::Idle => Some(Action::Alone),
             Notification::Active => Some(Action::Together),
             Notification::Defunct => Some(Action::Dead),
-            // Members are seen where they are encoded. This identity doesn't renew itself.
+            // The codec observes member changes, and automatic rejoin is disabled.
             _ => None,
         });
     }

@@ -1,7 +1,6 @@
-//! Push/pull: two nodes compare what they know, and hand over what the other lacks.
+//! Push/pull anti-entropy: two nodes exchange the state that the other lacks.
 //!
-//! A comparison begins with a hash of all that a node knows, so that among nodes that know the
-//! same it costs next to nothing.
+//! A sync starts with a state hash, so it is cheap when the nodes already agree.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,8 +8,8 @@ use std::time::Duration;
 use foca::{Member, State};
 use rand::Rng;
 
-use super::exchanges::{Asked, Exchange};
-use super::roster::{Known, print};
+use super::exchanges::{Exchange, RequestKind};
+use super::roster::{Peer, fingerprint};
 use super::{Clock, Core, Transport};
 use crate::MemberState;
 use crate::hash::mix;
@@ -20,24 +19,24 @@ use crate::protocol::wire::{
 
 const TARGET: &str = "doudou_rt::registry::core::sync";
 
-/// The records in one frame, in bytes.
+/// Maximum bytes of records per frame.
 const RECORDS: usize = 1 << 20;
 
-/// Up to so many members compare at the full rate.
+/// Clusters larger than this sync less often.
 const SMALL: usize = 32;
 
-/// A name that may have become free is asked for again after this.
+/// Delay before retrying a join while the holder of the name is being checked.
 const WAIT: Duration = Duration::from_millis(250);
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// When to compare next; `None` for never.
+    /// Returns the time of the next sync, or `None` if syncing is disabled.
     pub(super) fn next_sync(&mut self) -> Option<Duration> {
         let every = self.settings.timing.sync_interval;
         if every.is_zero() {
             return None;
         }
         let members = self.roster.active_len() + 1;
-        // Each node has more to say in a large cluster, and there are more of them.
+        // Large clusters have more state and more nodes that sync it.
         let stretch = match members.div_ceil(SMALL) {
             0 | 1 => 1,
             times => times.next_power_of_two().ilog2() + 1,
@@ -46,12 +45,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         Some(self.clock.now() + pause)
     }
 
-    /// Compares with one of those that are there.
+    /// Starts a sync with a random active peer.
     pub(super) fn sync(&mut self) {
         self.sync_at = self.next_sync();
         if let Some(other) = self.any_active() {
             let request = self.sync_request(Purpose::Compare);
-            self.ask(other.addr, &request, Asked::Compare);
+            self.start_exchange(other.addr, &request, RequestKind::Compare);
         }
     }
 
@@ -62,18 +61,17 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         all.fold(0, |sum: u64, (id, incarnation)| {
             let record = self.records.digest(id.key);
             let record = record.map_or(0, |digest| mix(digest.generation ^ mix(digest.version)));
-            let life = print(id) ^ mix(u64::from(incarnation) + 1);
+            let life = fingerprint(id) ^ mix(u64::from(incarnation) + 1);
             sum.wrapping_add(mix(life).wrapping_add(record))
         })
     }
 
-    /// What this node tells others of members: those that are there, and those of whose end they
-    /// may not have heard.
-    pub(super) fn told(&self) -> Vec<Update> {
-        self.told_members().map(update_of).collect()
+    /// Returns updates for active members and for those that recently died or left.
+    pub(super) fn updates(&self) -> Vec<Update> {
+        self.synced_members().map(update_of).collect()
     }
 
-    fn told_members(&self) -> impl Iterator<Item = &Known> {
+    fn synced_members(&self) -> impl Iterator<Item = &Peer> {
         let now = self.clock.now();
         let recent = self.settings.timing.dead_timeout;
         self.roster.iter().filter(move |known| {
@@ -81,13 +79,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         })
     }
 
-    /// The versions of all records that this node could hand over.
+    /// Returns the digests of all valid records.
     pub(super) fn digests(&self) -> Vec<Digest> {
         let whole = self.records.iter().filter(|held| held.record.is_some());
         whole.map(|held| held.digest).collect()
     }
 
-    /// The records that are newer than those, as far as there is room.
+    /// Returns the records newer than `theirs`, up to the size limit.
     fn newer_records(&self, theirs: &BTreeMap<u64, Digest>) -> Vec<Body> {
         let mut room = RECORDS;
         let mut newer = Vec::new();
@@ -121,7 +119,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let mut answer = (Vec::new(), Vec::new(), Vec::new());
         let mut verdict = verdict;
         answer.0.extend(holder);
-        // This node is asked before it is a member, by one who knows another under its name.
+        // This node has not joined yet, and the peer knows another node with its name.
         let own = members.iter().find(|update| {
             update.id.key == self.id.key
                 && update.id.addr != self.id.addr
@@ -129,7 +127,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         });
         if let Some(holder) = own.filter(|_| !self.joining.was_member) {
             verdict = Verdict::Wait;
-            self.is_taken(None, Some(holder.id.clone()));
+            self.on_name_taken(None, Some(holder.id.clone()));
         }
         if verdict == Verdict::Welcome {
             if purpose == Purpose::Compare && known == self.known_hash() {
@@ -137,11 +135,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             } else if purpose != Purpose::Push {
                 let theirs: BTreeMap<_, _> =
                     members.iter().map(|update| (update.id.key, update)).collect();
-                let told = self.told_members().map(update_of);
-                answer.0 = told.filter(|told| theirs.get(&told.id.key) != Some(&told)).collect();
+                let ours = self.synced_members().map(update_of);
+                answer.0 = ours.filter(|ours| theirs.get(&ours.id.key) != Some(&ours)).collect();
                 let theirs = digests.iter().map(|digest| (digest.key, *digest)).collect();
                 answer.1 = self.newer(&theirs).collect();
-                // Whoever compares has said nothing of its records yet.
+                // A comparison carries no digests, so the missing records are not known yet.
                 if purpose == Purpose::Join {
                     answer.2 = self.newer_records(&theirs);
                 }
@@ -153,7 +151,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         Answer::Sync { from: self.hello(), verdict, seen, members, digests, records }
     }
 
-    /// Whether a node may be a member, the highest generation under its name, and who has it.
+    /// Returns the verdict on a sender, the highest generation of its name, and any conflicting
+    /// holder.
     fn verdict(&mut self, from: &Hello, purpose: Purpose) -> (Verdict, u64, Option<Update>) {
         let id = &from.id;
         if id.key == self.id.key {
@@ -177,7 +176,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         let is_later = foca::Identity::win_addr_conflict(id, &holder);
         if is_active && holder.addr != id.addr && (is_later || purpose == Purpose::Join) {
-            let verdict = self.judge(id, &holder);
+            let verdict = self.resolve_name_conflict(id, &holder);
             if verdict != Verdict::Welcome {
                 let held = self.roster.get(id.key).map(update_of);
                 return (verdict, seen, held);
@@ -186,7 +185,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         (if is_later { Verdict::Welcome } else { Verdict::Outdated }, seen, None)
     }
 
-    /// What has come of a push/pull.
+    /// Handles a push/pull response.
     #[expect(clippy::too_many_arguments, reason = "they are the fields of one message")]
     pub(super) fn synced(
         &mut self,
@@ -198,23 +197,23 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         digests: &[Digest],
         records: Vec<Body>,
     ) {
-        let is_join = exchange.asked == Asked::Join;
+        let is_join = exchange.asked == RequestKind::Join;
         self.seen = self.seen.max(seen);
         match verdict {
-            // It has the name of another that seems alive.
+            // The responder uses the name of another active member.
             Verdict::Welcome if !self.accepts(&from.id) => {}
             Verdict::Welcome => {
                 self.note_sync();
-                self.names.aside_until = Duration::ZERO;
+                self.names.passive_until = Duration::ZERO;
                 self.joining.has_alias(exchange.to, from.id.key);
                 let was_alone = self.roster.active_len() == 0;
-                let theirs = (exchange.asked == Asked::Compare).then(|| members.clone());
+                let theirs = (exchange.asked == RequestKind::Compare).then(|| members.clone());
                 self.absorb(from, members, digests, records);
                 if let Some(theirs) = theirs {
                     self.push(&from.id, &theirs, digests);
                 }
                 if was_alone && self.roster.active_len() > 0 {
-                    self.is_welcome();
+                    self.on_joined();
                     self.announce();
                     self.spread();
                 }
@@ -233,14 +232,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             Verdict::Wait if is_join => self.attempt_in(WAIT),
             Verdict::Taken => {
                 let holder = members.into_iter().next().map(|update| update.id);
-                self.is_taken(Some(&from.id), holder);
+                self.on_name_taken(Some(&from.id), holder);
             }
             Verdict::Full if is_join => {
-                if let Some(times) = self.alarms.ring("full", self.clock.now()) {
+                if let Some(times) = self.throttle.allow("full", self.clock.now()) {
                     tracing::warn!(
                         target: TARGET,
                         addr = %exchange.to, times,
-                        "couldn't join: the cluster has as many members as GDD_MEM_MAX_MEMBERS lets in"
+                        "couldn't join: the cluster has reached GDD_MEM_MAX_MEMBERS"
                     );
                 }
                 self.contact();
@@ -254,7 +253,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.counters.last_sync = self.clock.unix_millis();
     }
 
-    /// Takes over what another knows.
+    /// Merges a peer's state.
     fn absorb(
         &mut self,
         from: &Hello,
@@ -272,15 +271,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.take_record(body, from.id.key);
         }
         for digest in digests {
-            self.hear_digest(*digest);
+            self.handle_digest(*digest);
         }
     }
 
-    /// Hands over what the other lacks, after it has said what it knows.
+    /// Sends the state that a peer's response showed to be missing.
     fn push(&mut self, to: &Id, theirs: &[Update], digests: &[Digest]) {
         let known: BTreeMap<_, _> = theirs.iter().map(|update| (update.id.key, update)).collect();
         let members: Vec<_> = self
-            .told_members()
+            .synced_members()
             .filter(|ours| ours.id.key != to.key)
             .map(update_of)
             .filter(|ours| known.get(&ours.id.key).is_none_or(|theirs| is_newer(ours, theirs)))
@@ -298,11 +297,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             digests: self.newer(&digests).collect(),
             records,
         };
-        self.ask(to.addr, &request, Asked::Push);
+        self.start_exchange(to.addr, &request, RequestKind::Push);
     }
 }
 
-fn update_of(known: &Known) -> Update {
+fn update_of(known: &Peer) -> Update {
     let state = match known.state {
         MemberState::Alive => State::Alive,
         MemberState::Suspect => State::Suspect,

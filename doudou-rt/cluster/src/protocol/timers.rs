@@ -8,8 +8,7 @@ use foca::Timer;
 
 use crate::protocol::wire::Id;
 
-/// Timers by their time. Those of one moment come in the order that foca wants, then in that in
-/// which it asked for them.
+/// A timer queue ordered by deadline, then by foca's priority, then by insertion.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     heap: BinaryHeap<Entry>,
@@ -38,21 +37,21 @@ impl Timers {
         self.heap.pop().map(|entry| entry.timer)
     }
 
-    /// Lets all of them come later.
+    /// Postpones all timers.
     pub(super) fn shift(&mut self, by: Duration) {
         let late = std::mem::take(&mut self.heap);
         self.heap = late.into_iter().map(|entry| Entry { at: entry.at + by, ..entry }).collect();
     }
 
-    /// foca has invalidated all of them. It tells old timers from new ones by a number of eight
-    /// bits, which would be valid again after 256 lives.
+    /// Drops timers that foca has invalidated. Its 8-bit token would match again after 256
+    /// generations.
     pub(super) fn clear(&mut self) {
         self.heap.clear();
     }
 }
 
 impl Ord for Entry {
-    /// The greatest is the next.
+    /// Reversed, so that the max-heap yields the earliest timer.
     fn cmp(&self, other: &Self) -> Ordering {
         let order = other.at.cmp(&self.at);
         order.then_with(|| other.timer.cmp(&self.timer)).then(other.sequence.cmp(&self.sequence))

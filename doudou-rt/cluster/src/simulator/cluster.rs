@@ -1,5 +1,6 @@
-//! Nodes as they are served, in the world.
+//! A simulated cluster that runs the production protocol code.
 
+use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,23 +8,27 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::{Node, Sent, Watch, Wire, World};
+use super::{MachineClock, Node, Sent, Wire, World};
 use crate::protocol::settings::{Seed, Settings};
 use crate::protocol::{Core, ExchangeError, ExchangeId, LookupId};
 use crate::{Event, EventKind, Member, MemberState, Members, Record, ServedService};
 
-pub(super) type Process = Core<Wire, Watch, StdRng>;
+pub(super) type Process = Core<Wire, MachineClock, StdRng>;
 
 pub(super) const PORT: u16 = 7946;
 
-/// The name that all nodes have as their seed, and how many of the first places are its addresses.
+/// The seed name of all nodes. It resolves to the first `SEEDS` machines.
 pub(super) const SEED: &str = "seed.cluster";
 const SEEDS: usize = 3;
+
+/// From this size on, a mass join costs far more than the scenario that follows it. Outside a soak
+/// run, such clusters start with complete member lists.
+const PRELOADED: usize = 200;
 
 pub(super) const LABEL: &str = "simulated";
 pub(super) const KEY: [u8; 32] = [7; 32];
 
-/// How often tests look.
+/// Polling interval of the tests.
 pub(super) const LOOK: Duration = Duration::from_millis(10);
 
 impl Node for Process {
@@ -68,28 +73,27 @@ impl Node for Process {
     }
 }
 
-/// A cluster in a world of its own. The node of place 7 is `node-00007`, unless it was started
-/// under another name.
+/// A simulated cluster. By default, the node on machine 7 is named `node-00007`.
 pub(super) struct Cluster {
     pub(super) world: World<Process>,
-    /// Sealing takes long without optimisation, so only what is about it has keys.
+    /// Empty unless the test needs encryption, which is slow.
     pub(super) keys: Vec<[u8; 32]>,
-    /// A test that fails says it.
+    /// Printed when a test fails.
     seed: u64,
 }
 
 impl Cluster {
-    /// A world without nodes.
+    /// Creates an empty cluster.
     pub(super) fn new(seed: u64) -> Self {
         Self { world: World::new(seed), keys: Vec::new(), seed }
     }
 
-    /// So many nodes that have found each other and have nothing to say any more.
+    /// Creates a converged, idle cluster.
     pub(super) fn quiet(seed: u64, nodes: usize) -> Self {
         Self::new(seed).become_quiet(nodes)
     }
 
-    /// The same with a key.
+    /// Like [`quiet`](Self::quiet), with encryption.
     pub(super) fn sealed(seed: u64, nodes: usize) -> Self {
         let mut cluster = Self::new(seed);
         cluster.keys.push(KEY);
@@ -98,101 +102,128 @@ impl Cluster {
 
     fn become_quiet(mut self, nodes: usize) -> Self {
         let cluster = &mut self;
-        cluster.start_within(nodes, Duration::from_secs(1));
+        let joins = nodes < PRELOADED || super::is_soak();
+        if joins {
+            cluster.start_within(nodes, Duration::from_secs(1));
+        } else {
+            cluster.start_preloaded(nodes);
+        }
         let step = Duration::from_millis(250);
         assert!(cluster.all_see_all(step, Duration::from_secs(60)).is_some(), "no cluster");
-        cluster.world.run(Duration::from_secs(20));
-        for place in &mut cluster.world.places {
-            place.events.clear();
+        cluster.world.run(Duration::from_secs(if joins { 20 } else { 3 }));
+        for machine in &mut cluster.world.machines {
+            machine.events.clear();
         }
         self
     }
 
-    /// Starts so many nodes at random moments of a time, and lets it pass.
+    /// Runs for `time`, starting `nodes` nodes at random moments.
     pub(super) fn start_within(&mut self, nodes: usize, time: Duration) {
         let begin = self.world.now();
-        let places: Vec<_> = (0..nodes).map(|_| self.add_place()).collect();
-        let mut starts: Vec<_> = places
+        let machines: Vec<_> = (0..nodes).map(|_| self.add_machine()).collect();
+        let mut starts: Vec<_> = machines
             .into_iter()
-            .map(|place| (time.mul_f64(self.world.rng().random()), place))
+            .map(|machine| (time.mul_f64(self.world.rng().random()), machine))
             .collect();
         starts.sort_unstable();
-        for (at, place) in starts {
+        for (at, machine) in starts {
             let passed = self.world.now() - begin;
             self.world.run(at.saturating_sub(passed));
-            self.start(place);
+            self.start(machine);
         }
         let passed = self.world.now() - begin;
         self.world.run(time.saturating_sub(passed));
     }
 
-    /// A machine on which no node runs yet.
-    pub(super) fn add_place(&mut self) -> usize {
-        let place = self.world.places.len();
-        let [.., high, low] = place.to_be_bytes();
+    /// Starts nodes that already know each other, with their probes spread over one interval.
+    fn start_preloaded(&mut self, nodes: usize) {
+        let mut waiting = VecDeque::new();
+        for _ in 0..nodes {
+            let machine = self.add_machine();
+            waiting.push_back((machine, self.process(machine, self.settings(machine))));
+        }
+        // Start each node as soon as it has timers, or they would all fire in step.
+        while let Some((machine, mut process)) = waiting.pop_front() {
+            let started = self.world.machines.iter().filter_map(|it| it.process.as_ref());
+            for peer in started.chain(waiting.iter().map(|(_, peer)| peer)) {
+                process.preload(peer);
+            }
+            self.world.start(machine, process);
+            self.world.run(Duration::from_secs(1) / nodes as u32);
+        }
+    }
+
+    /// Adds a machine without starting a node.
+    pub(super) fn add_machine(&mut self) -> usize {
+        let machine = self.world.machines.len();
+        let [.., high, low] = machine.to_be_bytes();
         let address = SocketAddr::from(([10, 0, high, low], PORT));
-        self.world.add_place(address);
-        if place < SEEDS {
+        self.world.add_machine(address);
+        if machine < SEEDS {
             let addresses = self.world.network.names.entry(SEED.to_owned()).or_default();
             addresses.push(address.ip());
         }
-        place
+        machine
     }
 
-    pub(super) fn settings(&self, place: usize) -> Settings {
+    pub(super) fn settings(&self, machine: usize) -> Settings {
         let seeds = vec![Seed { host: SEED.to_owned(), port: PORT }];
-        Settings { keys: self.keys.clone(), ..Settings::for_test(&name(place), LABEL, seeds) }
+        Settings { keys: self.keys.clone(), ..Settings::for_test(&name(machine), LABEL, seeds) }
     }
 
-    /// Starts a node as all others are.
-    pub(super) fn start(&mut self, place: usize) {
-        let settings = self.settings(place);
-        self.start_with(place, settings);
+    /// Starts a node with the default settings.
+    pub(super) fn start(&mut self, machine: usize) {
+        let settings = self.settings(machine);
+        self.start_with(machine, settings);
     }
 
-    pub(super) fn start_with(&mut self, place: usize, settings: Settings) {
+    pub(super) fn start_with(&mut self, machine: usize, settings: Settings) {
+        let process = self.process(machine, settings);
+        self.world.start(machine, process);
+    }
+
+    fn process(&mut self, machine: usize, settings: Settings) -> Process {
         let rng = StdRng::seed_from_u64(self.world.rng().random());
-        let there = &mut self.world.places[place];
+        let there = &mut self.world.machines[machine];
         there.tcp_timeout = settings.timing.tcp_timeout;
-        let (address, watch) = (there.address, there.watch.clone());
+        let (address, clock) = (there.address, there.clock.clone());
         let record = record(&settings.name);
-        let process = Core::new(settings, record, address, Wire::default(), watch, rng).unwrap();
-        self.world.start(place, process);
+        Core::new(settings, record, address, Wire::default(), clock, rng).unwrap()
     }
 
-    /// The places whose nodes run, stopped or not, and haven't left.
+    /// Returns the machines whose nodes are running or paused, and have not left.
     pub(super) fn running(&self) -> Vec<usize> {
-        let places = self.world.places.iter().enumerate();
-        let running = places
-            .filter(|(_, place)| place.process.as_ref().is_some_and(|process| !process.has_left()));
-        running.map(|(place, _)| place).collect()
+        let machines = self.world.machines.iter().enumerate();
+        let running = machines.filter(|(_, machine)| {
+            machine.process.as_ref().is_some_and(|process| !process.has_left())
+        });
+        running.map(|(machine, _)| machine).collect()
     }
 
-    /// What the node of a place knows.
-    pub(super) fn members(&mut self, place: usize) -> Arc<Members> {
-        let process = self.world.places[place].process.as_mut();
+    /// Returns the member list of a node.
+    pub(super) fn members(&mut self, machine: usize) -> Arc<Members> {
+        let process = self.world.machines[machine].process.as_mut();
         process.map_or_else(Arc::default, Core::members)
     }
 
-    /// What the node of a place believes of another.
+    /// Returns node `of` as seen by node `at`.
     pub(super) fn member(&mut self, at: usize, of: usize) -> Option<Member> {
         self.members(at).get(&name(of)).cloned()
     }
 
-    /// Whether others would call the node of a place: it is there, with its record.
+    /// Returns whether node `at` lists node `of` as active and has its record.
     pub(super) fn offers(&mut self, at: usize, of: usize) -> bool {
         let member = self.member(at, of);
         member.is_some_and(|member| member.state.is_active() && member.record.is_some())
     }
 
-    /// Whether a node takes exactly those that run for being there, where they are, and knows what
-    /// they say.
+    /// Returns whether a node lists exactly the running nodes, with their addresses and records.
     pub(super) fn sees_all(&mut self, at: usize) -> bool {
         let members = self.members(at);
         let mut seen = 0;
         for member in members.active() {
-            let Some(place) = place_of(&member.name) else { return false };
-            let there = &self.world.places[place];
+            let Some(machine) = machine_of(&member.name) else { return false };
+            let there = &self.world.machines[machine];
             if there.process.is_none() || there.address != member.address || member.record.is_none()
             {
                 return false;
@@ -202,16 +233,16 @@ impl Cluster {
         seen == self.running().len()
     }
 
-    /// How long it takes until every node that runs sees exactly all that run.
+    /// Returns the time until the cluster converges, or `None` after `limit`.
     pub(super) fn all_see_all(&mut self, step: Duration, limit: Duration) -> Option<Duration> {
         let begin = self.world.now();
         let mut pending = self.running();
         loop {
-            // Who saw all before doesn't matter before the last does.
-            pending.retain(|&place| !self.sees_all(place));
+            // Recheck the converged nodes only once the last one has converged.
+            pending.retain(|&machine| !self.sees_all(machine));
             if pending.is_empty() {
                 pending = self.running();
-                pending.retain(|&place| !self.sees_all(place));
+                pending.retain(|&machine| !self.sees_all(machine));
             }
             let passed = self.world.now() - begin;
             if pending.is_empty() {
@@ -224,7 +255,7 @@ impl Cluster {
         }
     }
 
-    /// How long it takes until something has held for each of some nodes.
+    /// Returns the time until `holds` has been true for each pending node, or `None` after `limit`.
     pub(super) fn until_each(
         &mut self,
         mut pending: Vec<usize>,
@@ -233,7 +264,7 @@ impl Cluster {
     ) -> Option<Duration> {
         let begin = self.world.now();
         loop {
-            pending.retain(|&place| !holds(self, place));
+            pending.retain(|&machine| !holds(self, machine));
             let passed = self.world.now() - begin;
             if pending.is_empty() {
                 return Some(passed);
@@ -245,56 +276,56 @@ impl Cluster {
         }
     }
 
-    /// The places whose nodes run, but for one.
+    /// Returns the running nodes except `one`.
     pub(super) fn others(&self, one: usize) -> Vec<usize> {
         let mut others = self.running();
-        others.retain(|&place| place != one);
+        others.retain(|&machine| machine != one);
         others
     }
 
-    /// Everything of a kind that the nodes have noticed: when, at which place, of whom.
+    /// Returns all events of a kind as (time, observer, member).
     pub(super) fn noticed(&self, kind: EventKind) -> Vec<(Duration, usize, Arc<str>)> {
-        let places = self.world.places.iter().enumerate();
-        let events = places.flat_map(|(at, place)| {
-            let events = place.events.iter().filter(move |event| event.1.kind == kind);
+        let machines = self.world.machines.iter().enumerate();
+        let events = machines.flat_map(|(at, machine)| {
+            let events = machine.events.iter().filter(move |event| event.1.kind == kind);
             events.map(move |(when, event)| (*when, at, event.member.clone()))
         });
         events.collect()
     }
 
-    /// The state in which a node has another; `None` when it doesn't list it.
+    /// Returns the state of node `of` as seen by node `at`, or `None` if it is not listed.
     pub(super) fn state(&mut self, at: usize, of: usize) -> Option<MemberState> {
         self.member(at, of).map(|member| member.state)
     }
 
-    /// A running node by chance.
+    /// Picks a random running node.
     pub(super) fn any(&mut self) -> usize {
         let running = self.running();
         running[self.world.rng().random_range(0..running.len())]
     }
 
-    pub(super) fn address(&self, place: usize) -> IpAddr {
-        self.world.places[place].address.ip()
+    pub(super) fn address(&self, machine: usize) -> IpAddr {
+        self.world.machines[machine].address.ip()
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            super::say(&format!("it was with DOUDOU_SEED={}", self.seed));
+            super::report(&format!("reproduce with DOUDOU_SEED={}", self.seed));
         }
     }
 }
 
-pub(super) fn name(place: usize) -> Arc<str> {
-    format!("node-{place:05}").into()
+pub(super) fn name(machine: usize) -> Arc<str> {
+    format!("node-{machine:05}").into()
 }
 
-fn place_of(name: &str) -> Option<usize> {
+fn machine_of(name: &str) -> Option<usize> {
     name.strip_prefix("node-")?.parse().ok()
 }
 
-/// What a node says of itself, as long as an ordinary one.
+/// Returns a record of typical size.
 pub(super) fn record(name: &str) -> Record {
     Record {
         service: "users".to_owned(),

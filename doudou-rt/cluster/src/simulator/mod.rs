@@ -1,25 +1,29 @@
-//! The cluster in a network and a time of its own: the node that is served, among others like it,
-//! under everything that networks and machines do. What the cluster promises is tested here.
+//! Tests the cluster's guarantees on a simulated network with virtual time and injected faults.
 //!
-//! A run is a function of its seed: the same seed sends the same bytes at the same moments.
+//! Runs are deterministic: the same seed sends the same bytes at the same times.
 
 mod cluster;
+mod machine;
 mod network;
 mod node;
-mod place;
 mod promises;
 mod stream;
-mod trials;
+mod tests;
 mod world;
 
 use std::io::Write as _;
 
+use machine::{Arrival, Machine};
 use network::Network;
-use node::{Node, Sent, Watch, Wire};
-use place::{Arrival, Place};
-use world::{Overheard, World};
+use node::{MachineClock, Node, Sent, Wire};
+use world::{Capture, World};
 
-/// Writes a line past the test harness: a measurement is shown although the test passes.
-fn say(line: &str) {
+/// Returns whether this is a soak run, which uses more seeds and longer scenarios.
+fn is_soak() -> bool {
+    std::env::var_os("DOUDOU_SOAK").is_some()
+}
+
+/// Prints a measurement, bypassing the test harness's output capture.
+fn report(line: &str) {
     let _ = writeln!(std::io::stderr(), "{line}");
 }

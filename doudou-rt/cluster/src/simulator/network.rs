@@ -1,4 +1,4 @@
-//! What becomes of a packet.
+//! Packet loss, latency and partitions.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
-/// The network between the places: by default whole, and as fast as one in a data centre.
+/// The simulated network. By default it is lossless, with data-centre latency.
 pub(super) struct Network {
     /// The share of packets that are lost.
     pub(super) loss: f64,
@@ -15,14 +15,13 @@ pub(super) struct Network {
     pub(super) duplicates: f64,
     /// The share of datagrams that are late, by up to 50 ms.
     pub(super) late: f64,
-    /// Whether nothing gets through over TCP.
+    /// Whether TCP is blocked.
     pub(super) without_tcp: bool,
-    /// What addresses a name has; none while it doesn't resolve.
+    /// DNS entries. An empty list means that the name does not resolve.
     pub(super) names: BTreeMap<String, Vec<IpAddr>>,
-    /// The share that is lost from one place to another, where it isn't that of all.
+    /// Loss rates of individual directed links, overriding `loss`.
     links: BTreeMap<(usize, usize), f64>,
-    /// The side on which each place is; packets don't cross. A place that isn't in it is on the
-    /// first.
+    /// Partition number of each machine. Unlisted machines are in partition 0.
     sides: Vec<usize>,
 }
 
@@ -39,17 +38,17 @@ impl Network {
         }
     }
 
-    /// Loses this share of what one place sends another, whatever is lost elsewhere.
+    /// Sets the loss rate of one directed link.
     pub(super) fn set_link(&mut self, from: usize, to: usize, loss: f64) {
         self.links.insert((from, to), loss);
     }
 
-    /// Parts the places: those with the same number stay together.
+    /// Partitions the network. Machines with the same number stay connected.
     pub(super) fn part(&mut self, sides: Vec<usize>) {
         self.sides = sides;
     }
 
-    /// All links are alike again, and nothing is parted.
+    /// Removes all partitions and link overrides.
     pub(super) fn heal(&mut self) {
         self.links.clear();
         self.sides.clear();
@@ -57,7 +56,7 @@ impl Network {
 
     /// Whether a packet is lost.
     pub(super) fn loses(&self, rng: &mut StdRng, from: usize, to: usize) -> bool {
-        let side = |place| self.sides.get(place).copied().unwrap_or(0);
+        let side = |machine| self.sides.get(machine).copied().unwrap_or(0);
         if side(from) != side(to) {
             return true;
         }
@@ -66,14 +65,14 @@ impl Network {
         loss > 0.0 && rng.random_bool(loss)
     }
 
-    /// How long a packet is under way: 0.25 ms, and as much again on average.
+    /// Samples a latency: 0.25 ms plus an exponential delay with the same mean.
     pub(super) fn latency(rng: &mut StdRng) -> Duration {
         const LEAST: f64 = 0.000_25;
         let chance: f64 = rng.random();
         Duration::from_secs_f64(LEAST - LEAST * (1.0 - chance).ln())
     }
 
-    /// When the copies of a datagram arrive; none when it is lost.
+    /// Returns the delays of a datagram and its duplicate. Both are `None` if it is lost.
     pub(super) fn arrivals(
         &self,
         rng: &mut StdRng,

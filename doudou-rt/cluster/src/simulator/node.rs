@@ -1,4 +1,4 @@
-//! What the world feeds and what it carries away.
+//! The interface between the simulator and a process.
 
 use std::cell::Cell;
 use std::mem;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::Event;
 use crate::protocol::{Clock, ExchangeError, ExchangeId, LookupId, Transport};
 
-/// A process in the world.
+/// A simulated process.
 pub(super) trait Node {
     fn start(&mut self);
     fn received(&mut self, from: SocketAddr, datagram: &[u8]);
@@ -20,11 +20,11 @@ pub(super) trait Node {
     fn wake(&mut self);
     fn has_left(&self) -> bool;
     fn take_events(&mut self) -> Vec<Event>;
-    /// What it wanted to be sent since it was asked last.
+    /// Takes the output queued since the previous call.
     fn take_sent(&mut self) -> Vec<Sent>;
 }
 
-/// What a node wants of the network.
+/// A network operation requested by a process.
 #[derive(Debug)]
 pub(super) enum Sent {
     Datagram { to: SocketAddr, bytes: Vec<u8> },
@@ -32,7 +32,7 @@ pub(super) enum Sent {
     LookUp { id: LookupId, host: String, port: u16 },
 }
 
-/// Keeps what a node sends until the world takes it away.
+/// Queues a node's output for the simulator.
 #[derive(Debug, Default)]
 pub(super) struct Wire(Vec<Sent>);
 
@@ -56,36 +56,36 @@ impl Transport for Wire {
     }
 }
 
-/// When the worlds begin, in milliseconds since 1970.
+/// Start of simulated wall-clock time, in Unix milliseconds.
 const BEGIN: u64 = 1_800_000_000_000;
 
 /// The clock of one machine.
 #[derive(Debug, Clone)]
-pub(super) struct Watch {
+pub(super) struct MachineClock {
     world: Rc<Cell<Duration>>,
-    /// What its steady time was when the world began.
+    /// Monotonic time at the start of the simulation.
     begin: Duration,
-    /// How far its date is off, in milliseconds.
+    /// Wall-clock offset, in milliseconds.
     off: Rc<Cell<i64>>,
 }
 
-impl Watch {
+impl MachineClock {
     pub(super) fn new(world: &Rc<Cell<Duration>>, begin: Duration) -> Self {
         Self { world: world.clone(), begin, off: Rc::default() }
     }
 
-    /// Sets the date: by so many milliseconds it is ahead from now on.
+    /// Sets the wall-clock offset, in milliseconds.
     pub(super) fn set(&self, off: i64) {
         self.off.set(off);
     }
 
-    /// The world's time of a moment of this clock.
+    /// Converts this clock's monotonic time to simulation time.
     pub(super) fn to_world(&self, moment: Duration) -> Duration {
         moment.saturating_sub(self.begin)
     }
 }
 
-impl Clock for Watch {
+impl Clock for MachineClock {
     fn now(&self) -> Duration {
         self.begin + self.world.get()
     }

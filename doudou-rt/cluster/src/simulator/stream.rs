@@ -7,58 +7,58 @@ use crate::protocol::{ExchangeError, ExchangeId};
 
 pub(super) type StreamId = u64;
 
-/// The headers of a packet of TCP over IP.
+/// Size of the TCP and IP headers, in bytes.
 const HEADERS: usize = 40;
 
-/// How much of a frame is in one packet.
+/// Maximum segment size, in bytes.
 const SEGMENT: usize = 1460;
 
-/// What SYN, SYN-ACK and both FINs cost a side, with their ACKs.
+/// Bytes that each side sends to open and close a connection.
 pub(super) const CONNECTION: u64 = 4 * HEADERS as u64;
 
-/// When nobody answers a SYN, it is sent again after this, then after twice as long.
+/// Initial SYN retransmission timeout. It doubles with each retry.
 pub(super) const SYN_AGAIN: Duration = Duration::from_secs(1);
 
-/// When a packet isn't acknowledged, it is sent again after this, then after twice as long.
+/// Initial segment retransmission timeout. It doubles with each retry.
 pub(super) const SEGMENT_AGAIN: Duration = Duration::from_millis(200);
 
-/// An exchange that is under way.
+/// An exchange in progress.
 pub(super) struct Stream {
     pub(super) client: usize,
-    /// Which process of the client's place it is of.
+    /// Process number of the client.
     pub(super) client_process: u32,
     pub(super) id: ExchangeId,
     pub(super) to: SocketAddr,
-    /// The place and the process that have accepted it.
+    /// Machine and process that accepted the connection.
     pub(super) server: Option<(usize, u32)>,
     pub(super) request: Vec<u8>,
     pub(super) answer: Vec<u8>,
-    /// Why there is no answer, when there is none.
+    /// The error to report if the exchange fails.
     pub(super) error: ExchangeError,
 }
 
 /// A step of an exchange.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Step {
-    /// A SYN is sent, not for the first time when `again` isn't zero.
+    /// Send a SYN. `again` counts retransmissions.
     Connect { again: u32 },
-    /// So many packets of the frame are sent.
+    /// Send `packets` segments of the request, or of the response if `back` is set.
     Send { back: bool, packets: usize, again: u32 },
     /// All packets of the frame have arrived.
     Arrive { back: bool },
-    /// The client learns that nothing will come.
+    /// Report a failure to the client.
     Fail(ExchangeError),
 }
 
-/// In how many packets a frame is, with its length.
+/// Returns the number of segments for a frame and its length prefix.
 pub(super) fn packets(frame: &[u8]) -> usize {
     (frame.len() + 4).div_ceil(SEGMENT)
 }
 
-/// What it costs to send a frame with its length once.
+/// Returns the bytes on the wire for a frame, without retransmissions.
 pub(super) fn cost(frame: &[u8]) -> u64 {
     (frame.len() + 4 + packets(frame) * HEADERS) as u64
 }
 
-/// What it costs to send a packet again.
+/// Bytes on the wire for a retransmitted segment.
 pub(super) const PACKET: u64 = (SEGMENT + HEADERS) as u64;

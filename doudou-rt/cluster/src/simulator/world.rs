@@ -1,4 +1,4 @@
-//! Time, and all that happens in it.
+//! The discrete-event loop.
 
 use std::cell::Cell;
 use std::cmp::Reverse;
@@ -13,16 +13,16 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::stream::{self, Step, Stream, StreamId};
-use super::{Arrival, Network, Node, Place, Sent, Watch};
+use super::{Arrival, Machine, MachineClock, Network, Node, Sent};
 use crate::protocol::{ExchangeError, ExchangeId};
 
-/// Places in a network, and a time that passes when it is told to.
+/// Machines, their network and a virtual clock.
 pub(super) struct World<N> {
     pub(super) network: Network,
-    pub(super) places: Vec<Place<N>>,
-    /// What is sent while this is `Some` is kept here too.
-    pub(super) overheard: Option<Overheard>,
-    /// How long the processes have computed, in real time, since this is `Some`.
+    pub(super) machines: Vec<Machine<N>>,
+    /// Captures all traffic while `Some`.
+    pub(super) capture: Option<Capture>,
+    /// Accumulates the real time spent in processes while `Some`.
     pub(super) computed: Option<Duration>,
     time: Rc<Cell<Duration>>,
     rng: StdRng,
@@ -34,17 +34,17 @@ pub(super) struct World<N> {
     trace: DefaultHasher,
 }
 
-/// What was sent, to whom.
+/// Captured messages and their destinations.
 #[derive(Default)]
-pub(super) struct Overheard {
+pub(super) struct Capture {
     pub(super) datagrams: Vec<(SocketAddr, Rc<[u8]>)>,
     pub(super) frames: Vec<(SocketAddr, Vec<u8>)>,
 }
 
-/// What is going to happen.
-enum Happening {
-    Wake { place: usize, number: u64 },
-    Arrive { place: usize, process: u32, arrival: Arrival },
+/// A scheduled simulation event.
+enum Action {
+    Wake { machine: usize, number: u64 },
+    Arrive { machine: usize, process: u32, arrival: Arrival },
     Datagram { from: SocketAddr, to: usize, bytes: Rc<[u8]> },
     Stream { id: StreamId, step: Step },
 }
@@ -52,15 +52,15 @@ enum Happening {
 struct Scheduled {
     at: Duration,
     sequence: u64,
-    what: Happening,
+    what: Action,
 }
 
 impl<N: Node> World<N> {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             network: Network::new(),
-            places: Vec::new(),
-            overheard: None,
+            machines: Vec::new(),
+            capture: None,
             computed: None,
             time: Rc::default(),
             rng: StdRng::seed_from_u64(seed),
@@ -73,50 +73,50 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// The time since the world began.
+    /// Returns the time since the simulation started.
     pub(super) fn now(&self) -> Duration {
         self.time.get()
     }
 
-    /// What tests decide by chance.
+    /// Returns the seeded random number generator.
     pub(super) fn rng(&mut self) -> &mut StdRng {
         &mut self.rng
     }
 
-    /// Of all that was sent, when, by whom and to whom.
+    /// Returns a hash of all traffic, including times and addresses.
     pub(super) fn trace(&self) -> u64 {
         self.trace.finish()
     }
 
-    /// A machine without a process.
-    pub(super) fn add_place(&mut self, address: SocketAddr) -> usize {
+    /// Adds a machine without a process.
+    pub(super) fn add_machine(&mut self, address: SocketAddr) -> usize {
         let begin = Duration::from_millis(self.rng.random_range(1_000..1_000_000));
-        let place = self.places.len();
-        self.places.push(Place::new(address, Watch::new(&self.time, begin)));
-        self.at.insert(address, place);
-        place
+        let machine = self.machines.len();
+        self.machines.push(Machine::new(address, MachineClock::new(&self.time, begin)));
+        self.at.insert(address, machine);
+        machine
     }
 
-    /// The machine has another address from now on.
-    pub(super) fn move_to(&mut self, place: usize, address: SocketAddr) {
-        self.at.remove(&self.places[place].address);
-        self.places[place].address = address;
-        self.at.insert(address, place);
+    /// Changes the address of a machine.
+    pub(super) fn move_to(&mut self, machine: usize, address: SocketAddr) {
+        self.at.remove(&self.machines[machine].address);
+        self.machines[machine].address = address;
+        self.at.insert(address, machine);
     }
 
-    pub(super) fn start(&mut self, place: usize, process: N) {
-        let there = &mut self.places[place];
+    pub(super) fn start(&mut self, machine: usize, process: N) {
+        let there = &mut self.machines[machine];
         there.is_on = true;
         there.process = Some(process);
         there.process_number += 1;
         there.stalled = None;
         there.wake = None;
-        self.call(place, N::start);
+        self.call(machine, N::start);
     }
 
-    /// The process is gone at once; the machine refuses connections to it.
-    pub(super) fn kill(&mut self, place: usize) {
-        let there = &mut self.places[place];
+    /// Kills the process. The machine refuses connections.
+    pub(super) fn kill(&mut self, machine: usize) {
+        let there = &mut self.machines[machine];
         there.process = None;
         there.process_number += 1;
         there.stalled = None;
@@ -124,43 +124,43 @@ impl<N: Node> World<N> {
         there.wake_number += 1;
     }
 
-    /// The whole machine is gone: nothing answers.
-    pub(super) fn turn_off(&mut self, place: usize) {
-        self.kill(place);
-        self.places[place].is_on = false;
+    /// Turns the machine off. Connections time out.
+    pub(super) fn turn_off(&mut self, machine: usize) {
+        self.kill(machine);
+        self.machines[machine].is_on = false;
     }
 
-    /// The process doesn't run until it is resumed.
-    pub(super) fn stall(&mut self, place: usize) {
-        self.places[place].stalled.get_or_insert_default();
+    /// Pauses the process.
+    pub(super) fn stall(&mut self, machine: usize) {
+        self.machines[machine].stalled.get_or_insert_default();
     }
 
-    /// The process runs again: it reads what has arrived before it looks at its clock.
-    pub(super) fn resume(&mut self, place: usize) {
-        let Some(waiting) = self.places[place].stalled.take() else { return };
+    /// Resumes the process, delivering queued input before timers.
+    pub(super) fn resume(&mut self, machine: usize) {
+        let Some(waiting) = self.machines[machine].stalled.take() else { return };
         let (datagrams, others): (VecDeque<_>, VecDeque<_>) =
             waiting.into_iter().partition(|arrival| matches!(arrival, Arrival::Datagram { .. }));
-        let process = self.places[place].process_number;
+        let process = self.machines[machine].process_number;
         for arrival in datagrams.into_iter().chain(others) {
-            self.give(place, process, arrival);
+            self.give(machine, process, arrival);
         }
-        self.call(place, N::wake);
+        self.call(machine, N::wake);
     }
 
-    /// Lets time pass.
+    /// Advances virtual time.
     pub(super) fn run(&mut self, time: Duration) {
         let end = self.now() + time;
         while let Some(next) = self.queue.peek().filter(|next| next.0.at <= end) {
             self.time.set(next.0.at);
             let Some(Reverse(next)) = self.queue.pop() else { break };
-            self.happen(next.what);
+            self.dispatch(next.what);
         }
         self.time.set(end);
     }
 
-    /// Does something with a process that runs, and takes what it sends then.
-    pub(super) fn call<O>(&mut self, place: usize, act: impl FnOnce(&mut N) -> O) -> Option<O> {
-        let there = &mut self.places[place];
+    /// Calls `act` on a running process and dispatches its output.
+    pub(super) fn call<O>(&mut self, machine: usize, act: impl FnOnce(&mut N) -> O) -> Option<O> {
+        let there = &mut self.machines[machine];
         if there.stalled.is_some() {
             return None;
         }
@@ -182,125 +182,125 @@ impl<N: Node> World<N> {
             there.wake_number += 1;
             if let Some(moment) = wake {
                 let number = there.wake_number;
-                let at = there.watch.to_world(moment).max(now);
-                self.schedule_at(at, Happening::Wake { place, number });
+                let at = there.clock.to_world(moment).max(now);
+                self.schedule_at(at, Action::Wake { machine, number });
             }
         }
         for sent in sent {
-            self.send(place, sent);
+            self.send(machine, sent);
         }
         Some(outcome)
     }
 
-    /// Whether the process answers at all: it runs and hasn't left.
-    fn listens(&self, place: usize) -> bool {
-        let there = &self.places[place];
+    /// Returns whether the process exists and has not left.
+    fn listens(&self, machine: usize) -> bool {
+        let there = &self.machines[machine];
         there.is_on && there.process.as_ref().is_some_and(|process| !process.has_left())
     }
 
-    /// A datagram from anywhere, as it is.
-    pub(super) fn forge(&mut self, from: SocketAddr, to: usize, bytes: &[u8]) {
-        self.happen(Happening::Datagram { from, to, bytes: bytes.into() });
+    /// Injects a raw datagram.
+    pub(super) fn inject(&mut self, from: SocketAddr, to: usize, bytes: &[u8]) {
+        self.dispatch(Action::Datagram { from, to, bytes: bytes.into() });
     }
 
-    fn schedule(&mut self, after: Duration, what: Happening) {
+    fn schedule(&mut self, after: Duration, what: Action) {
         self.schedule_at(self.now() + after, what);
     }
 
-    fn schedule_at(&mut self, at: Duration, what: Happening) {
+    fn schedule_at(&mut self, at: Duration, what: Action) {
         self.sequence += 1;
         self.queue.push(Reverse(Scheduled { at, sequence: self.sequence, what }));
     }
 
-    fn happen(&mut self, what: Happening) {
+    fn dispatch(&mut self, what: Action) {
         match what {
-            Happening::Wake { place, number } => {
-                if self.places[place].wake_number == number {
-                    self.places[place].wake = None;
-                    self.call(place, N::wake);
-                    let again = self.places[place].wake;
-                    let again = again.map(|again| self.places[place].watch.to_world(again));
-                    assert!(again.is_none_or(|again| again > self.now()), "it woke for nothing");
+            Action::Wake { machine, number } => {
+                if self.machines[machine].wake_number == number {
+                    self.machines[machine].wake = None;
+                    self.call(machine, N::wake);
+                    let again = self.machines[machine].wake;
+                    let again = again.map(|again| self.machines[machine].clock.to_world(again));
+                    assert!(again.is_none_or(|again| again > self.now()), "a timer is still due");
                 }
             }
-            Happening::Arrive { place, process, arrival } => self.give(place, process, arrival),
-            Happening::Datagram { from, to, bytes } => {
-                let process = self.places[to].process_number;
+            Action::Arrive { machine, process, arrival } => self.give(machine, process, arrival),
+            Action::Datagram { from, to, bytes } => {
+                let process = self.machines[to].process_number;
                 if self.listens(to) {
-                    self.places[to].traffic.udp_received += udp(&bytes);
+                    self.machines[to].traffic.udp_received += udp(&bytes);
                     self.give(to, process, Arrival::Datagram { from, bytes });
                 }
             }
-            Happening::Stream { id, step } => self.step(id, step),
+            Action::Stream { id, step } => self.step(id, step),
         }
     }
 
-    /// Gives a process what has arrived for it, as soon as it runs.
-    fn give(&mut self, place: usize, process: u32, arrival: Arrival) {
-        let there = &mut self.places[place];
-        if there.process_number != process || !self.listens(place) {
+    /// Delivers input, or queues it if the process is paused.
+    fn give(&mut self, machine: usize, process: u32, arrival: Arrival) {
+        let there = &mut self.machines[machine];
+        if there.process_number != process || !self.listens(machine) {
             return;
         }
-        if self.places[place].stalled.is_some() {
-            self.places[place].keep(arrival);
+        if self.machines[machine].stalled.is_some() {
+            self.machines[machine].keep(arrival);
             return;
         }
         match arrival {
             Arrival::Datagram { from, bytes } => {
-                self.call(place, |node| node.received(from, &bytes));
+                self.call(machine, |node| node.received(from, &bytes));
             }
             Arrival::LookedUp { id, addresses } => {
-                self.call(place, |node| node.looked_up(id, addresses));
+                self.call(machine, |node| node.looked_up(id, addresses));
             }
-            Arrival::Request { stream } => self.serve(place, stream),
+            Arrival::Request { stream } => self.serve(machine, stream),
             Arrival::Answer { stream } => {
                 if let Some(stream) = self.streams.remove(&stream) {
-                    self.call(place, |node| node.answered(stream.id, Ok(&stream.answer)));
+                    self.call(machine, |node| node.answered(stream.id, Ok(&stream.answer)));
                 }
             }
             Arrival::NoAnswer { stream } => {
                 if let Some(stream) = self.streams.remove(&stream) {
-                    self.call(place, |node| node.answered(stream.id, Err(stream.error)));
+                    self.call(machine, |node| node.answered(stream.id, Err(stream.error)));
                 }
             }
         }
     }
 
-    fn send(&mut self, place: usize, sent: Sent) {
+    fn send(&mut self, machine: usize, sent: Sent) {
         self.now().hash(&mut self.trace);
-        place.hash(&mut self.trace);
+        machine.hash(&mut self.trace);
         match sent {
             Sent::Datagram { to, bytes } => {
                 (to, &bytes).hash(&mut self.trace);
-                self.send_datagram(place, to, &bytes.into());
+                self.send_datagram(machine, to, &bytes.into());
             }
             Sent::Exchange { id, to, frame } => {
                 (to, &frame).hash(&mut self.trace);
-                self.connect(place, id, to, frame);
+                self.connect(machine, id, to, frame);
             }
             Sent::LookUp { id, host, port } => {
                 (&host, port).hash(&mut self.trace);
                 let addresses = self.addresses(&host, port);
-                let process = self.places[place].process_number;
+                let process = self.machines[machine].process_number;
                 let arrival = Arrival::LookedUp { id, addresses };
-                let what = Happening::Arrive { place, process, arrival };
+                let what = Action::Arrive { machine, process, arrival };
                 self.schedule(Duration::from_millis(2), what);
             }
         }
     }
 
-    fn send_datagram(&mut self, place: usize, to: SocketAddr, bytes: &Rc<[u8]>) {
-        let there = &mut self.places[place];
+    fn send_datagram(&mut self, machine: usize, to: SocketAddr, bytes: &Rc<[u8]>) {
+        let there = &mut self.machines[machine];
         let from = there.address;
         there.traffic.datagrams_sent += 1;
         there.traffic.udp_sent += udp(bytes);
-        if let Some(overheard) = &mut self.overheard {
-            overheard.datagrams.push((to, bytes.clone()));
+        if let Some(capture) = &mut self.capture {
+            capture.datagrams.push((to, bytes.clone()));
         }
         let Some(&to) = self.at.get(&to) else { return };
-        let arrivals = self.network.arrivals(&mut self.rng, place, to);
+        let arrivals = self.network.arrivals(&mut self.rng, machine, to);
         for after in arrivals.into_iter().flatten() {
-            self.schedule(after, Happening::Datagram { from, to, bytes: bytes.clone() });
+            self.schedule(after, Action::Datagram { from, to, bytes: bytes.clone() });
         }
     }
 
@@ -313,17 +313,17 @@ impl<N: Node> World<N> {
         Ok(found.iter().map(|&address| SocketAddr::new(address, port)).collect())
     }
 
-    fn connect(&mut self, place: usize, id: ExchangeId, to: SocketAddr, frame: Vec<u8>) {
-        if let Some(overheard) = &mut self.overheard {
-            overheard.frames.push((to, frame.clone()));
+    fn connect(&mut self, machine: usize, id: ExchangeId, to: SocketAddr, frame: Vec<u8>) {
+        if let Some(capture) = &mut self.capture {
+            capture.frames.push((to, frame.clone()));
         }
         self.next_stream += 1;
         let stream = self.next_stream;
-        let client_process = self.places[place].process_number;
+        let client_process = self.machines[machine].process_number;
         self.streams.insert(
             stream,
             Stream {
-                client: place,
+                client: machine,
                 client_process,
                 id,
                 to,
@@ -334,8 +334,8 @@ impl<N: Node> World<N> {
             },
         );
         let end = Step::Fail(ExchangeError::TimedOut);
-        let limit = self.places[place].tcp_timeout;
-        self.schedule(limit, Happening::Stream { id: stream, step: end });
+        let limit = self.machines[machine].tcp_timeout;
+        self.schedule(limit, Action::Stream { id: stream, step: end });
         self.step(stream, Step::Connect { again: 0 });
     }
 
@@ -344,9 +344,9 @@ impl<N: Node> World<N> {
         let client = stream.client;
         match step {
             Step::Connect { again } => {
-                self.places[client].traffic.tcp_sent += stream::CONNECTION;
+                self.machines[client].traffic.tcp_sent += stream::CONNECTION;
                 let server = self.at.get(&stream.to).copied();
-                let server = server.filter(|&server| self.places[server].is_on);
+                let server = server.filter(|&server| self.machines[server].is_on);
                 let reached = server.filter(|&server| {
                     let lost = self.network.without_tcp
                         || self.network.loses(&mut self.rng, client, server)
@@ -363,9 +363,9 @@ impl<N: Node> World<N> {
                     return self.later(there_and_back, id, Step::Fail(ExchangeError::Refused));
                 }
                 let Some(stream) = self.streams.get_mut(&id) else { return };
-                stream.server = Some((server, self.places[server].process_number));
-                self.places[server].traffic.tcp_sent += stream::CONNECTION;
-                self.places[client].traffic.tcp_sent += stream::cost(&stream.request);
+                stream.server = Some((server, self.machines[server].process_number));
+                self.machines[server].traffic.tcp_sent += stream::CONNECTION;
+                self.machines[client].traffic.tcp_sent += stream::cost(&stream.request);
                 let packets = stream::packets(&stream.request);
                 self.later(there_and_back, id, Step::Send { back: false, packets, again: 0 });
             }
@@ -382,7 +382,7 @@ impl<N: Node> World<N> {
             Step::Fail(error) => {
                 stream.error = error;
                 let process = stream.client_process;
-                if self.places[client].process_number == process {
+                if self.machines[client].process_number == process {
                     self.give(client, process, Arrival::NoAnswer { stream: id });
                 } else {
                     self.streams.remove(&id);
@@ -397,10 +397,10 @@ impl<N: Node> World<N> {
         let client = stream.client;
         let (from, to) = if back { (server, client) } else { (client, server) };
         if again > 0 {
-            self.places[from].traffic.tcp_sent += packets as u64 * stream::PACKET;
+            self.machines[from].traffic.tcp_sent += packets as u64 * stream::PACKET;
         }
-        let is_gone = self.places[server].process_number != process || !self.listens(server);
-        if is_gone && self.places[server].is_on {
+        let is_gone = self.machines[server].process_number != process || !self.listens(server);
+        if is_gone && self.machines[server].is_on {
             let latency = Network::latency(&mut self.rng);
             return self.later(latency, id, Step::Fail(ExchangeError::Broken));
         }
@@ -417,30 +417,30 @@ impl<N: Node> World<N> {
     }
 
     fn later(&mut self, after: Duration, id: StreamId, step: Step) {
-        self.schedule(after, Happening::Stream { id, step });
+        self.schedule(after, Action::Stream { id, step });
     }
 
     /// Lets a process answer a request.
-    fn serve(&mut self, place: usize, id: StreamId) {
+    fn serve(&mut self, machine: usize, id: StreamId) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let request = mem::take(&mut stream.request);
-        // The port from which the client connects is any.
-        let from = SocketAddr::new(self.places[stream.client].address.ip(), 50_000);
-        let answer = self.call(place, |node| node.requested(from, &request)).flatten();
+        // An arbitrary ephemeral port.
+        let from = SocketAddr::new(self.machines[stream.client].address.ip(), 50_000);
+        let answer = self.call(machine, |node| node.requested(from, &request)).flatten();
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let Some(answer) = answer else {
             let latency = Network::latency(&mut self.rng);
             return self.later(latency, id, Step::Fail(ExchangeError::Broken));
         };
         answer.hash(&mut self.trace);
-        self.places[place].traffic.tcp_sent += stream::cost(&answer);
+        self.machines[machine].traffic.tcp_sent += stream::cost(&answer);
         let packets = stream::packets(&answer);
         stream.answer = answer;
         self.step(id, Step::Send { back: true, packets, again: 0 });
     }
 }
 
-/// What a datagram is on the wire.
+/// Returns the size of a datagram with UDP and IP headers.
 fn udp(bytes: &[u8]) -> u64 {
     bytes.len() as u64 + 28
 }

@@ -1,24 +1,25 @@
-//! Nodes that fail are left out for a while: a circuit breaker for each, with a floor under all.
+//! Outlier ejection: a circuit breaker per node.
 //!
-//! A node that is left out is open; when its time is over it is half open, and one request at a
-//! time tries it, until one succeeds. Never more than half of the nodes are left out, since when
-//! most of them fail the cause lies elsewhere, and the others would only be drowned.
+//! When an ejection expires, one trial request at a time is allowed until one succeeds. At most
+//! half of the nodes are ejected: widespread failures usually have another cause, and the remaining
+//! nodes would be overloaded.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
+use doudou_cluster::syntax::redact_url;
+
 use super::Shared;
+use super::environment::Environment;
 use super::node::Node;
 use super::snapshot::Snapshot;
-use super::world::World;
-use crate::client::without_password;
 
-/// A node fails too often when its failure rate is this much above that of the others.
+/// A node is an outlier if its failure rate exceeds the others' mean by this much.
 const OUTLIER: f64 = 0.25;
-/// How long no rates are compared after they were for nothing, in nanoseconds.
+/// Pause after a comparison that found no outlier, in nanoseconds.
 const COMPARED: u64 = 100_000_000;
 
-/// Why a node is left out.
+/// The reason for an ejection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {
     InARow,
@@ -31,16 +32,15 @@ impl Cause {
     fn as_str(self) -> &'static str {
         match self {
             Self::InARow => "it failed five times in a row",
-            Self::Unreachable => "there is no connection to it",
+            Self::Unreachable => "the connection failed",
             Self::Rate => "it fails more often than the others",
-            Self::Trial => "it was tried and failed",
+            Self::Trial => "the trial request failed",
         }
     }
 }
 
-impl<W: World> Shared<W> {
-    /// Makes a new snapshot of what the provider says now. Who finds somebody else at it goes on with
-    /// the old one, unless there is no node in it.
+impl<E: Environment> Shared<E> {
+    /// Rebuilds the snapshot. While one thread does so, others use the old one unless it is empty.
     #[cold]
     pub(super) fn refresh(&self) {
         let _change = match self.changes.try_lock() {
@@ -51,65 +51,65 @@ impl<W: World> Shared<W> {
         let before = self.snapshot.load();
         if before.is_outdated() {
             let after = Snapshot::after(&before, self);
-            self.keep_floor(&after);
+            self.enforce_budget(&after);
             self.recount(&after);
             self.snapshot.store(Arc::new(after));
         }
     }
 
-    /// Leaves a node out, unless too many are or it has been since that era.
-    pub(super) fn eject(&self, node: &Node<W>, era: u32, cause: Cause) {
-        if cause != Cause::Trial && self.room.load(Ordering::Relaxed) == 0 {
+    /// Ejects a node, unless the budget is spent or the node was already ejected after `epoch`.
+    pub(super) fn eject(&self, node: &Node<E>, epoch: u32, cause: Cause) {
+        if cause != Cause::Trial && self.ejection_budget.load(Ordering::Relaxed) == 0 {
             return;
         }
         let _change = self.change();
         let snapshot = self.snapshot.load();
-        if node.era() != era || !snapshot.nodes().any(|other| other.id == node.id) {
+        if node.epoch() != epoch || !snapshot.nodes().any(|other| other.id == node.id) {
             return;
         }
-        if !node.is_out() && room(&snapshot) == 0 {
+        if !node.is_ejected() && ejection_budget(&snapshot) == 0 {
             return;
         }
-        let period = node.leave_out(self.world.now());
+        let period = node.eject(self.env.now());
         self.recount(&snapshot);
-        let (node, seconds) = (without_password(&node.base_url), period.as_secs());
+        let (node, seconds) = (redact_url(&node.base_url), period.as_secs());
         if cause == Cause::Trial {
-            tracing::info!(%node, seconds, "a node is left out further: {}", cause.as_str());
+            tracing::info!(%node, seconds, "extended an ejection: {}", cause.as_str());
         } else {
-            tracing::warn!(%node, seconds, "a node is left out: {}", cause.as_str());
+            tracing::warn!(%node, seconds, "ejected a node: {}", cause.as_str());
         }
     }
 
-    /// Takes a node in that was left out in that era: it answers again.
-    pub(super) fn restore(&self, node: &Node<W>, era: u32) {
+    /// Restores an ejected node after a success in `epoch`.
+    pub(super) fn restore(&self, node: &Node<E>, epoch: u32) {
         let _change = self.change();
-        if node.era() != era || !node.is_out() {
+        if node.epoch() != epoch || !node.is_ejected() {
             return;
         }
-        let now = self.world.now();
+        let now = self.env.now();
         let snapshot = self.snapshot.load();
-        let others = snapshot.nodes().filter(|other| other.id != node.id && !other.is_out());
-        // The failures that it was left out for would keep it from being asked for long.
+        let others = snapshot.nodes().filter(|other| other.id != node.id && !other.is_ejected());
+        // Reset the latency, or old failure penalties would keep traffic away.
         node.expect_latency(median_latency(others.map(|other| &**other), now), now);
         node.warm_up(now);
-        node.take_in(now);
+        node.restore(now);
         self.recount(&snapshot);
-        let node = without_password(&node.base_url);
-        tracing::info!(%node, "a node that was left out answers again");
+        let node = redact_url(&node.base_url);
+        tracing::info!(%node, "restored an ejected node");
     }
 
-    /// Whether a node that just failed does so more often than the others, if none in a row.
-    pub(super) fn is_outlier(&self, node: &Node<W>, now: u64) -> bool {
+    /// Returns whether a node's failure rate is well above that of the others.
+    pub(super) fn is_outlier(&self, node: &Node<E>, now: u64) -> bool {
         let rate = node.failure_rate();
         if rate < OUTLIER
-            || self.room.load(Ordering::Relaxed) == 0
+            || self.ejection_budget.load(Ordering::Relaxed) == 0
             || now < self.compare_at.load(Ordering::Relaxed)
         {
             return false;
         }
         let (mut count, mut sum) = (0_u32, 0.0);
         for other in self.snapshot.load().nodes() {
-            if other.id != node.id && !other.is_out() {
+            if other.id != node.id && !other.is_ejected() {
                 count += 1;
                 sum += other.failure_rate();
             }
@@ -121,26 +121,25 @@ impl<W: World> Shared<W> {
         is_outlier
     }
 
-    /// Takes nodes in again when too many of those that are left are out: first those whose time
-    /// is over first.
-    fn keep_floor(&self, snapshot: &Snapshot<W>) {
-        let mut out: Vec<&Node<W>> =
-            snapshot.nodes().map(|node| &**node).filter(|node| node.is_out()).collect();
+    /// Restores nodes, earliest expiry first, until at most half are ejected.
+    fn enforce_budget(&self, snapshot: &Snapshot<E>) {
+        let mut out: Vec<&Node<E>> =
+            snapshot.nodes().map(|node| &**node).filter(|node| node.is_ejected()).collect();
         let allowed = snapshot.nodes().count() / 2;
         if out.len() <= allowed {
             return;
         }
-        out.sort_by_key(|node| node.out_until());
-        let now = self.world.now();
+        out.sort_by_key(|node| node.ejected_until());
+        let now = self.env.now();
         for node in &out[..out.len() - allowed] {
-            node.take_in(now);
+            node.restore(now);
         }
     }
 
-    /// Sees what follows from who is left out now.
-    fn recount(&self, snapshot: &Snapshot<W>) {
+    /// Updates the zone weights and the ejection budget.
+    fn recount(&self, snapshot: &Snapshot<E>) {
         snapshot.weigh();
-        self.room.store(room(snapshot), Ordering::Relaxed);
+        self.ejection_budget.store(ejection_budget(snapshot), Ordering::Relaxed);
     }
 
     fn change(&self) -> MutexGuard<'_, ()> {
@@ -148,19 +147,19 @@ impl<W: World> Shared<W> {
     }
 }
 
-/// How many more nodes may be left out.
-fn room<W: World>(snapshot: &Snapshot<W>) -> usize {
+/// Returns the number of further nodes that may be ejected.
+fn ejection_budget<E: Environment>(snapshot: &Snapshot<E>) -> usize {
     let (mut all, mut out) = (0_usize, 0_usize);
     for node in snapshot.nodes() {
         all += 1;
-        out += usize::from(node.is_out());
+        out += usize::from(node.is_ejected());
     }
     (all / 2).saturating_sub(out)
 }
 
-/// The latency in the middle of those that are known, in nanoseconds; 0 if none is.
-pub(super) fn median_latency<'a, W: World>(
-    nodes: impl Iterator<Item = &'a Node<W>>,
+/// Returns the median of the known latencies in nanoseconds, or 0 if none is known.
+pub(super) fn median_latency<'a, E: Environment>(
+    nodes: impl Iterator<Item = &'a Node<E>>,
     now: u64,
 ) -> f64 {
     let mut latencies: Vec<f64> =

@@ -1,16 +1,16 @@
 //! Chooses a node of a service for each request.
 
-mod ask;
-mod draw;
+mod bench;
+mod context;
 mod ejection;
-mod measure;
+mod environment;
 mod node;
+mod p2c;
 mod pick;
 mod pool;
 mod ring;
-mod rotation;
+mod round_robin;
 mod snapshot;
-mod world;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -21,101 +21,99 @@ use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
 use crate::registry::Endpoints;
-use ask::Ask;
-pub use measure::Balanced;
+pub use bench::Balanced;
+use context::PickContext;
+use environment::{Environment, System};
 pub(crate) use node::NodeId;
 pub(crate) use pick::{Outcome, Pick};
 use snapshot::Snapshot;
-use world::{Real, World};
 
-/// How a client chooses among the nodes of a service.
+/// The load-balancing strategy of a client.
 ///
-/// Whatever it goes by: a node that is suspected of being dead gets a tenth of its share, one
-/// that drains or whose weight is 0 gets nothing as long as there are others, and one that fails
-/// is left out for a while.
+/// With every strategy, a suspect node gets a tenth of its share, draining and zero-weight nodes
+/// are only fallbacks, and failing nodes are ejected temporarily.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum Balance {
-    /// Of two nodes, drawn by their weights, the one that answers sooner and has less to do. A
-    /// failure counts as a slow answer.
+    /// Samples two nodes by weight and picks the one with the lower latency and load. A failure
+    /// counts as a slow response.
     #[default]
     LeastLatency,
-    /// One after the other, whatever their weights.
+    /// Uses the nodes in turn, ignoring weights.
     RoundRobin,
-    /// One after the other, each as often as its weight says, and evenly spread.
+    /// Uses the nodes in turn, in proportion to their weights and evenly interleaved.
     WeightedRoundRobin,
-    /// Calls with the same key go to the same node, as long as it isn't overloaded. When nodes
-    /// come or go, few keys move.
+    /// Sends calls with the same key to the same node unless it is overloaded. Few keys move when
+    /// nodes join or leave.
     ConsistentHash,
 }
 
-/// How a client balances.
+/// Balancer settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct BalanceOptions {
     pub(crate) balance: Balance,
-    /// Where the client is: nodes of the same zone are preferred. Empty: all are alike.
+    /// The client's zone, whose nodes are preferred. Empty disables the preference.
     pub(crate) zone: Arc<str>,
-    /// The most requests of the client that are under way at once.
+    /// Maximum in-flight requests of the client.
     pub(crate) limit: Option<u32>,
-    /// The same for each node.
+    /// Maximum in-flight requests per node.
     pub(crate) node_limit: Option<u32>,
 }
 
-/// Which node a request wants.
+/// The inputs for picking a node.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Want<'a> {
-    /// What [`Balance::ConsistentHash`] goes by.
+pub(crate) struct PickRequest<'a> {
+    /// The key for [`Balance::ConsistentHash`].
     pub(crate) key: Option<u64>,
-    /// Nodes that have been tried for this request: taken only if there is no other.
+    /// Nodes already tried for this request. They are used only as a last resort.
     pub(crate) avoid: &'a [NodeId],
-    /// The time, if it was read just now: reading it once more would take half as long as all
-    /// that is done with it.
+    /// The current time, if the caller has it. Reading the clock is a large part of a pick's cost.
     pub(crate) now: Option<Instant>,
 }
 
-/// Why there is no node for a request.
+/// The reason no node was picked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoNode {
-    /// Nobody serves it, or nobody knows yet who does.
+    /// The endpoint list is empty or not yet known.
     None,
     /// The limits of the client or of all nodes are reached.
     Busy,
 }
 
 /// Chooses among the nodes of a service; clones share everything.
-pub(crate) struct Balancer<W: World = Real>(Arc<Shared<W>>);
+pub(crate) struct Balancer<E: Environment = System>(Arc<Shared<E>>);
 
-struct Shared<W: World> {
-    snapshot: ArcSwap<Snapshot<W>>,
+struct Shared<E: Environment> {
+    snapshot: ArcSwap<Snapshot<E>>,
     options: BalanceOptions,
-    world: W,
-    /// How many requests of the client are under way, if that is counted.
+    env: E,
+    /// In-flight requests. Tracked only with a client limit or consistent hashing.
     total: Arc<AtomicU64>,
-    /// How many more nodes may be left out.
-    room: AtomicUsize,
-    /// When failure rates may be compared again.
+    /// Number of further nodes that may be ejected.
+    ejection_budget: AtomicUsize,
+    /// Earliest time for the next outlier comparison.
     compare_at: AtomicU64,
-    /// Held while nodes are left out or taken in, and while a snapshot is made.
+    /// Serializes ejections, restorations and snapshot rebuilds.
     changes: Mutex<()>,
-    /// Itself, for the nodes.
+    /// Back reference that is given to new nodes.
     this: Weak<Self>,
 }
 
 impl Balancer {
-    /// A balancer among what a provider says.
+    /// Creates a balancer that follows a provider's endpoints.
     pub(crate) fn new(endpoints: watch::Receiver<Endpoints>, options: BalanceOptions) -> Self {
-        Self::within(endpoints, options, Real::default())
+        Self::within(endpoints, options, System::default())
     }
 }
 
-impl<W: World> Balancer<W> {
-    fn within(endpoints: watch::Receiver<Endpoints>, options: BalanceOptions, world: W) -> Self {
+impl<E: Environment> Balancer<E> {
+    fn within(endpoints: watch::Receiver<Endpoints>, options: BalanceOptions, env: E) -> Self {
         let shared = Arc::new_cyclic(|this| Shared {
             snapshot: ArcSwap::from_pointee(Snapshot::first(endpoints)),
             options,
-            world,
+            env,
             total: Arc::default(),
-            room: AtomicUsize::new(0),
+            ejection_budget: AtomicUsize::new(0),
             compare_at: AtomicU64::new(0),
             changes: Mutex::new(()),
             this: this.clone(),
@@ -124,8 +122,7 @@ impl<W: World> Balancer<W> {
         Self(shared)
     }
 
-    /// Waits until the provider has found out where the service is. It may be dropped at any
-    /// time.
+    /// Waits for the provider's first result. Cancel safe.
     pub(crate) async fn known(&self) {
         let mut endpoints = {
             let snapshot = self.0.snapshot.load();
@@ -134,23 +131,23 @@ impl<W: World> Balancer<W> {
             }
             snapshot.endpoints().clone()
         };
-        // A provider that is gone won't find out any more.
+        // Stop waiting if the provider is dropped.
         let _ = endpoints.wait_for(|endpoints| *endpoints != Endpoints::Unknown).await;
     }
 
-    /// How many nodes there are, and how many of them are left out.
+    /// Returns the total and the ejected number of nodes.
     pub(crate) fn counts(&self) -> (usize, usize) {
         let snapshot = self.0.snapshot.load();
-        let out = snapshot.nodes().filter(|node| node.is_out()).count();
+        let out = snapshot.nodes().filter(|node| node.is_ejected()).count();
         (snapshot.nodes().count(), out)
     }
 
-    /// Chooses a node, without waiting for anything.
+    /// Picks a node without waiting.
     ///
     /// # Errors
     ///
-    /// [`NoNode`], at once.
-    pub(crate) fn pick(&self, want: &Want<'_>) -> Result<Pick<W>, NoNode> {
+    /// Fails if no node is known or a concurrency limit is reached.
+    pub(crate) fn pick(&self, request: &PickRequest<'_>) -> Result<Pick<E>, NoNode> {
         let shared = &*self.0;
         let mut snapshot = shared.snapshot.load();
         if snapshot.is_outdated() {
@@ -158,7 +155,7 @@ impl<W: World> Balancer<W> {
             snapshot = shared.snapshot.load();
         }
         let is_counted = shared.enter()?;
-        let picked = shared.pick(&snapshot, want, is_counted);
+        let picked = shared.pick(&snapshot, request, is_counted);
         if picked.is_err() && is_counted {
             shared.total.fetch_sub(1, Ordering::Relaxed);
         }
@@ -166,8 +163,8 @@ impl<W: World> Balancer<W> {
     }
 }
 
-impl<W: World> Shared<W> {
-    /// Counts a request of the client, if anybody needs to know.
+impl<E: Environment> Shared<E> {
+    /// Counts an in-flight request if tracking is needed. Returns whether it was counted.
     fn enter(&self) -> Result<bool, NoNode> {
         let limit = self.options.limit.map_or(u64::MAX, u64::from);
         if limit == u64::MAX && self.options.balance != Balance::ConsistentHash {
@@ -182,18 +179,18 @@ impl<W: World> Shared<W> {
 
     fn pick(
         &self,
-        snapshot: &Snapshot<W>,
-        want: &Want<'_>,
+        snapshot: &Snapshot<E>,
+        request: &PickRequest<'_>,
         is_counted: bool,
-    ) -> Result<Pick<W>, NoNode> {
-        /// Others may be faster each time when a node has room for one more.
+    ) -> Result<Pick<E>, NoNode> {
+        /// Retries when another thread takes a node's last free slot.
         const ATTEMPTS: usize = 4;
-        let ask = Ask::new(want, self);
+        let context = PickContext::new(request, self);
         for _ in 0..ATTEMPTS {
-            let chosen = snapshot.choose(&ask)?;
+            let chosen = snapshot.choose(&context)?;
             if chosen.node.enter(self.options.node_limit) {
                 let is_timed = self.options.balance == Balance::LeastLatency;
-                let since = if is_timed { ask.now() } else { 0 };
+                let since = if is_timed { context.now() } else { 0 };
                 return Ok(Pick::new(chosen.node.clone(), since, chosen.is_trial, is_counted));
             }
             if chosen.is_trial {
@@ -204,13 +201,13 @@ impl<W: World> Shared<W> {
     }
 }
 
-impl<W: World> Clone for Balancer<W> {
+impl<E: Environment> Clone for Balancer<E> {
     fn clone(&self) -> Self {
         Self(self.0.clone())
     }
 }
 
-impl<W: World> fmt::Debug for Balancer<W> {
+impl<E: Environment> fmt::Debug for Balancer<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes = self.0.snapshot.load().nodes().count();
         f.debug_struct("Balancer")

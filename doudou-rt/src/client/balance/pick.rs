@@ -1,70 +1,70 @@
-//! A request that is under way, and what came of it.
+//! An in-flight request and its outcome.
 
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::ejection::Cause;
-use super::node::{Node, NodeId};
-use super::world::{Real, World};
-use crate::client::without_password;
+use doudou_cluster::syntax::redact_url;
 
-/// How long a failure takes at least, in nanoseconds: who fails at once mustn't look fast.
+use super::ejection::Cause;
+use super::environment::{Environment, System};
+use super::node::{Node, NodeId};
+
+/// Minimum latency recorded for a failure, in nanoseconds, so that failing nodes never look fast.
 const FAILURE: u64 = 1_000_000_000;
-/// A node that wants to be left alone for longer isn't believed.
+/// Upper limit for the latency penalty from `Retry-After`.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(60);
-/// So many failures in a row, and a node is left out.
+/// Consecutive failures that cause an ejection.
 const FAILURES_IN_A_ROW: u32 = 5;
 
-/// What came of a request.
+/// The outcome of a request, as it affects the node's health.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// The node answered, be it that the request was wrong.
+    /// The node responded, possibly with a client error.
     Success,
-    /// It answered that it can't, or the answer broke off or didn't come in time.
+    /// A server error, a broken response or a timeout.
     Failed {
-        /// How long it wants to be left alone.
+        /// The `Retry-After` value of the response.
         retry_after: Option<Duration>,
     },
-    /// There was no connection: not a byte was sent.
+    /// The connection failed before anything was sent.
     Unreachable,
 }
 
-/// A node that was chosen for a request, which counts as under way as long as this is there.
+/// A picked node. The request counts as in flight until this is dropped.
 ///
-/// Dropped without [`finish`](Self::finish) the request was given up. That is neither a success nor
-/// a failure, but if it went on for longer than the node's answers take, the node is as slow as
-/// that. Otherwise one that never answers would go unnoticed by whoever doesn't wait for it.
+/// Dropping it without [`finish`](Self::finish) counts as neither success nor failure. The elapsed
+/// time still raises the latency estimate, so that a hanging node is noticed when callers cancel.
 #[must_use]
-pub(crate) struct Pick<W: World = Real> {
-    node: Arc<Node<W>>,
-    /// When it was chosen; 0 if nobody needs to know.
+pub(crate) struct Pick<E: Environment = System> {
+    node: Arc<Node<E>>,
+    /// Time of the pick, or 0 if latency is not tracked.
     since: u64,
-    /// That of the node then.
-    era: u32,
+    /// The node's epoch at the time of the pick.
+    epoch: u32,
     is_trial: bool,
     is_counted: bool,
     is_finished: bool,
 }
 
-impl<W: World> Pick<W> {
-    /// The request counts as under way already, and is the node's trial if it says so.
-    pub(super) fn new(node: Arc<Node<W>>, since: u64, is_trial: bool, is_counted: bool) -> Self {
-        Self { era: node.era(), node, since, is_trial, is_counted, is_finished: false }
+impl<E: Environment> Pick<E> {
+    /// The caller must already have counted the request and taken any trial slot.
+    pub(super) fn new(node: Arc<Node<E>>, since: u64, is_trial: bool, is_counted: bool) -> Self {
+        Self { epoch: node.epoch(), node, since, is_trial, is_counted, is_finished: false }
     }
 
-    /// `http://host:port`, with the root path, without a slash at its end.
+    /// Returns the node's base URL, without a trailing slash.
     pub(crate) fn base_url(&self) -> &Arc<str> {
         &self.node.base_url
     }
 
-    /// For [`Want::avoid`](super::Want::avoid).
+    /// Returns the id for [`PickRequest::avoid`](super::PickRequest::avoid).
     pub(crate) fn node(&self) -> NodeId {
         self.node.id
     }
 
-    /// Ends the request.
+    /// Records the outcome and releases the node.
     pub(crate) fn finish(mut self, outcome: Outcome) {
         self.is_finished = true;
         match outcome {
@@ -75,7 +75,7 @@ impl<W: World> Pick<W> {
                 });
                 self.failed(FAILURE.max(retry_after), FAILURES_IN_A_ROW);
             }
-            // Nobody is there, at least now: the next request would find the same.
+            // Eject immediately, since the next connection would fail too.
             Outcome::Unreachable => self.failed(FAILURE, 1),
         }
     }
@@ -83,49 +83,49 @@ impl<W: World> Pick<W> {
     fn succeeded(&self) {
         let node = &*self.node;
         if self.since != 0 {
-            let now = node.world.now();
-            node.took(now.saturating_sub(self.since), now);
+            let now = node.env.now();
+            node.record_latency(now.saturating_sub(self.since), now);
         }
         node.note_success();
-        if node.is_out()
+        if node.is_ejected()
             && let Some(shared) = node.shared.upgrade()
         {
-            shared.restore(node, self.era);
+            shared.restore(node, self.epoch);
         }
     }
 
     fn failed(&self, at_least: u64, most_in_a_row: u32) {
         let node = &*self.node;
-        let now = node.world.now();
+        let now = node.env.now();
         if self.since != 0 {
-            node.took(now.saturating_sub(self.since).max(at_least), now);
+            node.record_latency(now.saturating_sub(self.since).max(at_least), now);
         }
-        if self.era != node.era() {
+        if self.epoch != node.epoch() {
             return;
         }
         let in_a_row = node.note_failure();
         let Some(shared) = node.shared.upgrade() else { return };
         if self.is_trial {
-            shared.eject(node, self.era, Cause::Trial);
-        } else if node.is_out() {
-            // Nobody else was there to ask.
+            shared.eject(node, self.epoch, Cause::Trial);
+        } else if node.is_ejected() {
+            // The node was a last resort and is already ejected.
         } else if in_a_row >= most_in_a_row {
             let cause = if most_in_a_row == 1 { Cause::Unreachable } else { Cause::InARow };
-            shared.eject(node, self.era, cause);
+            shared.eject(node, self.epoch, cause);
         } else if shared.is_outlier(node, now) {
-            shared.eject(node, self.era, Cause::Rate);
+            shared.eject(node, self.epoch, Cause::Rate);
         }
     }
 }
 
-impl<W: World> Drop for Pick<W> {
+impl<E: Environment> Drop for Pick<E> {
     fn drop(&mut self) {
         if !self.is_finished && self.since != 0 {
-            let now = self.node.world.now();
+            let now = self.node.env.now();
             let waited = now.saturating_sub(self.since).min(FAILURE);
-            // What came faster may have been a change of mind.
+            // An early cancellation says nothing about the node.
             if waited as f64 > self.node.latency(now) {
-                self.node.took(waited, now);
+                self.node.record_latency(waited, now);
             }
         }
         if self.is_trial {
@@ -138,10 +138,10 @@ impl<W: World> Drop for Pick<W> {
     }
 }
 
-impl<W: World> fmt::Debug for Pick<W> {
+impl<E: Environment> fmt::Debug for Pick<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Pick")
-            .field("base_url", &without_password(&self.node.base_url))
+            .field("base_url", &redact_url(&self.node.base_url))
             .field("is_trial", &self.is_trial)
             .finish_non_exhaustive()
     }

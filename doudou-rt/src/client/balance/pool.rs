@@ -1,94 +1,102 @@
-//! Nodes that are alike but for their weights, and the way to choose among them.
+//! A group of interchangeable nodes and its selection algorithm.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::Balance;
-use super::ask::{Ask, Chosen, Standing, unit};
-use super::draw::{self, Draw};
+use super::context::{Availability, Chosen, PickContext, unit};
+use super::environment::Environment;
+use super::p2c::{self, Sampler};
 use super::ring::Ring;
-use super::rotation::Rotation;
+use super::round_robin::RoundRobin;
 use super::snapshot::Entry;
-use super::world::World;
 
-pub(super) struct Pool<W: World> {
-    entries: Box<[Entry<W>]>,
-    way: Way,
-    /// The weight of those that aren't left out, as the bits of an `f64`.
+pub(super) struct Pool<E: Environment> {
+    entries: Box<[Entry<E>]>,
+    strategy: Strategy,
+    /// Total weight of the nodes that are not ejected, stored as `f64` bits.
     healthy: AtomicU64,
 }
 
-enum Way {
-    Draw(Draw),
-    Rotation(Rotation),
+enum Strategy {
+    TwoChoices(Sampler),
+    RoundRobin(RoundRobin),
     Ring(Ring),
 }
 
-impl<W: World> Pool<W> {
-    pub(super) fn new(mut entries: Vec<Entry<W>>, balance: Balance) -> Self {
+impl<E: Environment> Pool<E> {
+    pub(super) fn new(mut entries: Vec<Entry<E>>, balance: Balance) -> Self {
         let weights: Vec<f64> = entries.iter().map(|entry| entry.weight).collect();
         let mean = weights.iter().sum::<f64>() / weights.len().max(1) as f64;
-        entries.iter_mut().for_each(|entry| entry.burden = mean / entry.weight);
-        let way = match balance {
-            Balance::LeastLatency => Way::Draw(Draw::new(&weights)),
+        entries.iter_mut().for_each(|entry| entry.request_cost = mean / entry.weight);
+        let strategy = match balance {
+            Balance::LeastLatency => Strategy::TwoChoices(Sampler::new(&weights)),
             Balance::RoundRobin | Balance::WeightedRoundRobin => {
-                Way::Rotation(Rotation::new(&weights))
+                Strategy::RoundRobin(RoundRobin::new(&weights))
             }
             Balance::ConsistentHash => {
                 let names = entries.iter().map(|entry| &*entry.node.base_url);
-                Way::Ring(Ring::new(names.zip(weights)))
+                Strategy::Ring(Ring::new(names.zip(weights)))
             }
         };
-        Self { entries: entries.into(), way, healthy: AtomicU64::new(0) }
+        Self { entries: entries.into(), strategy, healthy: AtomicU64::new(0) }
     }
 
-    pub(super) fn entries(&self) -> &[Entry<W>] {
+    pub(super) fn entries(&self) -> &[Entry<E>] {
         &self.entries
     }
 
-    /// Adds up the weights of those that aren't left out.
+    /// Recomputes and returns the healthy weight.
     pub(super) fn weigh(&self) -> f64 {
-        let ready = self.entries.iter().filter(|entry| !entry.node.is_out());
+        let ready = self.entries.iter().filter(|entry| !entry.node.is_ejected());
         let healthy = ready.map(|entry| entry.weight).sum::<f64>();
         self.healthy.store(healthy.to_bits(), Ordering::Relaxed);
         healthy
     }
 
-    /// Chooses a node for a request; none if those that were looked at aren't for it. The pool
-    /// gets this portion of what the client does.
-    pub(super) fn choose(&self, ask: &Ask<'_, W>, portion: f64) -> Option<Chosen<'_, W>> {
-        match &self.way {
-            Way::Draw(draw) => draw::choose(&self.entries, draw, ask),
-            Way::Rotation(rotation) => self.next_in(rotation, ask),
-            Way::Ring(ring) => {
+    /// Picks a node, or returns `None` if the sampled ones are unavailable. `portion` is the pool's
+    /// share of the client's traffic.
+    pub(super) fn choose(
+        &self,
+        context: &PickContext<'_, E>,
+        portion: f64,
+    ) -> Option<Chosen<'_, E>> {
+        match &self.strategy {
+            Strategy::TwoChoices(sampler) => p2c::choose(&self.entries, sampler, context),
+            Strategy::RoundRobin(schedule) => self.next_in(schedule, context),
+            Strategy::Ring(ring) => {
                 let healthy = f64::from_bits(self.healthy.load(Ordering::Relaxed));
-                ring.choose(&self.entries, ask, portion / healthy)
+                ring.choose(&self.entries, context, portion / healthy)
             }
         }
     }
 
-    fn next_in(&self, rotation: &Rotation, ask: &Ask<'_, W>) -> Option<Chosen<'_, W>> {
-        /// So many turns are passed over before everybody is looked at.
+    fn next_in(
+        &self,
+        schedule: &RoundRobin,
+        context: &PickContext<'_, E>,
+    ) -> Option<Chosen<'_, E>> {
+        /// Maximum turns skipped before falling back to a full scan.
         const PASSES: usize = 32;
         let mut spare = None;
-        for _ in 0..PASSES.min(rotation.len() + 1) {
-            let node = &self.entries.get(rotation.next()?)?.node;
-            match ask.standing(node) {
-                Standing::Ready => return Some(Chosen { node, is_trial: false }),
-                Standing::Trial { out_until } if node.begin_trial(out_until) => {
+        for _ in 0..PASSES.min(schedule.len() + 1) {
+            let node = &self.entries.get(schedule.next()?)?.node;
+            match context.availability(node) {
+                Availability::Ready => return Some(Chosen { node, is_trial: false }),
+                Availability::Trial { ejected_until } if node.begin_trial(ejected_until) => {
                     return Some(Chosen { node, is_trial: true });
                 }
-                Standing::Warming(share) if unit(ask.random()) < share => {
+                Availability::SlowStart(share) if unit(context.random()) < share => {
                     return Some(Chosen { node, is_trial: false });
                 }
-                Standing::Warming(_) => spare = spare.or(Some(node)),
-                Standing::Trial { .. } | Standing::Out => {}
+                Availability::SlowStart(_) => spare = spare.or(Some(node)),
+                Availability::Trial { .. } | Availability::Unavailable => {}
             }
         }
         spare.map(|node| Chosen { node, is_trial: false })
     }
 }
 
-impl<W: World> Default for Pool<W> {
+impl<E: Environment> Default for Pool<E> {
     fn default() -> Self {
         Self::new(Vec::new(), Balance::RoundRobin)
     }

@@ -1,4 +1,4 @@
-//! The nodes of a service at a moment, ready to be chosen from.
+//! The endpoints of a service, arranged for lock-free selection.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -6,50 +6,50 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::watch;
 
-use super::ask::{Ask, Chosen, Standing};
+use super::context::{Availability, Chosen, PickContext};
 use super::ejection::median_latency;
+use super::environment::Environment;
 use super::node::{Node, SLOW_START};
 use super::pool::Pool;
-use super::world::World;
 use super::{Balance, NoNode, Shared};
 use crate::registry::{Endpoint, EndpointState, Endpoints};
 
-/// What a suspect gets of its share.
+/// Weight factor of a suspect node.
 const SUSPECT: f64 = 0.1;
-/// All of the draws.
+/// Fixed-point value of a 100 % probability.
 const ALL: u64 = 1 << 32;
 
-/// What a provider said last. It doesn't change any more, but for what is learned of the nodes.
-pub(super) struct Snapshot<W: World> {
-    /// Has seen what this was made of, and so it tells whether there is anything newer.
+/// One version of the endpoint list. Only its statistics change.
+pub(super) struct Snapshot<E: Environment> {
+    /// Has seen this version, so `has_changed` detects a newer one.
     endpoints: watch::Receiver<Endpoints>,
-    /// Whether there may ever be anything newer.
+    /// Whether the provider is gone, so that no newer version can arrive.
     is_final: bool,
     is_known: bool,
-    /// When the first node came to be known; 0 if none has.
+    /// Time at which the first node was discovered, or 0.
     since: u64,
-    /// The nodes of the client's zone, or all.
-    near: Pool<W>,
-    /// Those of other zones.
-    far: Pool<W>,
-    /// Those that are asked when nobody else is there, with their ranks.
-    reserve: Box<[(u8, Arc<Node<W>>)]>,
-    /// In how many zones there are nodes.
+    /// Nodes in the client's zone, or all nodes if the zone has none.
+    near: Pool<E>,
+    /// Nodes in other zones.
+    far: Pool<E>,
+    /// Fallback nodes with their ranks.
+    reserve: Box<[(u8, Arc<Node<E>>)]>,
+    /// Number of zones that have nodes.
     zones: f64,
-    /// How many of 2³² requests stay in the zone.
+    /// Probability that a request stays in the zone, scaled to [`ALL`].
     stay: AtomicU64,
 }
 
 /// A node of a pool.
-pub(super) struct Entry<W: World> {
-    pub(super) node: Arc<Node<W>>,
-    /// In relation to the others.
+pub(super) struct Entry<E: Environment> {
+    pub(super) node: Arc<Node<E>>,
+    /// Relative weight.
     pub(super) weight: f64,
-    /// What a request is for it: for a node of twice the weight, half as much. In the middle 1.
-    pub(super) burden: f64,
+    /// Cost of one in-flight request: the mean weight divided by this node's weight.
+    pub(super) request_cost: f64,
 }
 
-/// Whether an endpoint is asked only when there are no others, and how much it is to be avoided.
+/// Returns the fallback tier of an endpoint. Lower ranks are preferred.
 fn rank(endpoint: &Endpoint) -> u8 {
     match endpoint.state {
         EndpointState::Draining => 2,
@@ -65,10 +65,10 @@ fn weight(endpoint: &Endpoint, balance: Balance) -> f64 {
     if endpoint.state == EndpointState::Suspect { weight * SUSPECT } else { weight }
 }
 
-impl<W: World> Snapshot<W> {
-    /// Nothing.
+impl<E: Environment> Snapshot<E> {
+    /// Creates an empty snapshot.
     pub(super) fn first(mut endpoints: watch::Receiver<Endpoints>) -> Self {
-        // It is outdated from the beginning.
+        // Force the first refresh.
         endpoints.mark_changed();
         Self {
             endpoints,
@@ -83,10 +83,10 @@ impl<W: World> Snapshot<W> {
         }
     }
 
-    /// What is known now. What was learned of nodes that are still there is kept.
-    pub(super) fn after(before: &Self, shared: &Shared<W>) -> Self {
+    /// Builds the next snapshot, keeping the statistics of unchanged nodes.
+    pub(super) fn after(before: &Self, shared: &Shared<E>) -> Self {
         let mut endpoints = before.endpoints.clone();
-        // Asked first: after the end nothing comes any more.
+        // Check for closure before reading, so that the last value is not missed.
         let is_final = endpoints.has_changed().is_err();
         let now_known = endpoints.borrow_and_update().clone();
         let is_known = now_known != Endpoints::Unknown;
@@ -94,11 +94,11 @@ impl<W: World> Snapshot<W> {
             Endpoints::Known(listed) => listed,
             Endpoints::Unknown => &[],
         };
-        let now = shared.world.now();
+        let now = shared.env.now();
         let since = if before.since == 0 && !listed.is_empty() { now } else { before.since };
         let nodes = nodes(before, listed, shared, now);
 
-        // Those that are asked: the best that there are.
+        // Only the best available tier gets regular traffic.
         let best = listed.iter().map(rank).min().unwrap_or(0);
         let balance = shared.options.balance;
         let zone = &*shared.options.zone;
@@ -112,7 +112,7 @@ impl<W: World> Snapshot<W> {
                 reserve.push((rank(endpoint), node));
                 continue;
             }
-            let entry = Entry { node, weight: weight(endpoint, balance), burden: 1.0 };
+            let entry = Entry { node, weight: weight(endpoint, balance), request_cost: 1.0 };
             if !has_near || in_zone(endpoint) { near.push(entry) } else { far.push(entry) }
         }
         Self {
@@ -133,7 +133,7 @@ impl<W: World> Snapshot<W> {
     }
 
     pub(super) fn is_outdated(&self) -> bool {
-        // When the provider is gone, what it said last may not have been seen.
+        // A closed channel may still hold an unseen value.
         self.endpoints.has_changed().unwrap_or(!self.is_final)
     }
 
@@ -141,21 +141,21 @@ impl<W: World> Snapshot<W> {
         &self.endpoints
     }
 
-    /// Those that are asked while there are any, without the reserve.
-    pub(super) fn nodes(&self) -> impl Iterator<Item = &Arc<Node<W>>> {
+    /// Returns the regular nodes, without fallbacks.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = &Arc<Node<E>>> {
         self.near.entries().iter().chain(self.far.entries()).map(|entry| &entry.node)
     }
 
-    /// All, with their ranks.
-    fn all(&self) -> impl Iterator<Item = (u8, &Arc<Node<W>>)> {
+    /// Returns all nodes with their ranks.
+    fn all(&self) -> impl Iterator<Item = (u8, &Arc<Node<E>>)> {
         let reserve = self.reserve.iter().map(|(rank, node)| (*rank, node));
         self.nodes().map(|node| (0, node)).chain(reserve)
     }
 
-    /// Sees how much the zones can bear, after nodes were left out or taken in.
+    /// Recomputes the share of requests that stay in the zone.
     ///
-    /// If the clients are spread as evenly over the zones as can be hoped for, each zone has the
-    /// same to do. One that can't bear it gets what it can, and the rest goes to the others.
+    /// Assumes that clients are spread evenly over the zones. A zone with less than average
+    /// capacity sends the excess to the other zones.
     pub(super) fn weigh(&self) {
         let near = self.near.weigh();
         let all = near + self.far.weigh();
@@ -163,64 +163,65 @@ impl<W: World> Snapshot<W> {
         self.stay.store((stays * ALL as f64) as u64, Ordering::Relaxed);
     }
 
-    /// Chooses a node as the client balances.
-    pub(super) fn choose(&self, ask: &Ask<'_, W>) -> Result<Chosen<'_, W>, NoNode> {
+    /// Picks a zone, then a node.
+    pub(super) fn choose(&self, context: &PickContext<'_, E>) -> Result<Chosen<'_, E>, NoNode> {
         let stay = self.stay.load(Ordering::Relaxed);
         let (pool, portion) = if stay == ALL {
             (&self.near, 1.0)
-        } else if ask.draw() >> 32 < stay {
+        } else if context.draw() >> 32 < stay {
             (&self.near, stay as f64 / ALL as f64)
         } else {
             (&self.far, (ALL - stay) as f64 / ALL as f64)
         };
-        match pool.choose(ask, portion) {
+        match pool.choose(context, portion) {
             Some(chosen) => Ok(chosen),
-            None => self.anybody(ask),
+            None => self.scan(context),
         }
     }
 
-    /// Chooses among all that are there, if the nodes that were looked at aren't for this request.
+    /// Scans all nodes after sampling found none available.
     ///
-    /// Better than one that has been tried already is one that drains, and even one that is left
-    /// out, since it may have come back by now.
+    /// Draining and ejected nodes are preferred over nodes that this request has already tried.
     #[cold]
-    fn anybody(&self, ask: &Ask<'_, W>) -> Result<Chosen<'_, W>, NoNode> {
+    fn scan(&self, context: &PickContext<'_, E>) -> Result<Chosen<'_, E>, NoNode> {
         let count = self.all().count();
         if count == 0 {
             return Err(NoNode::None);
         }
-        // Of nodes that are alike not always the same.
-        let start = (ask.random() % count as u64) as usize;
-        let best = self.all().enumerate().filter(|(_, (_, node))| ask.has_room(node)).min_by_key(
-            |(place, (rank, node))| {
-                let out_until = node.out_until();
-                let from_start = (place + count - start) % count;
-                let standing = (ask.avoids(node), out_until != 0, *rank, out_until);
-                (standing, node.in_flight(), from_start)
-            },
-        );
+        // Break ties from a random start.
+        let start = (context.random() % count as u64) as usize;
+        let best = self
+            .all()
+            .enumerate()
+            .filter(|(_, (_, node))| context.has_capacity(node))
+            .min_by_key(|(index, (rank, node))| {
+                let ejected_until = node.ejected_until();
+                let from_start = (index + count - start) % count;
+                let availability = (context.avoids(node), ejected_until != 0, *rank, ejected_until);
+                (availability, node.in_flight(), from_start)
+            });
         let Some((_, (_, node))) = best else { return Err(NoNode::Busy) };
-        let is_trial = match ask.standing_but_for_avoid(node) {
-            Standing::Trial { out_until } => node.begin_trial(out_until),
+        let is_trial = match context.health(node) {
+            Availability::Trial { ejected_until } => node.begin_trial(ejected_until),
             _ => false,
         };
         Ok(Chosen { node, is_trial })
     }
 }
 
-/// The nodes of endpoints: those of before, or new ones.
-fn nodes<W: World>(
-    before: &Snapshot<W>,
+/// Maps endpoints to nodes, reusing existing ones.
+fn nodes<E: Environment>(
+    before: &Snapshot<E>,
     listed: &[Endpoint],
-    shared: &Shared<W>,
+    shared: &Shared<E>,
     now: u64,
-) -> Vec<Arc<Node<W>>> {
-    let known: HashMap<(&str, &str), &Arc<Node<W>>> =
+) -> Vec<Arc<Node<E>>> {
+    let known: HashMap<(&str, &str), &Arc<Node<E>>> =
         before.all().map(|(_, node)| ((&*node.endpoint_id, &*node.base_url), node)).collect();
     let kept = |endpoint: &Endpoint| known.get(&(&*endpoint.id, &*endpoint.base_url)).copied();
     let others = listed.iter().filter_map(kept).map(|node| &**node);
-    let expected = median_latency(others.filter(|node| !node.is_out()), now);
-    // Those that are found in the beginning have nobody to leave the work to.
+    let expected = median_latency(others.filter(|node| !node.is_ejected()), now);
+    // The initial nodes skip slow start, since no other nodes could take their load.
     let warm_up = before.since != 0 && now.saturating_sub(before.since) > SLOW_START;
     listed
         .iter()
@@ -228,8 +229,8 @@ fn nodes<W: World>(
             if let Some(node) = kept(endpoint) {
                 return node.clone();
             }
-            let (world, this) = (shared.world.clone(), shared.this.clone());
-            let node = Node::new(endpoint, world, this, shared.total.clone());
+            let (env, this) = (shared.env.clone(), shared.this.clone());
+            let node = Node::new(endpoint, env, this, shared.total.clone());
             node.expect_latency(expected, now);
             if warm_up {
                 node.warm_up(now);

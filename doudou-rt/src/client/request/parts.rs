@@ -1,4 +1,4 @@
-//! The bodies that aren't JSON or a urlencoded form.
+//! Text, binary and multipart bodies.
 
 use super::{JSON, Request};
 use crate::Upload;
@@ -10,19 +10,19 @@ use bytes::Bytes;
 use serde::Serialize;
 
 impl Request {
-    /// Makes a text the body, in place of whatever was the body before.
+    /// Sets a plain-text body, replacing any previous body.
     pub fn text_body(mut self, text: impl Into<String>) -> Self {
         self.inner.body = Some(Payload::Bytes("text/plain; charset=utf-8", text.into().into()));
         self
     }
 
-    /// Makes bytes the body, in place of whatever was the body before.
+    /// Sets a binary body, replacing any previous body.
     pub fn bytes_body(mut self, bytes: impl Into<Bytes>) -> Self {
         self.inner.body = Some(Payload::Bytes("application/octet-stream", bytes.into()));
         self
     }
 
-    /// Adds a value to the `multipart/form-data` form that is the body, in place of another body.
+    /// Adds a text part to a `multipart/form-data` body, replacing any other kind of body.
     pub fn part_text<T: Serialize + ?Sized>(self, name: &str, value: &T) -> Self {
         let mut request = self.with_parts();
         let result = text::write(value, &mut |text, _| {
@@ -51,12 +51,11 @@ impl Request {
         }
     }
 
-    /// Adds a file to the form. Its bytes are read while they are sent, which must be over when the
-    /// call must be.
-    #[expect(clippy::needless_pass_by_value, reason = "as generated code has it")]
+    /// Adds a file to the form. It is streamed, and must be sent within the call's timeout.
+    #[expect(clippy::needless_pass_by_value, reason = "generated clients pass it by value")]
     pub fn part_upload(self, name: &str, upload: Upload) -> Self {
         let mut request = self.with_parts();
-        // An empty name says that no file was chosen.
+        // Servers treat an empty file name as no file.
         let file_name = upload.file_name().filter(|file_name| !file_name.is_empty());
         request.push_part(name, file_name, upload.content_type(), upload.stretch());
         request
@@ -74,7 +73,7 @@ impl Request {
             .fold(self.with_parts(), |request, upload| request.part_upload(name, upload))
     }
 
-    /// The same request with a form as its body, if only an empty one.
+    /// Ensures that the body is a multipart form.
     fn with_parts(mut self) -> Self {
         if !matches!(self.inner.body, Some(Payload::Parts(_))) {
             self.inner.body = Some(Payload::Parts(Parts::default()));

@@ -1,4 +1,4 @@
-//! Tells etcd of a server's node.
+//! Keeps the local node registered in etcd.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -10,8 +10,7 @@ use crate::{Endpoint, EndpointState, Members, Registry};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::announce";
 
-/// Registers what `registry` says of the server's own node, from when the server is ready until it
-/// is told to stop.
+/// Registers the local node of `registry` from `ready` until `stopping`.
 pub(super) async fn announce(
     etcd: Etcd,
     ready: impl Future<Output = bool>,
@@ -33,7 +32,7 @@ pub(super) async fn announce(
             registrations = announcement.as_ref().map_or_else(Vec::new, |it| it.register(&etcd));
             announced = announcement;
         }
-        // Those that were there before end when the new ones have taken their places.
+        // Keep the old registrations until the new ones have replaced them.
         let settle = async {
             for registration in &registrations {
                 registration.registered().await;
@@ -42,7 +41,7 @@ pub(super) async fn announce(
         tokio::select! {
             () = &mut stopping => break,
             () = settle, if !replaced.is_empty() => replaced.clear(),
-            // The registry is here, and with it who tells.
+            // Cannot fail: `registry` holds the sender.
             _ = members.changed() => {}
         }
     }
@@ -50,11 +49,11 @@ pub(super) async fn announce(
     for registration in registrations.into_iter().chain(replaced) {
         withdrawals.spawn(registration.withdraw());
     }
-    // What couldn't be withdrawn was logged.
+    // Failed withdrawals are already logged.
     withdrawals.join_all().await;
 }
 
-/// What is told of a node.
+/// The data registered for a node.
 #[derive(Debug, PartialEq)]
 struct Announcement {
     /// In lower case.
@@ -65,12 +64,12 @@ struct Announcement {
 }
 
 impl Announcement {
-    /// `None` if nobody should begin anything with this node, or it serves nothing.
+    /// Returns `None` if the node has not started, is draining or has no services.
     fn of(members: &Members) -> Option<Self> {
         let node = members.get(&members.this)?;
         let record = node.record.as_ref().filter(|record| !record.draining)?;
         let names = record.services.iter().map(|service| service.name.as_str());
-        // Without a name of its own, it is that of the services.
+        // Without GDD_SERVICE_NAME, this field only lists the service names.
         let own = Some(record.service.as_str()).filter(|name| !name.contains(','));
         let mut endpoint = Endpoint::new(&record.base_url(node.address)?);
         endpoint.weight = record.weight;
@@ -78,7 +77,7 @@ impl Announcement {
         endpoint.state = EndpointState::Alive;
         Some(Self {
             services: names.chain(own).map(str::to_ascii_lowercase).collect(),
-            // Several processes of one host may have its name.
+            // Several processes on a host may use the host name.
             node: format!("{}-{}", node.name, record.port),
             endpoint,
             registered_at: record.registered_at,
@@ -90,7 +89,10 @@ impl Announcement {
             let Self { node, endpoint, registered_at, .. } = self;
             etcd.register_since(service, node, endpoint, *registered_at)
                 .inspect_err(|EtcdError(error)| {
-                    tracing::error!(target: TARGET, service, error, "the node can't be registered in etcd");
+                    tracing::error!(
+                        target: TARGET, service, error,
+                        "the node can't be registered in etcd"
+                    );
                 })
                 .ok()
         };

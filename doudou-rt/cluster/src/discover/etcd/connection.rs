@@ -1,4 +1,4 @@
-//! The connection to etcd that all work shares.
+//! The shared connection to etcd.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,21 +10,20 @@ use tokio::time::timeout;
 
 use super::Settings;
 
-/// How long a question may take.
+/// Timeout of an etcd request.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often a connection in use is checked, and how long the answer may take. etcd hangs up on
-/// those who ask more often than every 5 seconds.
+/// Keep-alive interval and timeout. etcd disconnects clients that ping more often than every 5 s.
 const PING: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(4));
 
-/// A connection that is made when it is needed.
+/// A lazily established connection.
 pub(super) struct Connection {
     settings: Arc<Settings>,
     current: Mutex<Option<Connected>>,
     count: AtomicU64,
 }
 
-/// A client, and which of those that there have been.
+/// A client and the sequence number of its connection.
 #[derive(Clone)]
 pub(super) struct Connected {
     pub(super) client: Client,
@@ -36,7 +35,7 @@ impl Connection {
         Self { settings, current: Mutex::default(), count: AtomicU64::new(0) }
     }
 
-    /// The client that all use.
+    /// Returns the shared client, connecting if necessary.
     pub(super) async fn client(&self) -> Result<Connected, String> {
         let mut current = self.current.lock().await;
         if let Some(connected) = &*current {
@@ -47,7 +46,7 @@ impl Connection {
             .with_connect_timeout(TIMEOUT)
             .with_keep_alive(interval, wait)
             .with_keep_alive_while_idle(false)
-            // A member that has lost the others says so in place of old news.
+            // Make a partitioned etcd member fail instead of serving stale data.
             .with_require_leader(true);
         if let Some((user, password)) = &self.settings.user {
             options = options.with_user(user, password).with_auto_token_refresh(true);
@@ -68,7 +67,7 @@ impl Connection {
         use etcd_client::{Certificate, Identity, TlsOptions};
         let tls = &self.settings.tls;
         if tls.authority.is_empty() {
-            return Err("https needs the authority that signs for etcd: `with_authority`".into());
+            return Err("https needs etcd's CA certificate; call `with_authority`".into());
         }
         let options = TlsOptions::new().ca_certificate(Certificate::from_pem(&tls.authority));
         Ok(match &tls.identity {
@@ -77,7 +76,7 @@ impl Connection {
         })
     }
 
-    /// A client didn't work; the next that is asked for is another one.
+    /// Discards a failed client, so that the next use reconnects.
     pub(super) async fn forget(&self, connected: &Connected) {
         let mut current = self.current.lock().await;
         if current.as_ref().is_some_and(|it| it.number == connected.number) {
@@ -86,7 +85,7 @@ impl Connection {
     }
 }
 
-/// Waits for an answer of etcd, but not for ever.
+/// Applies [`TIMEOUT`] to an etcd request.
 pub(super) async fn within<T>(
     answer: impl Future<Output = Result<T, etcd_client::Error>>,
 ) -> Result<T, String> {

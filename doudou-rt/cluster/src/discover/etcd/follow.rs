@@ -1,4 +1,4 @@
-//! Follows the nodes of a service: lists them, and then listens to what changes.
+//! Lists the nodes of a service in etcd and watches for changes.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -17,17 +17,16 @@ use crate::{Endpoint, EndpointState};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::follow";
 
-/// The waits after failures.
+/// Initial and maximum retry delay.
 pub(super) const RETRY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
 
-/// How many nodes are listed at once.
+/// Number of keys per page.
 const PAGE: i64 = 500;
 
-/// The largest answer of etcd, in bytes.
+/// Maximum size of an etcd response, in bytes.
 const LARGEST_ANSWER: usize = 64 << 20;
 
-/// Publishes the nodes of a service; `keys` is where their keys begin, and `lease` how long the
-/// nodes' leases last, as far as is known.
+/// Publishes the nodes under the key prefix `keys`. `lease` is their expected lease duration.
 pub(super) async fn follow(
     connection: Arc<Connection>,
     lease: Duration,
@@ -57,7 +56,7 @@ pub(super) async fn follow(
                 target: TARGET,
                 service = follower.service,
                 error,
-                "listening to etcd failed; what was known is kept, and it is tried again and again"
+                "the etcd watch failed; keeping the last endpoints and retrying"
             );
         }
         sleep(follower.backoff.failed()).await;
@@ -73,7 +72,7 @@ struct Follower {
 }
 
 impl Follower {
-    /// Lists and listens until that fails.
+    /// Lists and watches until an error occurs.
     async fn listen(&mut self, connected: &Connected) -> Result<Infallible, String> {
         loop {
             let revision = self.list(connected).await?;
@@ -85,8 +84,8 @@ impl Follower {
             let compacted = loop {
                 let message = tokio::select! {
                     message = stream.message() => message.map_err(|error| error.to_string())?,
-                    () = at(self.view.doubted_until()) => {
-                        self.view.dismiss(Instant::now());
+                    () = at(self.view.next_expiry()) => {
+                        self.view.expire(Instant::now());
                         self.publish();
                         continue;
                     }
@@ -96,10 +95,13 @@ impl Follower {
                     break message.compact_revision();
                 }
                 if message.canceled() {
-                    return Err(format!("etcd cancelled it: {}", message.cancel_reason()));
+                    return Err(format!("etcd cancelled the watch: {}", message.cancel_reason()));
                 }
                 if self.backoff.succeeded() {
-                    tracing::info!(target: TARGET, service = self.service, "etcd is listened to again");
+                    tracing::info!(
+                        target: TARGET, service = self.service,
+                        "the etcd watch recovered"
+                    );
                 }
                 for kv in message.events().iter().filter_map(|event| event.kv()) {
                     self.take(kv);
@@ -108,13 +110,13 @@ impl Follower {
                     self.publish();
                 }
             };
-            // What happened since is forgotten there: only a new list tells.
+            // etcd has compacted the missed changes, so list again.
             failures::count("etcd", "compacted");
             tracing::info!(
                 target: TARGET,
                 service = self.service,
                 compacted,
-                "etcd's history is gone; listing anew"
+                "etcd compacted its history; listing the nodes again"
             );
         }
     }
@@ -126,7 +128,7 @@ impl Follower {
         let mut from = self.keys.clone().into_bytes();
         let mut revision = 0;
         loop {
-            // Zero is the newest; the pages after the first are as old as that.
+            // Revision 0 means the latest. Later pages use the revision of the first.
             let options = GetOptions::new()
                 .with_range(end(&self.keys))
                 .with_limit(PAGE)
@@ -149,7 +151,7 @@ impl Follower {
         Ok(revision)
     }
 
-    /// Takes over what changed.
+    /// Applies a watch event.
     fn take(&mut self, kv: &KeyValue) {
         // A key that was deleted has no version.
         let read = if kv.version() == 0 { None } else { self.read(kv) };
@@ -160,9 +162,9 @@ impl Follower {
         }
     }
 
-    /// The node of a key, with its name.
+    /// Decodes a node's name and endpoint. Invalid entries are logged and skipped.
     fn read(&self, kv: &KeyValue) -> Option<(String, Endpoint)> {
-        let name = self.name(kv).ok_or_else(|| "the key has no name of a node".to_owned());
+        let name = self.name(kv).ok_or_else(|| "the key has no node name".to_owned());
         let read = name.and_then(|name| {
             value::check_name(&name).map_err(|reason| format!("the name of the node {reason}"))?;
             let endpoint = value::read(&name, kv.value())?;
@@ -178,7 +180,7 @@ impl Follower {
                     service = self.service,
                     ?key,
                     error,
-                    "what etcd has under a key isn't a node and is skipped"
+                    "skipping an invalid etcd entry"
                 );
                 None
             }
@@ -195,7 +197,7 @@ impl Follower {
     }
 }
 
-/// The first key after all that begin so; they end with a slash.
+/// Returns the exclusive end of the range for a prefix that ends with a slash.
 fn end(keys: &str) -> Vec<u8> {
     let mut end = keys.as_bytes().to_vec();
     if let Some(last) = end.last_mut() {
@@ -204,7 +206,7 @@ fn end(keys: &str) -> Vec<u8> {
     end
 }
 
-/// Waits until a moment, or for ever.
+/// Sleeps until `moment`, or forever if it is `None`.
 async fn at(moment: Option<Instant>) {
     match moment {
         Some(moment) => sleep_until(moment).await,
@@ -215,54 +217,53 @@ async fn at(moment: Option<Instant>) {
 /// The nodes by their names.
 #[derive(Debug)]
 struct View {
-    /// How long a node that is missing after a failure may take to register anew.
+    /// Time that a node has to register again after an etcd outage.
     grace: Duration,
     nodes: BTreeMap<String, Endpoint>,
-    /// Those that were missing after a failure, and when they are given up.
-    doubted: BTreeMap<String, (Endpoint, Instant)>,
+    /// Nodes missing after an outage, with their removal times.
+    suspects: BTreeMap<String, (Endpoint, Instant)>,
 }
 
 impl View {
     fn new(lease: Duration) -> Self {
-        // The node notices, and waits before it tries again.
+        // Allow time for the node to notice the lost lease and to back off.
         let grace = lease * 2 + RETRY.1;
-        Self { grace, nodes: BTreeMap::new(), doubted: BTreeMap::new() }
+        Self { grace, nodes: BTreeMap::new(), suspects: BTreeMap::new() }
     }
 
-    /// These are the nodes now. Those that were known and aren't among them are doubted for a
-    /// while: nobody heard that they left.
+    /// Replaces the node list. Missing nodes become suspects, because no deletion was observed.
     fn replace(&mut self, nodes: BTreeMap<String, Endpoint>, now: Instant) {
         for (name, endpoint) in std::mem::replace(&mut self.nodes, nodes) {
-            self.doubted.insert(name, (endpoint, now + self.grace));
+            self.suspects.insert(name, (endpoint, now + self.grace));
         }
-        self.doubted.retain(|name, _| !self.nodes.contains_key(name));
+        self.suspects.retain(|name, _| !self.nodes.contains_key(name));
     }
 
     fn put(&mut self, name: String, endpoint: Endpoint) {
-        self.doubted.remove(&name);
+        self.suspects.remove(&name);
         self.nodes.insert(name, endpoint);
     }
 
     fn remove(&mut self, name: &str) {
-        self.doubted.remove(name);
+        self.suspects.remove(name);
         self.nodes.remove(name);
     }
 
-    fn doubted_until(&self) -> Option<Instant> {
-        self.doubted.values().map(|(_, until)| *until).min()
+    fn next_expiry(&self) -> Option<Instant> {
+        self.suspects.values().map(|(_, until)| *until).min()
     }
 
-    /// Gives up those that were doubted for long enough.
-    fn dismiss(&mut self, now: Instant) {
-        self.doubted.retain(|_, (_, until)| *until > now);
+    /// Removes suspects whose grace period has ended.
+    fn expire(&mut self, now: Instant) {
+        self.suspects.retain(|_, (_, until)| *until > now);
     }
 
     fn endpoints(&self) -> Vec<Endpoint> {
-        let doubted = self
-            .doubted
+        let suspects = self
+            .suspects
             .values()
             .map(|(endpoint, _)| Endpoint { state: EndpointState::Suspect, ..endpoint.clone() });
-        self.nodes.values().cloned().chain(doubted).collect()
+        self.nodes.values().cloned().chain(suspects).collect()
     }
 }
 
@@ -289,22 +290,22 @@ mod tests {
         let mut view = View::new(Duration::from_secs(5));
         let grace = Duration::from_secs(15);
         view.replace(nodes(&["a", "b", "c"]), start);
-        assert_eq!(view.doubted_until(), None);
+        assert_eq!(view.next_expiry(), None);
         view.replace(nodes(&["a", "d"]), start);
         assert_eq!(seen(&view), ["http://a", "http://d", "http://b?", "http://c?"]);
-        // Who registers again isn't doubted any more; who says that it leaves is gone.
+        // Registering again clears the suspicion. A deletion takes effect immediately.
         view.put("b".to_owned(), Endpoint::new("http://b"));
         view.remove("a");
         assert_eq!(seen(&view), ["http://b", "http://d", "http://c?"]);
-        // Another failure doesn't lengthen the doubt.
+        // A second outage does not extend the grace period.
         view.replace(nodes(&["d"]), start + grace / 2);
         assert_eq!(seen(&view), ["http://d", "http://b?", "http://c?"]);
-        assert_eq!(view.doubted_until(), Some(start + grace));
-        view.dismiss(start + grace);
+        assert_eq!(view.next_expiry(), Some(start + grace));
+        view.expire(start + grace);
         assert_eq!(seen(&view), ["http://d", "http://b?"]);
-        view.dismiss(start + grace * 2);
+        view.expire(start + grace * 2);
         assert_eq!(seen(&view), ["http://d"]);
-        assert_eq!(view.doubted_until(), None);
+        assert_eq!(view.next_expiry(), None);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Endpoints that etcd knows, and telling it of this one.
+//! Discovery and registration in etcd.
 
 mod announce;
 mod connection;
@@ -22,7 +22,7 @@ use crate::Registry;
 use crate::syntax::redact_url;
 use connection::Connection;
 
-/// The port that etcd is asked on if none is said.
+/// Default etcd client port.
 const PORT: u16 = 2379;
 
 /// An etcd v3 provider. `doudou_rt::registry::Etcd` documents the keys, values and retries.
@@ -33,7 +33,7 @@ pub struct Etcd {
     watched: Watched,
 }
 
-/// What somebody decided.
+/// Connection settings. Does not implement `Debug`, because it holds secrets.
 #[derive(Clone)]
 struct Settings {
     /// URLs.
@@ -46,7 +46,7 @@ struct Settings {
     lease: Duration,
 }
 
-/// What https needs, as PEM.
+/// TLS certificates and key, in PEM format.
 #[cfg(feature = "etcd-tls")]
 #[derive(Clone, Default)]
 struct Tls {
@@ -61,15 +61,17 @@ impl Etcd {
     where
         I: IntoIterator<Item: AsRef<str>>,
     {
-        let endpoints = endpoints.into_iter().map(|it| address(it.as_ref().trim()));
+        let endpoints: Vec<_> = endpoints.into_iter().collect();
+        base_url::check_split(&endpoints).map_err(|reason| EtcdError(reason.to_owned()))?;
+        let endpoints = endpoints.iter().map(|it| address(it.as_ref().trim()));
         let endpoints = endpoints.collect::<Result<Vec<_>, _>>()?;
         if endpoints.is_empty() {
-            return Err(EtcdError("there is no address of etcd in the list".to_owned()));
+            return Err(EtcdError("the list of etcd addresses is empty".to_owned()));
         }
         let is_https = |url: &&String| url.starts_with("https:");
         if !matches!(endpoints.iter().filter(is_https).count(), n if n == 0 || n == endpoints.len())
         {
-            return Err(EtcdError("some addresses of etcd are https and others aren't".to_owned()));
+            return Err(EtcdError("etcd addresses must be all http or all https".to_owned()));
         }
         Ok(Self::with(Settings {
             endpoints,
@@ -176,7 +178,7 @@ impl Etcd {
         self.register_since(service, name, endpoint, now)
     }
 
-    /// Registers a node that started at this time, in milliseconds since 1970.
+    /// Registers a node with the given start time, in Unix milliseconds.
     fn register_since(
         &self,
         service: &str,
@@ -198,14 +200,13 @@ impl Etcd {
 }
 
 impl Settings {
-    /// Where the keys of a service begin.
+    /// Returns the key prefix of a service.
     fn keys_of(&self, service: &str) -> String {
         format!("{}{}/", self.prefix, service.to_ascii_lowercase())
     }
 }
 
-/// Is to be called within a tokio runtime: what is new is listened for there. Outside no endpoint
-/// is found, and an error logged.
+/// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         let connection = self.connection.clone();
@@ -223,17 +224,17 @@ impl fmt::Debug for Etcd {
     }
 }
 
-/// Why etcd can't be used, or wasn't told.
+/// An invalid etcd setting or registration, or a failed withdrawal.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct EtcdError(String);
 
 fn runtime() -> Result<runtime::Handle, EtcdError> {
-    let message = "a node can be registered within a tokio runtime only";
+    let message = "registering a node needs a tokio runtime";
     runtime::Handle::try_current().map_err(|_| EtcdError(message.to_owned()))
 }
 
-/// Reads the address of a member.
+/// Parses and normalizes an etcd address.
 fn address(text: &str) -> Result<String, EtcdError> {
     let refuse =
         |reason: &str| EtcdError(format!("the address `{}` of etcd: {reason}", redact_url(text)));
@@ -244,10 +245,12 @@ fn address(text: &str) -> Result<String, EtcdError> {
     };
     let mut url = parsed.map_err(|reason| refuse(&reason))?;
     if url.user.is_some() {
-        return Err(refuse("it should be without user and password; there is `with_user`"));
+        return Err(refuse(
+            "credentials belong in GDD_ETCD_USER and GDD_ETCD_PASS, or `with_user`",
+        ));
     }
     if !url.root_path.is_empty() {
-        return Err(refuse("it should be without a path"));
+        return Err(refuse("it must not have a path"));
     }
     if url.https && !cfg!(feature = "etcd-tls") {
         return Err(refuse("https needs the feature `etcd-tls` of doudou-rt"));
@@ -269,20 +272,20 @@ mod tests {
         ] {
             assert_eq!(address(text).unwrap(), kept);
         }
-        for (text, told) in [
+        for (text, message) in [
             ("", "the address `` of etcd: it isn't a URL"),
-            ("etcd/v3", "the address `etcd/v3` of etcd: it should be without a path"),
+            ("etcd/v3", "the address `etcd/v3` of etcd: it must not have a path"),
             (
                 "http://root:hunter2@etcd",
-                "the address `http://etcd` of etcd: it should be without user and password; there is \
-                 `with_user`",
+                "the address `http://etcd` of etcd: credentials belong in GDD_ETCD_USER and \
+                 GDD_ETCD_PASS, or `with_user`",
             ),
             (
                 "unix://etcd",
                 "the address `unix://etcd` of etcd: it should begin with http:// or https://",
             ),
         ] {
-            assert_eq!(address(text).unwrap_err().to_string(), told);
+            assert_eq!(address(text).unwrap_err().to_string(), message);
         }
         let none: [&str; 0] = [];
         assert!(Etcd::new(none).is_err());
@@ -290,7 +293,7 @@ mod tests {
             assert_eq!(address("https://etcd").unwrap(), "https://etcd:2379");
             assert_eq!(
                 Etcd::new(["https://a", "b"]).unwrap_err().to_string(),
-                "some addresses of etcd are https and others aren't"
+                "etcd addresses must be all http or all https"
             );
         } else {
             let error = address("https://etcd").unwrap_err().to_string();
@@ -322,11 +325,15 @@ mod tests {
             refusal("users", "a", "a:1"),
             "the node `a` can't be registered: it should begin with http:// or https://"
         );
-        assert!(refusal("users", "a", "http://u:hunter2@a").ends_with("without user and password"));
+        assert!(refusal("users", "a", "http://u:hunter2@a").ends_with("a user or password"));
     }
 
     #[test]
     fn a_password_is_not_shown() {
+        for list in ["root:4711,hunter2@a", "root:hunter2", "a?token=hunter2", "a?t=1,hunter2"] {
+            let error = Etcd::new(list.split(',')).unwrap_err().to_string();
+            assert!(!error.contains("hunter2") && !error.contains("4711"), "{error}");
+        }
         let etcd = Etcd::new(["a", "b:1"]).unwrap().with_user("root", "hunter2");
         assert_eq!(format!("{etcd:?}"), "Etcd(/doudou/ at http://a:2379, http://b:1)");
     }

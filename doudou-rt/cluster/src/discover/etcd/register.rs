@@ -1,4 +1,4 @@
-//! Tells etcd of a node for as long as there is one.
+//! Maintains a node's key and lease in etcd.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use super::follow::RETRY;
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::register";
 
-/// How often it is looked whether the key is still there.
-const LOOK: Duration = Duration::from_secs(10);
+/// Interval between checks that the key still exists.
+const KEY_CHECK: Duration = Duration::from_secs(10);
 
-/// gRPC's code for what isn't there.
+/// The gRPC status code `NOT_FOUND`.
 const NOT_FOUND: i32 = 5;
 
-/// A node that is registered as long as this lives.
+/// Keeps a node registered in etcd.
 ///
-/// Dropping it withdraws the node in the background; a process that ends before that is forgotten
-/// when the lease is over.
+/// Dropping it withdraws the node in the background. If the process exits first, the key expires
+/// with its lease.
 #[derive(Debug)]
 pub struct Registration {
     /// Dropping it ends the task, too.
@@ -45,45 +45,44 @@ impl Registration {
         value: String,
     ) -> Self {
         let (stop, stopped) = oneshot::channel();
-        let (tell, registered) = watch::channel(false);
-        let registrar = Registrar { connection, duration: lease, key, value, lease: None, tell };
+        let (status, registered) = watch::channel(false);
+        let registrar = Registrar { connection, duration: lease, key, value, lease: None, status };
         let task = runtime.spawn(registrar.work(stopped));
         Self { stop, task, registered }
     }
 
-    /// Whether etcd knows the node, as far as this one knows.
+    /// Returns whether the node was registered at the last contact with etcd.
     #[must_use]
     pub fn is_registered(&self) -> bool {
         *self.registered.borrow()
     }
 
-    /// Waits until etcd knows the node: for a program that shouldn't start without etcd. As long
-    /// as etcd is away, this waits; give it a timeout.
+    /// Waits until the node is registered. Add a timeout, since this waits throughout an etcd
+    /// outage.
     ///
     /// # Cancel safety
     ///
     /// Dropping the future has no effect.
     pub async fn registered(&self) {
-        // The task doesn't end before this does.
+        // Cannot fail: the task outlives `self`.
         let _ = self.registered.clone().wait_for(|registered| *registered).await;
     }
 
-    /// Withdraws the node: all who follow the service learn of it at once.
+    /// Withdraws the node. Watchers see the change immediately.
     ///
     /// # Errors
     ///
-    /// That etcd couldn't be told within 5 seconds. It forgets the node when the lease is over.
+    /// Fails if etcd does not confirm within 5 seconds. The key then expires with its lease.
     ///
     /// # Cancel safety
     ///
-    /// When the future is dropped, the node is withdrawn in the background.
+    /// If the future is dropped, the withdrawal continues in the background.
     pub async fn withdraw(self) -> Result<(), EtcdError> {
         let Self { stop, task, .. } = self;
         drop(stop);
         let refuse = |reason: String| {
             Err(EtcdError(format!(
-                "etcd couldn't be told that the node leaves, and forgets it when its lease is \
-                 over: {reason}"
+                "couldn't withdraw the node from etcd; its key expires with the lease: {reason}"
             )))
         };
         match task.await {
@@ -96,17 +95,17 @@ impl Registration {
 
 struct Registrar {
     connection: Arc<Connection>,
-    /// How long the lease should last.
+    /// Requested lease duration.
     duration: Duration,
     key: String,
     value: String,
-    /// The lease that the key has, or will have.
+    /// Id of the current lease.
     lease: Option<i64>,
-    tell: watch::Sender<bool>,
+    status: watch::Sender<bool>,
 }
 
 impl Registrar {
-    /// Registers the node and keeps it registered, until it is told to stop. Then withdraws it.
+    /// Keeps the node registered until `stopped` completes, then withdraws it.
     async fn work(mut self, mut stopped: oneshot::Receiver<()>) -> Result<(), String> {
         let mut backoff = Backoff::new(RETRY.0, RETRY.1);
         loop {
@@ -121,7 +120,7 @@ impl Registrar {
                     target: TARGET,
                     key = self.key,
                     error,
-                    "keeping a node registered in etcd failed; it is tried again and again"
+                    "the etcd registration failed; retrying"
                 );
             }
             tokio::select! {
@@ -147,7 +146,7 @@ impl Registrar {
     ) -> Result<Infallible, String> {
         let client = &mut connected.client;
         let kept = match self.lease {
-            // A connection that was lost isn't a lease that was lost.
+            // The lease may have outlived the connection.
             Some(lease) => match timeout(self.duration, client.lease_keep_alive(lease)).await {
                 Ok(Ok(kept)) => Some(kept),
                 Ok(Err(Error::LeaseKeepAliveError(_))) => None,
@@ -157,11 +156,11 @@ impl Registrar {
             None => None,
         };
         let (mut keeper, mut answers) = if let Some(kept) = kept {
-            self.look(connected).await?;
+            self.ensure_key(connected).await?;
             kept
         } else {
             self.lease = None;
-            self.tell.send_replace(false);
+            self.status.send_replace(false);
             let seconds = i64::try_from(self.duration.as_secs()).unwrap_or(i64::MAX);
             let lease = within(client.lease_grant(seconds, None)).await?.id();
             self.lease = Some(lease);
@@ -169,13 +168,13 @@ impl Registrar {
             within(client.put(self.key.as_str(), self.value.as_str(), Some(options))).await?;
             within(client.lease_keep_alive(lease)).await?
         };
-        self.tell.send_replace(true);
+        self.status.send_replace(true);
         if backoff.succeeded() {
             tracing::info!(target: TARGET, key = self.key, "the node is registered in etcd again");
         } else {
             tracing::info!(target: TARGET, key = self.key, "the node is registered in etcd");
         }
-        let mut looked = Instant::now();
+        let mut checked = Instant::now();
         loop {
             sleep(self.duration / 3).await;
             let answer = async {
@@ -189,18 +188,18 @@ impl Registrar {
             let answer = answer.ok_or("etcd ended the stream")?;
             if answer.ttl() <= 0 {
                 self.lease = None;
-                self.tell.send_replace(false);
-                return Err("the lease is over".to_owned());
+                self.status.send_replace(false);
+                return Err("the lease expired".to_owned());
             }
-            if looked.elapsed() >= LOOK {
-                self.look(connected).await?;
-                looked = Instant::now();
+            if checked.elapsed() >= KEY_CHECK {
+                self.ensure_key(connected).await?;
+                checked = Instant::now();
             }
         }
     }
 
-    /// Writes the key if it isn't there: somebody may have deleted it.
-    async fn look(&self, connected: &mut Connected) -> Result<(), String> {
+    /// Recreates the key if it was deleted.
+    async fn ensure_key(&self, connected: &mut Connected) -> Result<(), String> {
         let Some(lease) = self.lease else { return Ok(()) };
         let options = PutOptions::new().with_lease(lease);
         let write = TxnOp::put(self.key.as_str(), self.value.as_str(), Some(options));
@@ -209,13 +208,13 @@ impl Registrar {
         within(connected.client.txn(write_if_missing)).await.map(drop)
     }
 
-    /// Ends the lease, and with it the key.
+    /// Revokes the lease, which deletes the key.
     async fn withdraw(&mut self) -> Result<(), String> {
         let Some(lease) = self.lease else { return Ok(()) };
         let mut connected = self.connection.client().await?;
         let revoked = within(async {
             match connected.client.lease_revoke(lease).await {
-                // It was over.
+                // The lease has already expired.
                 Err(Error::GRpcStatus(status)) if i32::from(status.code()) == NOT_FOUND => Ok(()),
                 revoked => revoked.map(drop),
             }
@@ -231,8 +230,7 @@ impl Registrar {
                     target: TARGET,
                     key = self.key,
                     error,
-                    "etcd couldn't be told that the node leaves; it forgets it when the lease is \
-                     over"
+                    "couldn't withdraw the node from etcd; its key expires with the lease"
                 );
             }
         }

@@ -1,4 +1,4 @@
-//! What stands in etcd about a node: JSON that anybody may have written.
+//! The JSON value stored for a node. Other programs may write it, so it is validated.
 
 use std::net::Ipv6Addr;
 
@@ -14,7 +14,7 @@ const LARGEST: usize = 64 << 10;
 /// The longest name, zone or root path, in bytes.
 const LONGEST: usize = 255;
 
-/// The members that are read. They are called as those of [`Record`](crate::registry::Record).
+/// The stored fields, named as in [`Record`](crate::Record).
 #[derive(Debug, Serialize, Deserialize)]
 struct Value {
     host: String,
@@ -50,14 +50,14 @@ pub(super) fn check_name(name: &str) -> Result<(), &'static str> {
     }
 }
 
-/// Writes the value of a node that started at this time, in milliseconds since 1970.
+/// Encodes an endpoint and its start time, in Unix milliseconds.
 pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, String> {
     let url = base_url::parse(&endpoint.base_url)?;
     if url.user.is_some() {
-        return Err("its base URL should be without user and password".to_owned());
+        return Err("its base URL must not contain a user or password".to_owned());
     }
     let value = Value {
-        port: url.port.unwrap_or_else(|| url.own_port()),
+        port: url.port.unwrap_or_else(|| url.default_port()),
         host: url.host,
         https: url.https,
         root_path: url.root_path,
@@ -67,7 +67,7 @@ pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, S
         registered_at,
     };
     let text = serde_json::to_string(&value).map_err(|error| error.to_string())?;
-    // What others would skip isn't written.
+    // Reject values that readers would skip.
     read("", text.as_bytes())?;
     Ok(text)
 }
@@ -76,10 +76,10 @@ pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, S
 ///
 /// # Errors
 ///
-/// What is wrong with it, without the value itself.
+/// Fails if the value is too large, is not JSON or has an invalid field.
 pub(super) fn read(name: &str, value: &[u8]) -> Result<Endpoint, String> {
     if value.len() > LARGEST {
-        return Err(format!("the value has {} bytes, but may have {LARGEST}", value.len()));
+        return Err(format!("the value has {} bytes, but the limit is {LARGEST}", value.len()));
     }
     let value: Value = serde_json::from_slice(value).map_err(|error| error.to_string())?;
     let host = match value.host.parse::<Ipv6Addr>() {
@@ -119,6 +119,23 @@ pub(super) fn read(name: &str, value: &[u8]) -> Result<Endpoint, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_released_format_is_read_and_written() {
+        let released = concat!(
+            r#"{"host":"10.0.0.7","port":6060,"https":true,"root_path":"/api","#,
+            r#""weight":3,"zone":"eu-1","draining":true,"registered_at":17}"#
+        );
+        let endpoint = Endpoint {
+            id: "a#17".into(),
+            weight: 3,
+            zone: "eu-1".into(),
+            state: EndpointState::Draining,
+            ..Endpoint::new("https://10.0.0.7:6060/api")
+        };
+        assert_eq!(write(&endpoint, 17).unwrap(), released);
+        assert_eq!(read("a", released.as_bytes()).unwrap(), endpoint);
+    }
 
     #[test]
     fn what_is_written_reads_back() {

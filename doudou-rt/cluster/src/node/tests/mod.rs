@@ -1,5 +1,4 @@
-//! The same task over a network of turmoil, which has its own time, and loses and parts what it is
-//! told to.
+//! Runs the node task on turmoil's simulated network, with packet loss and partitions.
 
 mod failure;
 mod sockets;
@@ -34,7 +33,7 @@ fn config(name: &str, seeds: &[String]) -> NodeConfig {
     }
 }
 
-/// A network and what its nodes know.
+/// A simulated network and the registries of its nodes.
 struct Network<'a> {
     sim: Sim<'a>,
     world: Arc<World>,
@@ -55,7 +54,7 @@ impl Network<'_> {
         Self { sim, world: Arc::default(), registries: Vec::new() }
     }
 
-    /// A host on which a node with a name runs, reached by the name of the host.
+    /// Adds a host that runs the node `name` and advertises its host name.
     fn host(&mut self, host: &str, name: &str, seeds: &[&str]) {
         let registry = Registry::new();
         self.registries.push((host.to_owned(), registry.clone()));
@@ -76,7 +75,7 @@ impl Network<'_> {
         });
     }
 
-    /// Lets a name lead to a host; `None` lets it lead nowhere.
+    /// Points a DNS name at a host. `None` removes the name.
     fn name(&self, name: &str, host: Option<&str>) {
         self.world.set(name, host.map(|host| self.ip(host)));
     }
@@ -90,8 +89,7 @@ impl Network<'_> {
         registry
     }
 
-    /// Lets time pass until the members of these hosts are as they should be, and tells how long
-    /// that took.
+    /// Runs until the member list of every host satisfies `fits`. Returns the elapsed time.
     #[track_caller]
     fn until(
         &mut self,
@@ -118,7 +116,7 @@ impl Network<'_> {
     }
 }
 
-/// Whether exactly these are alive, with their records.
+/// Returns whether exactly the named members are alive and have records.
 fn are_alive(members: &Members, names: &[&str]) -> bool {
     let alive = members.all.iter().filter(|it| it.state == MemberState::Alive);
     let alive = alive.filter(|it| it.record.is_some());

@@ -1,4 +1,4 @@
-//! The sockets of turmoil, with names that a test decides about.
+//! turmoil sockets with DNS controlled by the test.
 
 use std::collections::HashMap;
 use std::io;
@@ -12,11 +12,11 @@ use turmoil::net::{TcpListener, TcpStream, UdpSocket};
 
 use super::super::sockets::Sockets;
 
-/// Where names lead, and what random numbers begin with.
+/// DNS entries and random seeds shared by all hosts.
 #[derive(Debug, Default)]
 pub(super) struct World {
     names: Mutex<HashMap<String, IpAddr>>,
-    /// How many nodes have been started.
+    /// Number of nodes started, used as the next random seed.
     started: AtomicU64,
 }
 

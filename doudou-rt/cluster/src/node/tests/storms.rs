@@ -36,7 +36,7 @@ fn halves_that_were_parted_heal() {
     }
     network.until(left, SECOND * 15, |members| are_alive(members, left));
     network.until(right, SECOND * 15, |members| are_alive(members, right));
-    // Longer than the dead are listed.
+    // Wait until dead members are no longer listed.
     network.run(SECOND * 60);
     for a in left {
         for b in right {
@@ -57,7 +57,7 @@ fn a_node_that_is_cut_off_alone_comes_back_without_a_seed() {
         network.name(host, Some(host));
     }
     network.until(&all, SECOND * 5, |members| are_alive(members, &all));
-    // The one that knows no seed.
+    // Isolate the node that has no seed.
     network.sim.partition("a", "b");
     network.sim.partition("a", "c");
     network.until(&["a"], SECOND * 30, |members| are_alive(members, &["a"]));
@@ -84,7 +84,7 @@ fn a_node_that_restarts_at_another_address_is_found_there_when_the_old_one_has_b
     let took = network.until(&["a", "b"], SECOND * 5, |members| {
         are_alive(members, &all) && members.get("c").is_some_and(|c| c.address.ip() == ip)
     });
-    // GDD_MEM_RECLAIM_TIMEOUT: nobody says that the old address is gone.
+    // The old address is silent, so the takeover waits for GDD_MEM_RECLAIM_TIMEOUT.
     assert!(took <= SECOND * 4, "{took:?}");
     for host in ["a", "b"] {
         let events = network.registry(host).recent_events();
@@ -99,7 +99,7 @@ fn a_node_whose_name_leads_nowhere_at_first_is_reached_by_it_later() {
         network.host(host, host, &["a"]);
         network.name(host, Some(host));
     }
-    // Its name isn't known yet, as that of a pod that isn't ready.
+    // The name does not resolve yet, like that of a pod that is not ready.
     network.host("c", "c", &["a"]);
     network.run(SECOND * 5);
     network.name("c", Some("c"));
@@ -107,7 +107,7 @@ fn a_node_whose_name_leads_nowhere_at_first_is_reached_by_it_later() {
     network.until(&all, SECOND * 30, |members| {
         are_alive(members, &all) && members.get("c").is_some_and(|c| c.address.ip() == ip)
     });
-    // It stays where it was when nobody tells any more where that is.
+    // The node keeps its address when the name stops resolving.
     network.name("c", None);
     network.run(SECOND * 90);
     network.until(&all, SECOND, |members| are_alive(members, &all));

@@ -1,4 +1,4 @@
-//! Nothing grows without end.
+//! Limits on members and memory.
 
 use foca::{Member, State};
 
@@ -28,10 +28,10 @@ fn the_dead_are_listed_for_a_while_and_then_no_more() {
     assert_eq!(net.state(0, "n3"), Some(MemberState::Dead));
     net.run(35 * SECOND);
     assert_eq!(net.state(0, "n3"), None);
-    // Though it is remembered: old news don't bring it back.
+    // The member is still remembered, so stale gossip cannot revive it.
     assert_eq!(net.core(0).members().all.len(), 3);
     net.run(10 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn addresses_that_arent_allowed_arent_heard() {
     net.add(strict("n0"));
     net.add(strict("n1"));
     net.run(3 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
     net.add(settings("n2"));
     net.run(15 * SECOND);
     assert_eq!(net.core(0).members().all.len(), 2);

@@ -1,4 +1,4 @@
-//! Whatever arrives, nothing breaks, and what isn't of the cluster changes nothing.
+//! Malformed and unauthenticated input.
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -7,10 +7,10 @@ use super::super::ExchangeId;
 use super::{Net, SECOND, addr, record, sealed, settings};
 use crate::Record;
 use crate::protocol::wire::{
-    Answer, Envelope, Kind, News, Rejected, Request, decode_header, decode_member,
+    Answer, Broadcast, Envelope, Kind, Rejected, Request, decode_header, decode_member,
 };
 
-/// What a node believes and has to say, as far as a stranger could have changed it.
+/// Returns the state that rejected input must not change.
 fn state(net: &mut Net, node: usize) -> String {
     let core = net.core(node);
     format!("{:?} {}", core.members(), core.known_hash())
@@ -83,7 +83,7 @@ fn an_answer_belongs_to_one_request() {
     assert!(own.open(Kind::Answer, &[5; 24], &answer).is_ok());
 }
 
-/// Bytes with something changed, cut off, doubled or put in.
+/// Returns a copy with random changes, truncations, repetitions or insertions.
 fn mutated(bytes: &[u8], rng: &mut StdRng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for _ in 0..=rng.next_u32() % 4 {
@@ -122,7 +122,7 @@ fn what_doesnt_authenticate_changes_nothing() {
         for round in 0..4000 {
             let whole = &seen[round % seen.len()];
             let broken = mutated(whole, &mut rng);
-            // What is whole, and what only has something behind it, is of the cluster.
+            // The mutation may have produced a valid message.
             if seen.contains(&broken) {
                 continue;
             }
@@ -134,8 +134,7 @@ fn what_doesnt_authenticate_changes_nothing() {
     }
 }
 
-/// What is authentic and means nothing, or something strange, may change what a node believes, for
-/// whoever has the key is trusted. It still breaks nothing.
+/// Authenticated garbage may change the state, but must not cause a panic.
 #[test]
 fn no_content_breaks_anything() {
     let mut net = Net::new(6);
@@ -164,7 +163,7 @@ fn no_content_breaks_anything() {
         }
         let _ = Answer::decode(&content);
         let _ = Request::decode(&content);
-        let _ = News::decode(&content);
+        let _ = Broadcast::decode(&content);
         let _ = decode_header(&*content);
         let _ = decode_member(&*content);
         let _ = Record::decode(&content);
@@ -182,7 +181,7 @@ fn records_of_others_are_checked() {
     let mut rng = StdRng::seed_from_u64(8);
     for _ in 0..20_000 {
         let Ok(read) = Record::decode(&mutated(&whole, &mut rng)) else { continue };
-        // Whatever was taken can be told again.
+        // Every accepted record must survive a round trip.
         assert!(read.check().is_ok());
         assert_eq!(Record::decode(&read.encode().unwrap()), Ok(read));
     }

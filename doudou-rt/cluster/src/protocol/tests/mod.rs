@@ -1,11 +1,13 @@
-//! The rules of a node, with a few of them and a time that only the test moves.
+//! Protocol tests with a few nodes in virtual time.
 
 mod bounds;
+mod hooks;
 mod hostile;
 mod names;
 mod net;
 mod partitions;
 mod records;
+mod released;
 mod rules;
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Who may have a name.
+//! Name conflicts.
 
 use super::net::Settings;
 use super::{Net, SECOND, addr, settings};
@@ -13,7 +13,7 @@ fn a_node_that_starts_anew_is_back_at_once() {
     net.run(SECOND / 2);
     net.add_at(addr(2), settings("n2"), 0);
     let took = net.until(10 * SECOND, |net| {
-        net.is_whole() && net.core(0).members().get("n2").unwrap().generation > before
+        net.is_converged() && net.core(0).members().get("n2").unwrap().generation > before
     });
     assert!(took.is_some_and(|took| took <= 2 * SECOND), "{took:?}");
     net.run(20 * SECOND);
@@ -28,7 +28,7 @@ fn a_clock_that_was_set_back_costs_one_round_trip() {
         net.kill(2);
         net.run(SECOND / 2);
         let node = net.add_at(addr(2), settings("n2"), -hours * 3_600_000);
-        let took = net.until(10 * SECOND, Net::is_whole);
+        let took = net.until(10 * SECOND, Net::is_converged);
         assert!(took.is_some_and(|took| took <= 2 * SECOND), "{took:?}");
         let rejoins = net.core(node).counters().rejoins;
         assert!(rejoins <= 2, "{rejoins}");
@@ -42,7 +42,7 @@ fn a_name_moves_when_nobody_answers_where_it_was() {
     net.kill(2);
     net.add_at(addr(30), settings("n2"), 0);
     let took = net.until(10 * SECOND, |net| {
-        net.is_whole() && net.core(0).members().get("n2").unwrap().address == addr(30)
+        net.is_converged() && net.core(0).members().get("n2").unwrap().address == addr(30)
     });
     assert!(took.is_some_and(|took| took <= 2 * SECOND), "{took:?}");
 }
@@ -76,9 +76,9 @@ fn the_name_of_a_node_that_is_alive_is_refused() {
     let events = net.core(0).take_events();
     assert!(events.iter().any(|event| event.kind == EventKind::Conflicted));
     assert_eq!(net.core(2).counters().rejoins, 0);
-    // Once the first is gone, it is a member by itself.
+    // The second node joins once the first is gone.
     net.kill(2);
-    let took = net.until(40 * SECOND, Net::is_whole);
+    let took = net.until(40 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= 25 * SECOND), "{took:?}");
 }
 
@@ -89,7 +89,7 @@ fn a_second_node_may_take_another_name() {
     let suffix = |name: &str| Settings { on_conflict: OnConflict::Suffix, ..settings(name) };
     net.add(suffix("n2"));
     net.add(suffix("n2"));
-    let took = net.until(30 * SECOND, Net::is_whole);
+    let took = net.until(30 * SECOND, Net::is_converged);
     assert!(took.is_some(), "{:?}", net.core(3).members());
     let members = net.core(0).members();
     let names: Vec<_> = members.all.iter().map(|member| &*member.name).collect();
@@ -113,7 +113,7 @@ fn without_a_time_to_reclaim_a_name_stays_until_its_node_is_dead() {
     let second = net.add_at(addr(30), strict("n2"), 0);
     net.run(SECOND);
     assert_eq!(net.core(second).members().all.len(), 1);
-    let took = net.until(40 * SECOND, Net::is_whole);
+    let took = net.until(40 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took >= 3 * SECOND), "{took:?}");
 }
 

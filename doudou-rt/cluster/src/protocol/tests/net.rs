@@ -1,4 +1,4 @@
-//! A few nodes, the network between them, and the time.
+//! A minimal virtual network for protocol tests.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,10 +16,10 @@ use crate::{MemberState, Record, ServedService};
 
 pub(super) type Node = Core<Wire, Time, StdRng>;
 
-/// One way takes so long.
+/// One-way latency.
 const LATENCY: Duration = Duration::from_millis(1);
 
-/// The time, and how much the clock on a node's wall differs from it.
+/// Virtual time with a per-node wall-clock offset.
 #[derive(Clone)]
 pub(super) struct Time {
     now: Rc<Cell<Duration>>,
@@ -37,7 +37,7 @@ impl Clock for Time {
     }
 }
 
-/// What a node has sent.
+/// The queued output of a node.
 #[derive(Default)]
 pub(super) struct Wire(Rc<RefCell<Vec<Sent>>>);
 
@@ -72,7 +72,7 @@ pub(super) struct Slot {
     pub(super) addr: SocketAddr,
     pub(super) core: Node,
     pub(super) is_up: bool,
-    /// Its process doesn't run, and what arrives waits.
+    /// Whether the process is paused. Its input is queued meanwhile.
     is_stopped: bool,
     wire: Rc<RefCell<Vec<Sent>>>,
 }
@@ -83,7 +83,7 @@ pub(super) struct Net {
     queue: BTreeMap<(Duration, u64), Event>,
     sequence: u64,
     rng: StdRng,
-    /// Which nodes don't hear each other, either way.
+    /// Pairs of nodes that are disconnected in both directions.
     pub(super) cut: BTreeSet<(usize, usize)>,
     /// The share of datagrams that are lost.
     pub(super) loss: f64,
@@ -93,11 +93,11 @@ pub(super) struct Net {
     pub(super) is_tcp_blocked: bool,
     /// Names that can be looked up.
     pub(super) hosts: BTreeMap<String, Vec<SocketAddr>>,
-    /// What has arrived at a node that is stopped.
+    /// Input queued for paused nodes.
     late: Vec<Event>,
     /// Every byte that went over the wire, as a hash.
     pub(super) trace: u64,
-    /// And as they are, if the test asks for it.
+    /// Whether to capture traffic in `recorded`.
     pub(super) record: bool,
     pub(super) recorded: Vec<Vec<u8>>,
 }
@@ -115,7 +115,7 @@ pub(super) fn settings(name: &str) -> Settings {
     )
 }
 
-/// With the key of the cluster.
+/// Returns settings with an encryption key.
 pub(super) fn sealed(name: &str) -> Settings {
     Settings { keys: vec![[7; 32]], ..settings(name) }
 }
@@ -161,7 +161,7 @@ impl Net {
         }
     }
 
-    /// So many nodes, each of which has the first as its seed.
+    /// Starts `nodes` nodes, with the first as their seed.
     pub(super) fn of(nodes: usize, seed: u64) -> Self {
         let mut net = Self::new(seed);
         for node in 0..nodes {
@@ -175,7 +175,7 @@ impl Net {
         self.add_at(addr(self.nodes.len()), settings, 0)
     }
 
-    /// Adds a node at an address, whose clock on the wall is off by so many milliseconds.
+    /// Adds a node with a wall-clock offset of `wall` milliseconds.
     pub(super) fn add_at(&mut self, addr: SocketAddr, settings: Settings, wall: i64) -> usize {
         let wire = Rc::default();
         let time = Time { now: self.now.clone(), wall: Rc::new(Cell::new(wall)) };
@@ -194,17 +194,17 @@ impl Net {
         &mut self.nodes[node].core
     }
 
-    /// Ends a node without a word.
+    /// Crashes a node.
     pub(super) fn kill(&mut self, node: usize) {
         self.nodes[node].is_up = false;
     }
 
-    /// Stops the process of a node.
+    /// Pauses a node.
     pub(super) fn stop(&mut self, node: usize) {
         self.nodes[node].is_stopped = true;
     }
 
-    /// Lets it go on: it reads what has arrived, then looks at the clock.
+    /// Resumes a node, delivering queued input before timers.
     pub(super) fn go_on(&mut self, node: usize) {
         self.nodes[node].is_stopped = false;
         let late = std::mem::take(&mut self.late);
@@ -232,7 +232,7 @@ impl Net {
         self.queue.insert((self.now.get() + after, self.sequence), event);
     }
 
-    /// Takes what a node has sent.
+    /// Dispatches a node's queued output.
     pub(super) fn collect(&mut self, node: usize) {
         let sent = std::mem::take(&mut *self.nodes[node].wire.borrow_mut());
         let from = self.nodes[node].addr;
@@ -280,7 +280,7 @@ impl Net {
         self.trace = crate::hash::mix(self.trace ^ crate::hash::hash(bytes));
     }
 
-    /// Lets so much time pass.
+    /// Advances virtual time.
     pub(super) fn run(&mut self, time: Duration) {
         let end = self.now.get() + time;
         loop {
@@ -311,7 +311,7 @@ impl Net {
         self.now.set(end);
     }
 
-    /// Lets time pass until something holds, and tells how long it took.
+    /// Runs until `holds` is true. Returns the elapsed time, or `None` after `most`.
     pub(super) fn until(
         &mut self,
         most: Duration,
@@ -373,13 +373,13 @@ impl Net {
         }
     }
 
-    /// What a node believes of another, by its name.
+    /// Returns the state of a member as seen by `node`.
     pub(super) fn state(&mut self, node: usize, name: &str) -> Option<MemberState> {
         self.core(node).members().get(name).map(|member| member.state)
     }
 
-    /// Whether all nodes that run know all of them, with what they say, and nobody else as alive.
-    pub(super) fn is_whole(&mut self) -> bool {
+    /// Returns whether every running node lists exactly the running nodes, with their records.
+    pub(super) fn is_converged(&mut self) -> bool {
         let up: Vec<_> = (0..self.nodes.len()).filter(|node| self.nodes[*node].is_up).collect();
         let hash = self.nodes[up[0]].core.counters().view_hash;
         up.iter().all(|node| {

@@ -1,25 +1,25 @@
-//! Whatever was cut off finds together again.
+//! Recovery from partitions.
 
 use super::{Net, SECOND};
 
-/// Cuts a cluster for so many seconds, and tells how long it took to heal.
+/// Partitions a cluster for `cut` seconds and asserts that it heals.
 fn heals(nodes: usize, seed: u64, cut: u32, is_cut: impl Fn(usize, usize) -> bool) {
     let mut net = Net::of(nodes, seed);
     net.run(5 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
     net.cut_all(is_cut);
     net.run(cut * SECOND);
-    assert!(!net.is_whole());
+    assert!(!net.is_converged());
     becomes_whole(&mut net);
 }
 
 fn becomes_whole(net: &mut Net) {
     net.cut.clear();
-    let took = net.until(60 * SECOND, Net::is_whole);
+    let took = net.until(60 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= 30 * SECOND), "{took:?}");
-    // And it stays whole.
+    // Convergence must be stable.
     net.run(30 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_ring_in_which_only_neighbours_hear_each_other_becomes_whole() {
     let mut net = Net::of(6, 14);
     net.run(5 * SECOND);
     net.cut_all(|one, other| (other - one) % 6 != 1 && (other - one) % 6 != 5);
-    // It may stay whole: neighbours pass on what is said.
+    // The ring may stay converged, because neighbours relay gossip.
     net.run(120 * SECOND);
     becomes_whole(&mut net);
 }

@@ -1,4 +1,4 @@
-//! What members say about themselves.
+//! Encoding and propagation of records.
 
 use super::{Net, SECOND, record};
 use crate::protocol::record::RecordError;
@@ -41,7 +41,7 @@ fn a_newcomer_gets_large_records_too() {
     }
     net.run(5 * SECOND);
     net.add(super::settings("n5"));
-    let took = net.until(10 * SECOND, Net::is_whole);
+    let took = net.until(10 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= 2 * SECOND), "{took:?}");
 }
 
@@ -75,7 +75,7 @@ fn a_record_gets_through_a_lossy_network() {
 fn nothing_is_left_in_the_queue() {
     let mut net = Net::of(4, 9);
     net.run(3 * SECOND);
-    // Around what fits in a packet.
+    // Sizes around the piggyback limit.
     for bytes in (500..1200).step_by(50) {
         net.core(2).set_record(with_data(bytes)).unwrap();
         net.run(5 * SECOND);
@@ -108,4 +108,15 @@ fn a_record_is_read_as_it_was_written() {
         ..record("full")
     };
     assert_eq!(Record::decode(&full.encode().unwrap()), Ok(full));
+}
+
+#[test]
+fn an_invalid_record_names_the_setting_and_the_reason() {
+    for (name, reason) in [
+        ("x".repeat(256), "is longer than 255 bytes"),
+        ("a\n".into(), "contains a control character"),
+    ] {
+        let error = record(&name).encode().unwrap_err().to_string();
+        assert_eq!(error, format!("the service name (GDD_SERVICE_NAME) {reason}"));
+    }
 }

@@ -1,4 +1,4 @@
-//! Joining, noticing, leaving.
+//! Joining, failure detection and leaving.
 
 use super::{Net, SECOND, addr, settings};
 use crate::protocol::settings::Seed;
@@ -7,7 +7,7 @@ use crate::{EventKind, MemberState};
 #[test]
 fn nodes_find_each_other_and_what_they_say() {
     let mut net = Net::of(5, 1);
-    let took = net.until(3 * SECOND, Net::is_whole);
+    let took = net.until(3 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= SECOND), "{took:?}");
     let members = net.core(3).members();
     let names: Vec<_> = members.all.iter().map(|member| &*member.name).collect();
@@ -24,7 +24,7 @@ fn a_crash_is_noticed_by_all() {
         [0, 1, 3, 4].into_iter().all(|node| net.state(node, "n2") == Some(MemberState::Dead))
     });
     assert!(took.is_some_and(|took| took <= 12 * SECOND), "{took:?}");
-    assert!(net.is_whole());
+    assert!(net.is_converged());
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_leave_gets_through_a_lossy_network_and_the_leaver_doesnt_come_back() {
         net.loss = 0.2;
         net.core(4).leave();
         net.collect(4);
-        // It still runs, and still gets what others send.
+        // The leaving node keeps receiving packets.
         net.run(2 * SECOND);
         for node in (0..10).filter(|node| *node != 4) {
             assert_eq!(net.state(node, "n4"), Some(MemberState::Left), "{seed} {node}");
@@ -72,7 +72,7 @@ fn a_seed_may_come_late_and_be_elsewhere_then() {
     net.run(20 * SECOND);
     net.add_at(addr(7), settings("b"), 0);
     net.hosts.insert("seed.test".to_owned(), vec![addr(6), addr(5), addr(7)]);
-    let took = net.until(30 * SECOND, Net::is_whole);
+    let took = net.until(30 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= 11 * SECOND), "{took:?}");
     assert_eq!(net.state(node, "b"), Some(MemberState::Alive));
 }
@@ -108,7 +108,7 @@ fn with_udp_blocked_nobody_dies_and_the_metrics_say_why() {
     net.run(5 * SECOND);
     net.is_udp_blocked = true;
     net.run(60 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
     let counters = net.core(0).counters();
     assert!(counters.probes_tcp > 50 && counters.deaths == 0, "{counters:#?}");
 }
@@ -130,19 +130,19 @@ fn events_tell_what_happened_in_its_order() {
 fn a_node_that_was_stopped_suspects_nobody_afterwards() {
     let mut net = Net::of(5, 9);
     net.run(5 * SECOND);
-    // For less than it takes to be declared dead.
+    // A pause shorter than the suspicion timeout.
     net.stop(1);
     net.run(3 * SECOND);
     net.go_on(1);
     net.run(20 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
     assert_eq!(net.core(1).counters().suspicions, 0);
-    // And for longer: it is declared dead, and is there again at once.
+    // After a longer pause, the node is declared dead and rejoins.
     net.stop(1);
     net.run(30 * SECOND);
     assert_eq!(net.state(0, "n1"), Some(MemberState::Dead));
     net.go_on(1);
-    let took = net.until(30 * SECOND, Net::is_whole);
+    let took = net.until(30 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= 15 * SECOND), "{took:?}");
 }
 
@@ -168,7 +168,7 @@ fn a_node_that_is_reached_elsewhere_goes_on_there() {
     net.core(2).set_address(addr(20));
     net.collect(2);
     let took = net.until(10 * SECOND, |net| {
-        net.is_whole()
+        net.is_converged()
             && (0..4).all(|node| net.core(node).members().get("n2").unwrap().address == addr(20))
     });
     assert!(took.is_some_and(|took| took <= 3 * SECOND), "{took:?}");
@@ -185,18 +185,18 @@ fn with_a_key_of_its_own_each_cluster_is_alone_and_keys_can_be_changed() {
         ..settings(name)
     };
     net.add(with("a", &[old]));
-    // Both are known everywhere before the new one seals.
+    // Distribute the new key before encrypting with it.
     net.add(with("b", &[old, new]));
     net.add(with("c", &[old, new]));
     net.run(3 * SECOND);
-    assert!(net.is_whole());
+    assert!(net.is_converged());
     net.kill(0);
     net.add(with("d", &[new, old]));
     let seeds = vec![Seed { host: addr(1).ip().to_string(), port: 7946 }];
     net.add(super::net::Settings { seeds, ..with("e", &[new, old]) });
     let took = net.until(20 * SECOND, |net| net.state(1, "e") == Some(MemberState::Alive));
     assert!(took.is_some(), "{took:?}");
-    // Whoever has another key hears nothing and is heard by nobody.
+    // A node with a different key stays isolated.
     let stranger = net.add(with("f", &[[3; 32]]));
     net.run(15 * SECOND);
     assert_eq!(net.core(stranger).members().all.len(), 1);
@@ -207,7 +207,7 @@ fn with_a_key_of_its_own_each_cluster_is_alone_and_keys_can_be_changed() {
 fn health_gives_others_more_time() {
     let mut net = Net::of(4, 12);
     net.run(5 * SECOND);
-    // This one hears nobody.
+    // Isolate node 0.
     net.cut_all(|one, _| one == 0);
     net.run(4 * SECOND);
     assert!(net.core(0).counters().health_score > 0);

@@ -1,15 +1,13 @@
-//! The envelope of every datagram and frame: who isn't of the cluster can neither read nor write
-//! what is in it.
+//! Encrypts and authenticates datagrams and frames.
 //!
 //! ```text
 //! sealed:  version  flags  key id  nonce (24)      ciphertext  tag (16)
 //! plain:   version  flags  label (8)  checksum (4)  content
 //! ```
 //!
-//! With a key, XChaCha20-Poly1305 seals the content, bound to everything in front of the nonce,
-//! the label of the cluster, and what it is: a datagram, a request, or the answer to one request.
-//! Without a key, a hash of the label and a checksum only keep clusters apart that meet by
-//! accident.
+//! With a key, the content is encrypted with XChaCha20-Poly1305. The associated data covers the
+//! header, the cluster label, the message kind and, for a response, the nonce of its request.
+//! Without a key, the label hash and checksum only prevent clusters from merging by accident.
 
 use chacha20poly1305::aead::AeadInOut;
 use chacha20poly1305::{KeyInit, Tag, XChaCha20Poly1305, XNonce};
@@ -17,8 +15,8 @@ use rand::Rng;
 
 use crate::hash::hash;
 
-/// The first byte of everything. Its upper half says that it is ours, the lower which version. No
-/// message of memberlist, no TLS and no HTTP begins with it.
+/// First byte of every envelope: a magic nibble and a version nibble. It differs from the first
+/// byte of memberlist, TLS and HTTP messages.
 const VERSION: u8 = 0xd1;
 const MAGIC: u8 = 0xf0;
 
@@ -30,36 +28,36 @@ const TAG: usize = 16;
 const SEALED_HEAD: usize = 3 + NONCE;
 const PLAIN_HEAD: usize = 2 + 8 + 4;
 
-/// The most that an envelope adds to its content, in bytes.
+/// Maximum bytes that an envelope adds to its content.
 pub(crate) const OVERHEAD: usize = SEALED_HEAD + TAG;
 
-/// What an envelope is used for: one isn't taken for another.
+/// The message kind. It is authenticated, so one kind cannot be replayed as another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Datagram,
     Request,
-    /// It is bound to the nonce of its request, so that an old one can't be given again.
+    /// Bound to the nonce of its request to prevent replay.
     Answer,
 }
 
-/// Why something that arrived isn't heard.
+/// The reason an incoming message was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rejected {
-    /// Not our protocol at all.
+    /// A different protocol.
     Protocol,
-    /// Our protocol, in a version or with flags that this one doesn't know.
+    /// An unknown version or flag.
     Version,
-    /// Another key, another label under the same key, or somebody changed it.
+    /// Authentication failed: wrong key, wrong cluster label or modified content.
     Auth,
-    /// Another cluster, as far as one can tell without a key.
+    /// An unencrypted message with a different cluster label.
     Label,
-    /// It is authentic and means nothing.
+    /// The content cannot be decoded.
     Decode,
-    /// It is larger than this node takes, or too short to be anything.
+    /// The message is too long or too short.
     Size,
-    /// It comes from, or tells of, an address that isn't allowed.
+    /// The sender or a mentioned address is not allowed.
     Cidr,
-    /// As many members as this node takes are there.
+    /// The member limit is reached.
     Full,
 }
 
@@ -75,7 +73,7 @@ impl Rejected {
         Self::Full,
     ];
 
-    /// What a metric calls it.
+    /// Returns the metric label.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Protocol => "protocol",
@@ -90,16 +88,16 @@ impl Rejected {
     }
 }
 
-/// Seals and opens for one cluster.
+/// Seals and opens the messages of one cluster.
 pub(crate) struct Envelope {
-    /// The first seals, all open. Empty: nothing is sealed.
+    /// The first key encrypts, all keys decrypt. Empty disables encryption.
     keys: Vec<Key>,
     label: Box<[u8]>,
     label_hash: [u8; 8],
 }
 
 struct Key {
-    /// Tells keys apart without telling anything of them.
+    /// A one-byte fingerprint that does not reveal the key.
     id: u8,
     cipher: XChaCha20Poly1305,
 }
@@ -107,8 +105,7 @@ struct Key {
 impl Key {
     fn new(bytes: &[u8; 32]) -> Self {
         let cipher = XChaCha20Poly1305::new(bytes.into());
-        // A tag is a pseudorandom function of the key. Nothing else is sealed with this nonce,
-        // unless 192 random bits are all zero.
+        // The tag is a pseudorandom function of the key. A random nonce is practically never zero.
         let tag = cipher.encrypt_inout_detached(
             &XNonce::default(),
             b"id of the key",
@@ -132,12 +129,10 @@ impl Envelope {
         !self.keys.is_empty()
     }
 
-    /// Puts content into an envelope. `bound_to` is the nonce of the request for an answer, and
-    /// empty for all else.
+    /// Seals `content`. `bound_to` is the request's nonce for a response, and empty otherwise.
     ///
-    /// The nonces come from `rng`. Two envelopes with one nonce and one key would give away what
-    /// is in them, so outside of tests it must be a cryptographic generator that was seeded by
-    /// the system, for each process anew.
+    /// Nonces come from `rng`. Reusing one breaks the encryption, so outside tests `rng` must be a
+    /// cryptographic generator freshly seeded by the system.
     pub(crate) fn seal(
         &self,
         kind: Kind,
@@ -163,13 +158,13 @@ impl Envelope {
         let (_, text) = sealed.split_at_mut(SEALED_HEAD);
         match key.cipher.encrypt_inout_detached(&nonce.into(), &bound, text.into()) {
             Ok(tag) => sealed.extend(tag),
-            // Only 256 GiB are too much. Nothing unsealed leaves.
+            // Fails only above 256 GiB. Never send the plaintext.
             Err(_) => sealed.clear(),
         }
         sealed
     }
 
-    /// Takes the content out of an envelope, if it is of this cluster.
+    /// Verifies an envelope and returns its content.
     pub(crate) fn open(
         &self,
         kind: Kind,
@@ -220,7 +215,7 @@ impl Envelope {
         Ok(content.to_vec())
     }
 
-    /// What is authenticated beside the content.
+    /// Builds the associated data.
     fn bound(&self, key: u8, kind: Kind, bound_to: &[u8]) -> Vec<u8> {
         let mut bound = vec![VERSION, SEALED, key, kind as u8, bound_to.len() as u8];
         bound.extend(bound_to);
@@ -229,7 +224,7 @@ impl Envelope {
     }
 }
 
-/// The nonce of an envelope, to which the answer is bound; empty for one that isn't sealed.
+/// Returns the nonce of an envelope, or an empty slice if it is unencrypted.
 pub(crate) fn nonce_of(envelope: &[u8]) -> &[u8] {
     match envelope {
         [VERSION, SEALED, _, rest @ ..] => rest.get(..NONCE).unwrap_or_default(),

@@ -1,6 +1,5 @@
-//! What two nodes say to each other over a stream: one request, one answer. The order of the
-//! variants is the protocol; what follows a message that is known belongs to a later version and
-//! is ignored.
+//! TCP messages: one request and one response per connection. Variant order is part of the wire
+//! format. Trailing bytes are ignored, so later versions can extend a message.
 
 use foca::{Member, State};
 use serde::{Deserialize, Serialize};
@@ -10,26 +9,26 @@ use super::{Digest, Id};
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// Push/pull: what the one knows, for what the other knows.
+    /// Push/pull state exchange.
     Sync {
         from: Hello,
         purpose: Purpose,
-        /// The hash of all that the sender knows.
+        /// Hash of the sender's state.
         known: u64,
         members: Vec<Update>,
         digests: Vec<Digest>,
-        /// Those that the sender hands over, that of its own among them.
+        /// Records pushed by the sender, which may include its own.
         records: Vec<Body>,
     },
-    /// For the records of these members.
+    /// Fetches the records of these members.
     Pull { keys: Vec<u64> },
-    /// A packet of foca's that had no answer as a datagram.
+    /// Retries over TCP a foca ping that got no UDP ack.
     Ping { packet: Vec<u8> },
-    /// For who it is that listens here.
+    /// Requests the receiver's identity.
     Who,
-    /// A member says that it leaves.
+    /// Announces a departure.
     Leave { id: Id },
-    /// A node claims the name of the one that it asks.
+    /// Claims the receiver's name.
     Claim { from: Hello },
 }
 
@@ -42,13 +41,13 @@ pub(crate) enum Answer {
         seen: u64,
         members: Vec<Update>,
         digests: Vec<Digest>,
-        /// Those that the sender hasn't, as far as there is room.
+        /// Records that the requester lacks, up to the size limit.
         records: Vec<Body>,
     },
     Records {
         records: Vec<Body>,
     },
-    /// The packet that answers; empty if there is none.
+    /// The ack packet, or empty if there is none.
     Pong {
         packet: Vec<u8>,
     },
@@ -56,54 +55,53 @@ pub(crate) enum Answer {
         from: Hello,
     },
     Done,
-    /// Whether the name was given up, by a node that began with this generation.
+    /// Response to a claim. `yields` is whether the responder gave up the name.
     Claimed {
         from: Hello,
         yields: bool,
     },
 }
 
-/// Who speaks.
+/// The identity of a sender.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Hello {
     pub(crate) id: Id,
     pub(crate) incarnation: u16,
-    /// The generation with which the process began: of two nodes with one name the one that has
-    /// had it for longer keeps it.
+    /// First generation of the process. In a name conflict, the older process wins.
     pub(crate) origin: u64,
 }
 
-/// What a push/pull is for.
+/// The purpose of a push/pull.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
-    /// To become a member, or to find those that were lost: all that the sender knows is in it.
+    /// Join or rejoin. Carries the sender's full state.
     Join,
-    /// To compare: nothing but the hash is in it.
+    /// Check for differences. Carries only the state hash.
     Compare,
-    /// To hand over what the other lacks.
+    /// Deliver state that the receiver lacks.
     Push,
 }
 
-/// What becomes of a push/pull.
+/// The result of a push/pull.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Verdict {
-    /// Taken, and here is what there is to know.
+    /// Accepted. The response carries the receiver's state.
     Welcome,
-    /// Both know the same.
+    /// The states are equal.
     Same,
-    /// The node asked itself.
+    /// The node contacted itself.
     Yourself,
-    /// The name was seen with this generation or a higher one: take a higher one still.
+    /// The name is known with this or a higher generation. Retry with a higher one.
     Outdated,
-    /// Another node has the name. It is asked whether it is alive: come again.
+    /// The current holder of the name is being probed. Retry shortly.
     Wait,
-    /// Another node that is alive has the name.
+    /// Another live node holds the name.
     Taken,
-    /// There are as many members as are taken.
+    /// The member limit is reached.
     Full,
 }
 
-/// What is known about a member.
+/// A membership update.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Update {
     pub(crate) id: Id,
@@ -147,7 +145,7 @@ pub(crate) struct Body {
 
 impl Request {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Fails for no value of this type.
+        // Serializing this type cannot fail.
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
@@ -158,7 +156,7 @@ impl Request {
 
 impl Answer {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Fails for no value of this type.
+        // Serializing this type cannot fail.
         postcard::to_stdvec(self).unwrap_or_default()
     }
 

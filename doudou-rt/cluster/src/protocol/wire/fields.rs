@@ -1,7 +1,6 @@
-//! Values under numbers, each with its length: what a later version adds is skipped by this one,
-//! and what this one lacks is its default in a later one.
+//! Tag-length-value encoding. Readers skip unknown tags and use defaults for missing ones.
 
-/// Writes fields one after the other. Empty texts and zeros are defaults, and aren't written.
+/// Writes fields in sequence. Empty strings and zeros are omitted.
 #[derive(Debug, Default)]
 pub(crate) struct FieldsWriter(Vec<u8>);
 
@@ -37,8 +36,7 @@ impl FieldsWriter {
     }
 }
 
-/// Reads fields one after the other, as number and bytes. After something that is no field it
-/// ends with `None` in place of a field.
+/// Iterates over (tag, value) pairs. Malformed input yields one `None` item and ends the iteration.
 #[derive(Debug)]
 pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
@@ -75,7 +73,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// The number that a field holds, if it holds one.
+/// Decodes a little-endian integer of up to 8 bytes.
 pub(crate) fn number(bytes: &[u8]) -> Option<u64> {
     let mut number = [0; 8];
     number.get_mut(..bytes.len())?.copy_from_slice(bytes);

@@ -1,4 +1,4 @@
-//! Who a node is: small, and never changed in place.
+//! Node identity.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -11,19 +11,19 @@ use crate::hash::hash;
 /// The longest name of a node, in bytes.
 pub(crate) const NAME_MAX: usize = 63;
 
-/// A life of a node. It is in every packet twice, so what may change or grow isn't in it.
+/// Identifies one generation of a node. Every packet carries two, so it is small and immutable.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Id {
-    /// The hash of the name, which isn't sent: what foca looks members up by.
+    /// Hash of the name, used as foca's member key. Not transmitted.
     pub(crate) key: u64,
     pub(crate) name: Arc<str>,
     pub(crate) addr: SocketAddr,
-    /// Of two lives under one name the one with the higher generation counts.
+    /// Among identities with the same name, the highest generation wins.
     pub(crate) generation: u64,
 }
 
 impl Id {
-    /// `None` if the name or the address isn't one that a node can have.
+    /// Returns `None` if the name is invalid or the address is not a usable unicast address.
     pub(crate) fn new(name: &str, addr: SocketAddr, generation: u64) -> Option<Self> {
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
         let is_name =
@@ -42,7 +42,7 @@ impl Id {
         })
     }
 
-    /// The same node in another life.
+    /// Returns the same identity with another generation.
     pub(crate) fn with_generation(&self, generation: u64) -> Self {
         Self { generation, ..self.clone() }
     }
@@ -57,9 +57,8 @@ impl fmt::Debug for Id {
 impl foca::Identity for Id {
     type Addr = u64;
 
-    /// Never: which generation is next depends on the clock and on what others have seen, which
-    /// a value can't know, and whoever leaves must not come back. The core sees that foca has
-    /// given up, and changes the identity by itself.
+    /// Disables foca's automatic rejoin. The next generation depends on the clock and on peers, and
+    /// a leaving node must not rejoin, so `Core` renews the identity itself.
     fn renew(&self) -> Option<Self> {
         None
     }
@@ -68,8 +67,7 @@ impl foca::Identity for Id {
         self.key
     }
 
-    /// A strict order of all lives under a name: if it weren't, two nodes with one name would
-    /// replace each other with every packet.
+    /// Must be a strict total order, or two nodes with one name would keep replacing each other.
     fn win_addr_conflict(&self, other: &Self) -> bool {
         (self.generation, self.addr) > (other.generation, other.addr)
     }

@@ -1,20 +1,20 @@
-//! What goes over the wire: the envelope of every datagram and frame, and what is in it.
+//! The wire format: envelopes and the messages inside them.
 //!
-//! A byte is believed by nobody before the envelope is open, and bounded even then: everything
-//! here decodes without a panic and allocates no more than a small multiple of what arrived.
+//! All input is untrusted. Decoding never panics and allocates at most a small multiple of the
+//! input size.
 
+mod broadcast;
 mod envelope;
 mod exchange;
 mod fields;
 mod identity;
-mod news;
 mod packet;
 
+pub(crate) use broadcast::{Broadcast, Digest};
 pub(crate) use envelope::{Envelope, Kind, OVERHEAD, Rejected, nonce_of};
 pub(crate) use exchange::{Answer, Body, Hello, Purpose, Request, Update, UpdateState, Verdict};
 pub(crate) use fields::{Fields, FieldsWriter, number};
 pub(crate) use identity::{Id, NAME_MAX};
-pub(crate) use news::{Digest, News};
 pub(crate) use packet::{
     Malformed, decode_header, decode_member, encode_header, encode_member, gossip,
 };

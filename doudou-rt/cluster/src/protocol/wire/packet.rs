@@ -1,4 +1,4 @@
-//! foca's packets in postcard. The order of the variants is the protocol.
+//! Encodes foca's packets with postcard. Variant order is part of the wire format.
 
 use bytes::{Buf, BufMut};
 use foca::{Header, Member, Message, State};
@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use super::Id;
 
-/// What can't be encoded or decoded.
+/// An encoding or decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("malformed packet")]
 pub(crate) struct Malformed;
 
-/// More than the largest header: three identities of 63 + 1 + 20 + 10 bytes.
+/// Buffer size that fits the largest header: three identities of 63 + 1 + 20 + 10 bytes.
 const SPACE: usize = 320;
 
 #[derive(Serialize, Deserialize)]
@@ -124,7 +124,7 @@ pub(crate) fn decode_member(buf: impl Buf) -> Result<Member<Id>, Malformed> {
     Ok(Member::new(id, incarnation, state))
 }
 
-/// A packet that tells a node one thing about a member, as foca would gossip it.
+/// Builds a foca gossip packet with a single update.
 pub(crate) fn gossip(src: &Id, src_incarnation: u16, dst: &Id, about: &Member<Id>) -> Vec<u8> {
     let header =
         Header { src: src.clone(), src_incarnation, dst: dst.clone(), message: Message::Gossip };
@@ -139,7 +139,7 @@ pub(crate) fn gossip(src: &Id, src_incarnation: u16, dst: &Id, about: &Member<Id
     packet
 }
 
-/// Writes a value whole or not at all, as foca wants it.
+/// Writes a value completely or not at all, as foca requires.
 fn put<T: Serialize>(value: &T, mut buf: impl BufMut) -> Result<(), Malformed> {
     let mut space = [0; SPACE];
     let bytes = postcard::to_slice(value, &mut space).map_err(|_| Malformed)?;

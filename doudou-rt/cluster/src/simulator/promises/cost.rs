@@ -1,12 +1,12 @@
-//! What a node costs when nothing happens, and what it keeps of those that are gone.
+//! Idle traffic, and memory retained for departed members.
 
 use std::time::Instant;
 
 use super::super::cluster::Process;
-use super::super::say;
+use super::super::report;
 use super::{Cluster, Duration, SECOND};
 
-/// What a node costs on average while nothing happens.
+/// Average cost of an idle node.
 pub(super) struct Cost {
     /// In bytes per second, with the headers of IP, UDP and TCP.
     pub(super) udp: f64,
@@ -17,7 +17,7 @@ pub(super) struct Cost {
 
 pub(super) fn idle(cluster: &mut Cluster, time: Duration) -> Cost {
     let sent = |cluster: &Cluster| {
-        let traffic = cluster.world.places.iter().map(|place| place.traffic);
+        let traffic = cluster.world.machines.iter().map(|machine| machine.traffic);
         traffic.fold((0, 0), |sum, one| (sum.0 + one.udp_sent, sum.1 + one.tcp_sent))
     };
     let before = sent(cluster);
@@ -26,7 +26,7 @@ pub(super) fn idle(cluster: &mut Cluster, time: Duration) -> Cost {
     cluster.world.run(time);
     let (whole, cpu) = (begin.elapsed(), thread_time().zip(cpu).map(|(end, begin)| end - begin));
     let computed = cluster.world.computed.take().unwrap();
-    // On a machine that has more to do, the time in which the nodes run isn't all theirs.
+    // Discount the time in which other processes had the CPU.
     let own = cpu.map_or(1.0, |cpu| cpu.as_secs_f64() / whole.as_secs_f64());
     let after = sent(cluster);
     let all = cluster.running().len() as f64 * time.as_secs_f64();
@@ -37,16 +37,16 @@ pub(super) fn idle(cluster: &mut Cluster, time: Duration) -> Cost {
     }
 }
 
-/// For how long this thread has had a core; `None` where the system doesn't say.
+/// Returns the CPU time of this thread, if the system reports it.
 fn thread_time() -> Option<Duration> {
     let times = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     Some(Duration::from_nanos(times.split_whitespace().next()?.parse().ok()?))
 }
 
-pub(super) fn keep_idle(cluster: &mut Cluster, time: Duration) {
+pub(super) fn check_idle(cluster: &mut Cluster, time: Duration) {
     let nodes = cluster.running().len();
     let Cost { udp, tcp, core } = idle(cluster, time);
-    say(&format!(
+    report(&format!(
         "idle among {nodes}: promised 512 B/s of UDP, {udp:.0} B/s and {tcp:.0} B/s of TCP, \
          {:.4} % of a core",
         core * 100.0
@@ -55,57 +55,57 @@ pub(super) fn keep_idle(cluster: &mut Cluster, time: Duration) {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn a_node_of_which_nothing_is_wanted_sends_half_a_kilobyte_a_second() {
     for nodes in [3, 30] {
-        keep_idle(&mut Cluster::sealed(1, nodes), 60 * SECOND);
+        check_idle(&mut Cluster::sealed(1, nodes), 60 * SECOND);
     }
 }
 
-/// Lets so many nodes come and go, most of them with a word, and says how much those that stay
-/// keep of them: the most at any time, and at the end.
+/// Adds and removes `names` nodes, most of them gracefully. Returns the peak and final number of
+/// entries that a permanent node retains.
 fn churn(names: usize) -> (usize, usize) {
     const STAY: usize = 3;
     const AT_ONCE: usize = 20;
     let mut cluster = Cluster::quiet(1, STAY);
     let mut most = 0;
     let kept = |cluster: &mut Cluster| {
-        let nodes = cluster.world.places[..STAY].iter();
-        nodes.filter_map(|place| place.process.as_ref()).map(Process::kept).max().unwrap()
+        let nodes = cluster.world.machines[..STAY].iter();
+        nodes.filter_map(|machine| machine.process.as_ref()).map(Process::kept).max().unwrap()
     };
     for _ in 0..names / AT_ONCE {
-        let places: Vec<_> = (0..AT_ONCE).map(|_| cluster.add_place()).collect();
-        for &place in &places {
-            cluster.start(place);
+        let machines: Vec<_> = (0..AT_ONCE).map(|_| cluster.add_machine()).collect();
+        for &machine in &machines {
+            cluster.start(machine);
         }
         cluster.world.run(3 * SECOND);
-        assert!((0..STAY).all(|at| places.iter().all(|&place| cluster.offers(at, place))));
-        for &place in &places {
-            if place % 10 == 0 {
-                cluster.world.kill(place);
+        assert!((0..STAY).all(|at| machines.iter().all(|&machine| cluster.offers(at, machine))));
+        for &machine in &machines {
+            if machine % 10 == 0 {
+                cluster.world.kill(machine);
             } else {
-                cluster.world.call(place, Process::leave);
+                cluster.world.call(machine, Process::leave);
             }
         }
         cluster.world.run(2 * SECOND);
-        for &place in &places {
-            cluster.world.kill(place);
+        for &machine in &machines {
+            cluster.world.kill(machine);
         }
         most = most.max(kept(&mut cluster));
-        for place in &mut cluster.world.places {
-            place.events.clear();
+        for machine in &mut cluster.world.machines {
+            machine.events.clear();
         }
     }
-    // Three nodes find out about the dead one by one, each more careful with every probe that
-    // fails, and then list them for a while.
+    // Three nodes detect the crashes one at a time, slowed by their failed probes.
     cluster.world.run(400 * SECOND);
     (0..STAY).for_each(|at| assert_eq!(cluster.members(at).all.len(), STAY));
     (most, kept(&mut cluster))
 }
 
-fn keep_churn(names: usize) {
+fn check_churn(names: usize) {
     const BOUND: usize = 8_000;
     let (most, end) = churn(names);
-    say(&format!(
+    report(&format!(
         "{names} names that came and went: promised at most {BOUND} things kept, {most} at most, \
          {end} at the end"
     ));
@@ -114,12 +114,13 @@ fn keep_churn(names: usize) {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn names_that_come_and_go_leave_little_behind() {
-    keep_churn(300);
+    check_churn(300);
 }
 
 #[test]
-#[ignore = "minutes"]
-fn ten_thousand_names_that_come_and_go_leave_little_behind() {
-    keep_churn(10_000);
+#[ignore = "needs an optimised build"]
+fn soak_ten_thousand_names_that_come_and_go_leave_little_behind() {
+    check_churn(10_000);
 }

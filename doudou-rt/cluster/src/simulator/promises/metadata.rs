@@ -1,49 +1,51 @@
-//! What nodes say about themselves.
+//! Propagation of records.
 
 use super::super::cluster::{name, record};
-use super::{Cluster, Measured, SECOND, keep};
+use super::{Cluster, Measured, SECOND, check, size};
 use crate::Record;
 
-/// A record with so many bytes of data.
+/// Returns a record with `data` bytes of application data.
 fn record_with(data: usize) -> Record {
     Record { data: format!("\"{}\"", "x".repeat(data - 2)), ..record("node") }
 }
 
-/// From when a node says something else until all know.
+/// Returns the time until all nodes have a changed record.
 pub(super) fn change(seed: u64, nodes: usize, data: usize, loss: f64) -> Measured {
     let mut cluster = Cluster::quiet(seed, nodes);
     cluster.world.network.loss = loss;
-    let place = cluster.any();
+    let machine = cluster.any();
     let said = record_with(data);
-    cluster.world.call(place, |node| node.set_record(said.clone())).unwrap().unwrap();
+    cluster.world.call(machine, |node| node.set_record(said.clone())).unwrap().unwrap();
     let everybody = cluster.running();
     cluster.until_each(everybody, 60 * SECOND, |cluster, at| {
-        cluster.member(at, place).unwrap().record.is_some_and(|record| *record == said)
+        cluster.member(at, machine).unwrap().record.is_some_and(|record| *record == said)
     })
 }
 
-fn keep_change(nodes: usize, trials: u64) {
+fn check_change(nodes: usize, trials: u64) {
     for loss in [0.0, 0.05] {
         for (data, bound) in [(600, 2 * SECOND), (65_000, 5 * SECOND)] {
             let promise = format!("{data} B of metadata at {nodes} nodes, {loss} lost");
-            keep(&promise, bound, trials, |seed| change(seed, nodes, data, loss));
+            check(&promise, bound, trials, |seed| change(seed, nodes, data, loss));
         }
     }
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn what_a_node_says_is_known_by_all_in_2_seconds_and_64_kib_in_5() {
-    keep_change(3, 5);
-    keep_change(30, 2);
+    check_change(3, 5);
+    check_change(30, 2);
 }
 
 #[test]
-#[ignore = "many nodes"]
+#[ignore = "needs an optimised build"]
 fn what_a_node_says_is_known_by_200_in_2_seconds_and_64_kib_in_5() {
-    keep_change(200, 3);
+    check_change(200, size(1, 3));
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn what_is_longer_than_64_kib_is_refused_and_what_was_said_before_stays() {
     let mut cluster = Cluster::quiet(1, 3);
     let before = cluster.member(1, 0).unwrap().record.unwrap();
@@ -56,12 +58,13 @@ fn what_is_longer_than_64_kib_is_refused_and_what_was_said_before_stays() {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn what_all_say_at_once_again_and_again_kills_nobody() {
     let mut cluster = Cluster::quiet(1, 20);
     for round in 0..10 {
-        for place in 0..20 {
+        for machine in 0..20 {
             let said = record_with(200 + round);
-            cluster.world.call(place, |node| node.set_record(said)).unwrap().unwrap();
+            cluster.world.call(machine, |node| node.set_record(said)).unwrap().unwrap();
         }
         cluster.world.run(5 * SECOND);
     }

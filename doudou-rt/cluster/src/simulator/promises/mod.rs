@@ -1,8 +1,8 @@
-//! What the cluster promises.
+//! The cluster's guarantees.
 //!
-//! Every test prints what it has measured. `DOUDOU_SEED` is the first seed of each, and what fails
-//! says its own. The larger clusters are ignored by default: they want an optimised build,
-//! `cargo test -p doudou-rt --profile simulation --lib registry::simulator -- --ignored`.
+//! These tests need an optimised build, so they are ignored by default; use `tests/run simulator`.
+//! Each prints its measurements, and its seed on failure. `DOUDOU_SEED` sets the first seed, and
+//! `DOUDOU_SOAK` enables more seeds.
 
 mod cost;
 mod crash;
@@ -19,16 +19,15 @@ mod thousand;
 use std::time::Duration;
 
 use super::cluster::Cluster;
-use super::say;
+use super::report;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// What was measured in one trial; `None` when it didn't come within the limit.
+/// The duration of a trial, or `None` if it timed out.
 type Measured = Option<Duration>;
 
-/// Tries a promise with so many seeds, prints what it took, and fails if it ever took longer than
-/// was promised.
-fn keep(promise: &str, bound: Duration, trials: u64, trial: impl Fn(u64) -> Measured) {
+/// Runs `trials` seeds, prints the times, and fails if any exceeds `bound`.
+fn check(promise: &str, bound: Duration, trials: u64, trial: impl Fn(u64) -> Measured) {
     let first = number("DOUDOU_SEED").unwrap_or(1);
     let mut took: Vec<_> =
         (first..first + trials).map(|seed| (trial(seed).unwrap_or(Duration::MAX), seed)).collect();
@@ -40,10 +39,15 @@ fn keep(promise: &str, bound: Duration, trials: u64, trial: impl Fn(u64) -> Meas
     let median = show(took[took.len() / 2].0);
     let &(worst, seed) = took.last().unwrap();
     let shown = show(worst);
-    say(&format!(
+    report(&format!(
         "{promise}: promised {bound:?}, median {median}, worst {shown} of {trials} (seed {seed})"
     ));
     assert!(worst <= bound, "{promise}: {shown} with DOUDOU_SEED={seed}, promised {bound:?}");
+}
+
+/// Selects the size of a scenario for the regular run or for a soak run.
+fn size<T>(regular: T, soak: T) -> T {
+    if super::is_soak() { soak } else { regular }
 }
 
 fn number(variable: &str) -> Option<u64> {

@@ -1,37 +1,37 @@
-//! Networks that fall apart and come together again.
+//! Recovery from network partitions.
 
 use rand::RngExt as _;
 
 use super::super::cluster::SEED;
-use super::super::say;
-use super::{Cluster, Duration, Measured, SECOND, keep};
+use super::super::report;
+use super::{Cluster, Duration, Measured, SECOND, check, size};
 
-/// How a network is apart.
+/// The shape of a partition.
 #[derive(Debug, Clone, Copy)]
 enum Shape {
     Halves,
     OneAlone,
     EachAlone,
-    /// So many sides, and every node on any.
+    /// Nodes are assigned randomly to this many partitions.
     Sides(usize),
-    /// Every link fails with this chance, one way or both.
+    /// Each directed link fails with this probability.
     Links(f64),
-    /// One node hears nobody, but is heard.
+    /// One node can send but not receive.
     Deaf,
-    /// One node is heard by nobody, but hears.
+    /// One node can receive but not send.
     Mute,
 }
 
 pub(super) const BOUND: Duration = Duration::from_secs(30);
 
 fn part(cluster: &mut Cluster, shape: Shape) {
-    let nodes = cluster.world.places.len();
+    let nodes = cluster.world.machines.len();
     let one = cluster.world.rng().random_range(0..nodes);
     let all = 0..nodes;
     match shape {
-        Shape::Halves => cluster.world.network.part(all.map(|place| place % 2).collect()),
+        Shape::Halves => cluster.world.network.part(all.map(|machine| machine % 2).collect()),
         Shape::OneAlone => {
-            cluster.world.network.part(all.map(|place| usize::from(place == one)).collect());
+            cluster.world.network.part(all.map(|machine| usize::from(machine == one)).collect());
         }
         Shape::EachAlone => cluster.world.network.part(all.collect()),
         Shape::Sides(sides) => {
@@ -52,20 +52,19 @@ fn part(cluster: &mut Cluster, shape: Shape) {
     }
 }
 
-/// From when a network is whole again until each node would call all.
+/// Partitions and repairs the network, and returns the time from repair to convergence.
 fn heal(cluster: &mut Cluster, shape: Shape, lasting: Duration) -> Measured {
     part(cluster, shape);
     cluster.world.run(lasting);
     cluster.world.network.heal();
     let healed = cluster.all_see_all(SECOND / 20, 120 * SECOND);
-    // It stays so.
+    // Convergence must be stable.
     cluster.world.run(10 * SECOND);
     assert!(cluster.all_see_all(SECOND, 5 * SECOND).is_some() || healed.is_none());
     healed
 }
 
-/// Any number of nodes, parted in any shape, for any time; some without their seeds, with packets
-/// lost, or with nodes that are started anew meanwhile.
+/// Runs a partition of random size, shape and duration, sometimes with loss or without seeds.
 pub(super) fn anything(seed: u64, most: usize) -> Measured {
     let mut rng = rand::SeedableRng::seed_from_u64(seed);
     let rng: &mut rand::rngs::StdRng = &mut rng;
@@ -90,7 +89,7 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
     }
     let healed = heal(&mut cluster, shape, lasting);
     if healed.is_none_or(|healed| healed > BOUND) {
-        say(&format!(
+        report(&format!(
             "{healed:?}: {nodes} nodes, {shape:?} for {lasting:?}, {} lost, {}",
             cluster.world.network.loss,
             if forgets_seeds { "without seeds" } else { "with seeds" }
@@ -100,11 +99,12 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn halves_one_alone_and_each_alone_find_each_other_again_within_30_seconds() {
     for nodes in [2, 3, 5] {
         for shape in [Shape::Halves, Shape::OneAlone, Shape::EachAlone] {
             let promise = format!("{nodes} nodes, {shape:?} for 2 min");
-            keep(&promise, BOUND, 3, |seed| {
+            check(&promise, BOUND, 3, |seed| {
                 heal(&mut Cluster::quiet(seed, nodes), shape, 120 * SECOND)
             });
         }
@@ -112,16 +112,20 @@ fn halves_one_alone_and_each_alone_find_each_other_again_within_30_seconds() {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn parts_of_any_shape_find_each_other_again_within_30_seconds() {
-    keep("random partition of 2 to 12", BOUND, 25, |seed| anything(seed, 12));
+    check("random partition of 2 to 12", BOUND, 25, |seed| anything(seed, 12));
 }
 
 #[test]
-#[ignore = "many nodes"]
+#[ignore = "needs an optimised build"]
 fn larger_parts_of_any_shape_find_each_other_again_within_30_seconds() {
-    keep("random partition of 2 to 60", BOUND, 60, |seed| anything(seed, 60));
+    check("random partition of 2 to 60", BOUND, size(4, 60), |seed| anything(seed, 60));
     for shape in [Shape::Halves, Shape::OneAlone, Shape::EachAlone] {
-        let promise = format!("200 nodes, {shape:?} for 2 min");
-        keep(&promise, BOUND, 1, |seed| heal(&mut Cluster::quiet(seed, 200), shape, 120 * SECOND));
+        let nodes = size(100, 200);
+        let promise = format!("{nodes} nodes, {shape:?} for 2 min");
+        check(&promise, BOUND, 1, |seed| {
+            heal(&mut Cluster::quiet(seed, nodes), shape, 120 * SECOND)
+        });
     }
 }

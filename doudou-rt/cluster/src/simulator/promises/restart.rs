@@ -1,14 +1,13 @@
-//! Nodes that come again under their name, and two that want the same.
+//! Restarts, address changes and duplicate names.
 
 use std::net::SocketAddr;
 
 use super::super::cluster::{PORT, name};
-use super::super::say;
-use super::{Cluster, Duration, Measured, SECOND, keep};
+use super::super::report;
+use super::{Cluster, Duration, Measured, SECOND, check, size};
 use crate::MemberState;
 
-/// From the start of a node under a name that was used before until each would call all, there
-/// where they are now.
+/// Restarts a node and returns the time until all nodes see its new generation and address.
 pub(super) fn restart(
     seed: u64,
     nodes: usize,
@@ -17,32 +16,32 @@ pub(super) fn restart(
     clock: i64,
 ) -> Measured {
     let mut cluster = Cluster::quiet(seed, nodes);
-    let place = cluster.any();
-    let old = cluster.member(place, place).unwrap();
-    cluster.world.kill(place);
+    let machine = cluster.any();
+    let old = cluster.member(machine, machine).unwrap();
+    cluster.world.kill(machine);
     cluster.world.run(down);
     if moves {
-        let [.., low] = place.to_be_bytes();
-        cluster.world.move_to(place, SocketAddr::from(([10, 9, 9, low], PORT)));
+        let [.., low] = machine.to_be_bytes();
+        cluster.world.move_to(machine, SocketAddr::from(([10, 9, 9, low], PORT)));
     }
-    cluster.world.places[place].watch.set(clock);
-    cluster.start(place);
-    let address = cluster.world.places[place].address;
+    cluster.world.machines[machine].clock.set(clock);
+    cluster.start(machine);
+    let address = cluster.world.machines[machine].address;
     let everybody = cluster.running();
     let seen = cluster.until_each(everybody, 60 * SECOND, |cluster, at| {
-        cluster.member(at, place).is_some_and(|member| {
+        cluster.member(at, machine).is_some_and(|member| {
             member.state == MemberState::Alive
                 && member.address == address
                 && member.generation > old.generation
                 && member.record.is_some()
-        }) && (at != place || cluster.sees_all(at))
+        }) && (at != machine || cluster.sees_all(at))
     });
     cluster.world.run(20 * SECOND);
     assert!(cluster.all_see_all(SECOND, SECOND).is_some() || seen.is_none(), "it didn't stay");
     seen
 }
 
-fn keep_restart(nodes: usize, trials: u64) {
+fn check_restart(nodes: usize, trials: u64) {
     for (moves, clock) in [(false, 0), (true, 0), (false, -3_600_000), (true, -3_600_000)] {
         for down in [0, 1, 60] {
             let promise = format!(
@@ -51,35 +50,35 @@ fn keep_restart(nodes: usize, trials: u64) {
                 clock / 1000
             );
             let down = Duration::from_secs(down);
-            keep(&promise, 2 * SECOND, trials, |seed| restart(seed, nodes, down, moves, clock));
+            check(&promise, 2 * SECOND, trials, |seed| restart(seed, nodes, down, moves, clock));
         }
     }
 }
 
-/// From when a node that runs is reached elsewhere until all reach it there.
+/// Changes a running node's address and returns the time to convergence.
 fn moved(seed: u64, nodes: usize) -> Measured {
     let mut cluster = Cluster::quiet(seed, nodes);
-    let place = cluster.any();
-    let [.., low] = place.to_be_bytes();
+    let machine = cluster.any();
+    let [.., low] = machine.to_be_bytes();
     let address = SocketAddr::from(([10, 9, 9, low], PORT));
-    cluster.world.move_to(place, address);
+    cluster.world.move_to(machine, address);
     cluster.world.run(20 * SECOND);
-    cluster.world.call(place, |node| node.set_address(address));
+    cluster.world.call(machine, |node| node.set_address(address));
     cluster.all_see_all(SECOND / 100, 60 * SECOND)
 }
 
-/// From the start of a second node under a name that is in use until it knows, while nobody else
-/// is impressed; and from the death of the first until the second has the name.
+/// Starts a node with a duplicate name. Returns the time until it is rejected, and the time it
+/// takes to get the name after the holder crashes.
 fn duplicate(seed: u64, nodes: usize) -> (Measured, Measured) {
     let mut cluster = Cluster::quiet(seed, nodes);
     let first = cluster.any();
     let before = cluster.member(first, first).unwrap();
-    let second = cluster.add_place();
+    let second = cluster.add_machine();
     let mut settings = cluster.settings(second);
     settings.name = name(first);
     cluster.start_with(second, settings);
-    let refused = cluster.until_each(vec![second], 30 * SECOND, |cluster, place| {
-        let node = cluster.world.places[place].process.as_ref();
+    let refused = cluster.until_each(vec![second], 30 * SECOND, |cluster, machine| {
+        let node = cluster.world.machines[machine].process.as_ref();
         node.is_some_and(|node| node.counters().name_conflicts > 0)
     });
     cluster.world.run(60 * SECOND);
@@ -92,7 +91,7 @@ fn duplicate(seed: u64, nodes: usize) -> (Measured, Measured) {
         );
     }
     cluster.world.kill(first);
-    let address = cluster.world.places[second].address;
+    let address = cluster.world.machines[second].address;
     let others = cluster.running();
     let taken = cluster.until_each(others, 120 * SECOND, |cluster, at| {
         let member = cluster.member(at, first);
@@ -102,22 +101,24 @@ fn duplicate(seed: u64, nodes: usize) -> (Measured, Measured) {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn a_node_that_starts_again_is_seen_by_all_within_2_seconds() {
-    keep_restart(3, 3);
+    check_restart(3, 3);
 }
 
 #[test]
-#[ignore = "many nodes"]
+#[ignore = "needs an optimised build"]
 fn a_node_among_50_that_starts_again_is_seen_by_all_within_2_seconds() {
-    keep_restart(50, 5);
+    check_restart(50, size(1, 5));
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn a_name_in_use_is_refused_within_5_seconds_and_its_owner_is_untouched() {
     for (nodes, trials) in [(2, 3), (10, 3)] {
-        keep(&format!("name in use among {nodes}"), 5 * SECOND, trials, |seed| {
+        check(&format!("name in use among {nodes}"), 5 * SECOND, trials, |seed| {
             let (refused, taken) = duplicate(seed, nodes);
-            say(&format!("the name was free {taken:?} after the death of its owner"));
+            report(&format!("the name was free {taken:?} after the death of its owner"));
             assert!(taken.is_some());
             refused
         });
@@ -125,8 +126,9 @@ fn a_name_in_use_is_refused_within_5_seconds_and_its_owner_is_untouched() {
 }
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn a_node_whose_address_changes_is_seen_there_within_5_seconds() {
     for nodes in [2, 20] {
-        keep(&format!("new address among {nodes}"), 5 * SECOND, 5, |seed| moved(seed, nodes));
+        check(&format!("new address among {nodes}"), 5 * SECOND, 5, |seed| moved(seed, nodes));
     }
 }

@@ -1,4 +1,4 @@
-//! The promises with other seeds, for as long as one likes.
+//! Checks the guarantees with fresh seeds for a configurable time.
 
 use std::collections::BTreeMap;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
@@ -6,14 +6,14 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::super::say;
+use super::super::report;
 use super::{Cluster, Duration, Measured, SECOND, number};
 use super::{crash, join, leave, metadata, partition, restart};
 
-/// How long it takes, in seconds, unless `DOUDOU_SOAK` says otherwise.
+/// Default duration in seconds, overridden by `DOUDOU_SOAK`.
 const SECONDS: u64 = 60;
 
-/// A promise that the seed chooses, its bound, and what it took.
+/// Runs the scenario that the seed selects. Returns its name, bound and measured time.
 fn trial(seed: u64) -> (&'static str, Duration, Measured) {
     let mut rng = StdRng::seed_from_u64(seed);
     let nodes = rng.random_range(2..=50);
@@ -49,12 +49,12 @@ fn trial(seed: u64) -> (&'static str, Duration, Measured) {
 }
 
 #[test]
-#[ignore = "for as long as one likes"]
+#[ignore = "needs an optimised build"]
 fn fresh_seeds_keep_the_promises() {
     let seconds = number("DOUDOU_SOAK").unwrap_or(SECONDS);
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let first = number("DOUDOU_SEED").unwrap_or(clock % 1_000_000 * 1_000_000);
-    say(&format!("soak of {seconds} s, seeds from {first}"));
+    report(&format!("soak of {seconds} s, seeds from {first}"));
     let begin = Instant::now();
     let half = |half| {
         let mut done = Vec::new();
@@ -64,7 +64,7 @@ fn fresh_seeds_keep_the_promises() {
             }
             let (promise, bound, took) = trial(seed);
             if took.is_none_or(|took| took > bound) {
-                say(&format!("{promise} took {took:?}, DOUDOU_SEED={seed} DOUDOU_SOAK=1"));
+                report(&format!("{promise} took {took:?}, DOUDOU_SEED={seed} DOUDOU_SOAK=1"));
             }
             done.push((promise, bound, took.unwrap_or(Duration::MAX)));
         }
@@ -83,7 +83,7 @@ fn fresh_seeds_keep_the_promises() {
         took.sort_unstable();
         let (median, worst) = (took[took.len() / 2], took[took.len() - 1]);
         failed += took.iter().filter(|took| **took > bound).count();
-        say(&format!(
+        report(&format!(
             "{promise}: promised {bound:?}, median {median:.2?}, worst {worst:.2?} of {}",
             took.len()
         ));

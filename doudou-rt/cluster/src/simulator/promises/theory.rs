@@ -1,12 +1,12 @@
-//! What follows from the protocol alone, whatever the promises: if the simulator didn't agree with
-//! it, nothing else that it says would be worth anything.
+//! Validates the simulator against analytical results for SWIM.
 
 use super::super::cluster::Process;
-use super::super::say;
+use super::super::report;
 use super::{Cluster, Duration, SECOND};
 use crate::EventKind;
 
 #[test]
+#[ignore = "needs an optimised build"]
 fn the_same_seed_lets_nodes_send_the_same_bytes_at_the_same_moments() {
     let trace = |seed| {
         let mut cluster = Cluster::new(seed);
@@ -19,7 +19,7 @@ fn the_same_seed_lets_nodes_send_the_same_bytes_at_the_same_moments() {
         cluster.world.kill(killed);
         cluster.world.run(20 * SECOND);
         cluster.start(killed);
-        cluster.world.network.part((0..12).map(|place| place % 3).collect());
+        cluster.world.network.part((0..12).map(|machine| machine % 3).collect());
         cluster.world.run(40 * SECOND);
         cluster.world.network.heal();
         cluster.world.run(20 * SECOND);
@@ -32,14 +32,16 @@ fn the_same_seed_lets_nodes_send_the_same_bytes_at_the_same_moments() {
     assert_ne!(trace(1), trace(2));
 }
 
-/// A probe fails if one of its two packets is lost, and one of the four of each of three indirect
-/// ones is, when there is no TCP to fall back to.
+/// Without TCP, a probe fails if the direct attempt (2 packets) and all three indirect attempts (4
+/// packets each) lose a packet.
 #[test]
+#[ignore = "needs an optimised build"]
 fn as_many_probes_fail_as_the_formula_says() {
     for loss in [0.1_f64, 0.3] {
         let mut cluster = Cluster::quiet(1, 10);
         let probes = |cluster: &Cluster| {
-            let nodes = cluster.world.places.iter().filter_map(|place| place.process.as_ref());
+            let nodes =
+                cluster.world.machines.iter().filter_map(|machine| machine.process.as_ref());
             let counters = nodes.map(Process::counters);
             counters.fold((0, 0), |sum, one| {
                 let answered = one.probes_acked + one.probes_indirect + one.probes_tcp;
@@ -53,14 +55,14 @@ fn as_many_probes_fail_as_the_formula_says() {
         let after = probes(&cluster);
         let share = (after.1 - before.1) as f64 / (after.0 - before.0) as f64;
         let formula = (1.0 - (1.0 - loss).powi(2)) * (1.0 - (1.0 - loss).powi(4)).powi(3);
-        say(&format!("failed probes, {loss} lost: {share:.4}, by the formula {formula:.4}"));
+        report(&format!("failed probes, {loss} lost: {share:.4}, by the formula {formula:.4}"));
         assert!((share - formula).abs() < 0.2 * formula, "{share}, expected {formula}");
     }
 }
 
-/// With every node probing another each second, one of the others does so within e/(e − 1) seconds
-/// on average, and it takes the timeout of the probe to notice.
+/// A dead node is first probed after e/(e − 1) intervals on average.
 #[test]
+#[ignore = "needs an optimised build"]
 fn a_death_is_noticed_as_soon_as_swim_says() {
     const TRIALS: u32 = 40;
     let mut sum = Duration::ZERO;
@@ -75,7 +77,7 @@ fn a_death_is_noticed_as_soon_as_swim_says() {
         sum += first - begin;
     }
     let mean = (sum / TRIALS).as_secs_f64();
-    say(&format!("first suspicion of a death: after {mean:.2} s on average"));
-    // A probe of a second that fails is known at its end.
+    report(&format!("first suspicion of a death: after {mean:.2} s on average"));
+    // The failure is detected at the end of that one-second probe.
     assert!((1.2..3.0).contains(&mean), "{mean}");
 }

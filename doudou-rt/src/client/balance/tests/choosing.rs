@@ -1,4 +1,4 @@
-//! Which node gets what.
+//! Distribution of requests.
 
 use super::*;
 
@@ -81,7 +81,7 @@ fn a_slow_node_is_avoided_and_asked_again_later() {
     let request = |slow: u64| {
         let pick = cluster.pick();
         let name = name(&pick);
-        cluster.world.pass(Duration::from_millis(if name == "n3" { slow } else { 10 }));
+        cluster.env.pass(Duration::from_millis(if name == "n3" { slow } else { 10 }));
         pick.finish(Outcome::Success);
         name
     };
@@ -90,7 +90,7 @@ fn a_slow_node_is_avoided_and_asked_again_later() {
     }
     let shares = count((0..1000).map(|_| request(100)));
     assert!(shares.get("n3").is_none_or(|share| *share < 5), "{shares:?}");
-    cluster.world.pass(Duration::from_secs(30));
+    cluster.env.pass(Duration::from_secs(30));
     let shares = count((0..1000).map(|_| request(10)));
     assert!(shares["n3"] > 50, "{shares:?}");
 }
@@ -127,10 +127,10 @@ fn a_node_that_isnt_waited_for_counts_as_slow() {
         let pick = cluster.pick();
         let name = name(&pick);
         if name == "n1" {
-            cluster.world.pass(Duration::from_millis(50));
+            cluster.env.pass(Duration::from_millis(50));
             drop(pick);
         } else {
-            cluster.world.pass(Duration::from_millis(1));
+            cluster.env.pass(Duration::from_millis(1));
             pick.finish(Outcome::Success);
         }
         name
@@ -193,7 +193,7 @@ fn few_keys_move_when_a_node_joins_and_only_its_own_when_it_leaves() {
 #[test]
 fn no_node_has_more_than_its_bound_by_the_keys() {
     let cluster = Cluster::new(Balance::ConsistentHash, &numbered(10));
-    // Everybody wants the same.
+    // All requests use one hot key.
     let held: Vec<_> = (0..1000).map(|_| cluster.pick_key(42)).collect();
     let shares = count(held.iter().map(name));
     assert!(shares.values().all(|share| *share <= 126), "{shares:?}");
@@ -235,7 +235,7 @@ fn limits_are_kept() {
         let mut held: Vec<_> = (0..4).map(|_| cluster.pick()).collect();
         let shares = count(held.iter().map(name));
         assert!(shares.values().all(|share| *share == 2), "{balance:?} {shares:?}");
-        let again = || cluster.balancer.pick(&Want::default()).map(|_| ());
+        let again = || cluster.balancer.pick(&PickRequest::default()).map(|_| ());
         assert_eq!(again(), Err(NoNode::Busy), "{balance:?}");
         cluster.know(&numbered(4));
         held.push(cluster.pick());

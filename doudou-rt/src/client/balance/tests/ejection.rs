@@ -1,10 +1,10 @@
-//! Nodes that fail are left out, and taken in again.
+//! Ejection and restoration of failing nodes.
 
 use super::*;
 
 const ROUND_ROBIN: [Balance; 2] = [Balance::RoundRobin, Balance::WeightedRoundRobin];
 
-/// The victim fails, the others don't.
+/// Returns an outcome function under which only `victim` fails.
 fn fails(victim: &str) -> impl Fn(&str) -> Outcome {
     move |node| if node == victim { FAILED } else { Outcome::Success }
 }
@@ -26,7 +26,7 @@ fn a_success_in_between_begins_the_row_anew() {
         cluster.request(fails(victim));
         cluster.request(fails(victim));
     }
-    assert!(!cluster.is_out("n0"));
+    assert!(!cluster.is_ejected("n0"));
 }
 
 #[test]
@@ -44,17 +44,17 @@ fn one_request_at_a_time_tries_a_node_that_was_left_out() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(2));
         cluster.eject("n0");
-        cluster.world.pass(Duration::from_secs(1));
+        cluster.env.pass(Duration::from_secs(1));
         let held: Vec<_> = (0..50).map(|_| cluster.pick()).collect();
         assert_eq!(count(held.iter().map(name))["n0"], 1, "{balance:?}");
-        // Given up, it is neither good nor bad: the next may try.
+        // A cancelled trial frees the slot.
         drop(held);
         let held: Vec<_> = (0..50).map(|_| cluster.pick()).collect();
         assert_eq!(count(held.iter().map(name))["n0"], 1, "{balance:?}");
         for pick in held {
             pick.finish(Outcome::Success);
         }
-        assert!(!cluster.is_out("n0"), "{balance:?}");
+        assert!(!cluster.is_ejected("n0"), "{balance:?}");
     }
 }
 
@@ -63,10 +63,10 @@ fn each_time_it_is_left_out_twice_as_long() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     cluster.eject("n0");
     for seconds in [1, 2, 4, 8, 16, 32, 32] {
-        cluster.world.pass(Duration::from_millis(seconds * 1000 - 100));
+        cluster.env.pass(Duration::from_millis(seconds * 1000 - 100));
         let early = count((0..10).map(|_| cluster.request(fails("n0"))));
         assert_eq!(early.get("n0"), None, "before {seconds} s");
-        cluster.world.pass(Duration::from_millis(100));
+        cluster.env.pass(Duration::from_millis(100));
         let tried = count((0..10).map(|_| cluster.request(fails("n0"))));
         assert_eq!(tried["n0"], 1, "after {seconds} s");
     }
@@ -77,10 +77,10 @@ fn a_node_that_was_well_for_long_begins_with_a_second_again() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     for _ in 0..2 {
         cluster.eject("n0");
-        cluster.world.pass(Duration::from_secs(1));
+        cluster.env.pass(Duration::from_secs(1));
         cluster.shares(10);
-        assert!(!cluster.is_out("n0"));
-        cluster.world.pass(Duration::from_secs(40));
+        assert!(!cluster.is_ejected("n0"));
+        cluster.env.pass(Duration::from_secs(40));
     }
 }
 
@@ -90,10 +90,10 @@ fn a_node_that_is_back_gets_more_and_more() {
     cluster.shares(100);
     let dead = |node: &str| if node == "n0" { Outcome::Unreachable } else { Outcome::Success };
     while cluster.request(dead) != "n0" {}
-    cluster.world.pass(Duration::from_secs(1));
+    cluster.env.pass(Duration::from_secs(1));
     let at_first = cluster.shares(200).get("n0").copied().unwrap_or(0);
     assert!((1..30).contains(&at_first), "{at_first}");
-    cluster.world.pass(Duration::from_secs(10));
+    cluster.env.pass(Duration::from_secs(10));
     let shares = cluster.shares(1000);
     assert!(shares["n0"] > 150, "{shares:?}");
 }
@@ -108,15 +108,15 @@ fn what_began_before_says_nothing_about_the_time_since() {
         if number % 2 == 0 { bad.push(pick) } else { good.push(pick) }
     }
     good.into_iter().for_each(|pick| pick.finish(Outcome::Success));
-    assert!(cluster.is_out("n0"));
-    cluster.world.pass(Duration::from_secs(1));
+    assert!(cluster.is_ejected("n0"));
+    cluster.env.pass(Duration::from_secs(1));
     cluster.shares(2);
-    assert!(!cluster.is_out("n0"));
+    assert!(!cluster.is_ejected("n0"));
     bad.into_iter().for_each(|pick| pick.finish(FAILED));
-    assert!(!cluster.is_out("n0"));
-    // Nor is it a row that the next failure would be the end of.
+    assert!(!cluster.is_ejected("n0"));
+    // Old failures do not count as consecutive ones either.
     while cluster.request(fails("n0")) != "n0" {}
-    assert!(!cluster.is_out("n0"));
+    assert!(!cluster.is_ejected("n0"));
 }
 
 #[test]
@@ -129,13 +129,13 @@ fn half_of_the_nodes_stay_whatever_happens() {
                 if nodes > 0 {
                     cluster.request(|_| outcome);
                 }
-                cluster.world.pass(Duration::from_millis(10));
+                cluster.env.pass(Duration::from_millis(10));
                 assert!(cluster.out() <= nodes / 2, "{balance:?}: {} of {nodes}", cluster.out());
             }
             if nodes > 0 {
                 assert_eq!(cluster.out(), nodes / 2, "{balance:?} {nodes}");
-                // And they are all taken in again.
-                cluster.world.pass(Duration::from_secs(32));
+                // All nodes are restored once they succeed.
+                cluster.env.pass(Duration::from_secs(32));
                 for _ in 0..200 * nodes {
                     cluster.request(|_| Outcome::Success);
                 }
@@ -154,7 +154,7 @@ fn when_the_well_ones_leave_those_left_out_are_taken_in() {
         cluster.know(&numbered(2));
         drop(cluster.pick());
         assert_eq!(cluster.out(), 1, "{balance:?}");
-        assert!(cluster.is_out("n1"), "{balance:?}: the first comes in first");
+        assert!(cluster.is_ejected("n1"), "{balance:?}: the first comes in first");
     }
 }
 
@@ -167,9 +167,9 @@ fn a_request_that_has_tried_all_others_goes_to_one_that_is_left_out() {
         let first = cluster.pick();
         let second = cluster.pick_but(&[first.node()]);
         assert_eq!((&*name(&first), &*name(&second)), ("n1", "n0"), "{balance:?}");
-        // It is back, and so it is taken in although nobody would have tried it yet.
+        // A success restores the node before its ejection expires.
         second.finish(Outcome::Success);
-        assert!(!cluster.is_out("n0"), "{balance:?}");
+        assert!(!cluster.is_ejected("n0"), "{balance:?}");
     }
 }
 
@@ -182,10 +182,10 @@ fn a_node_that_fails_half_of_the_time_is_left_out() {
             let pick = cluster.pick();
             let is_victim = name(&pick) == "n2";
             turn += usize::from(is_victim);
-            cluster.world.pass(Duration::from_millis(1));
+            cluster.env.pass(Duration::from_millis(1));
             pick.finish(if is_victim && turn % 2 == 0 { FAILED } else { Outcome::Success });
         }
-        assert!(cluster.is_out("n2"), "{balance:?}");
+        assert!(cluster.is_ejected("n2"), "{balance:?}");
         assert!(turn < 60, "{balance:?}: only after {turn} requests");
     }
 }

@@ -1,4 +1,4 @@
-//! A balancer in a world of its own.
+//! Balancer tests with virtual time and seeded randomness.
 
 mod choosing;
 mod ejection;
@@ -13,13 +13,13 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
-use super::world::{World, xorshift};
-use super::{Balance, BalanceOptions, Balancer, NoNode, NodeId, Outcome, Pick, Want};
+use super::environment::{Environment, xorshift};
+use super::{Balance, BalanceOptions, Balancer, NoNode, NodeId, Outcome, Pick, PickRequest};
 use crate::registry::{Endpoint, EndpointState, Endpoints};
 
 const FAILED: Outcome = Outcome::Failed { retry_after: None };
 
-/// Time that a test moves, and chance that is the same in every run.
+/// A manual clock and a seeded random number generator.
 #[derive(Debug, Clone)]
 struct Virtual {
     now: Arc<AtomicU64>,
@@ -37,7 +37,7 @@ impl Virtual {
     }
 }
 
-impl World for Virtual {
+impl Environment for Virtual {
     fn now(&self) -> u64 {
         self.now.load(Ordering::Relaxed)
     }
@@ -53,9 +53,9 @@ impl World for Virtual {
     }
 }
 
-/// A balancer, with what a provider tells it.
+/// A balancer and the sender of its endpoints.
 struct Cluster {
-    world: Virtual,
+    env: Virtual,
     provider: watch::Sender<Endpoints>,
     balancer: Balancer<Virtual>,
 }
@@ -66,10 +66,10 @@ impl Cluster {
     }
 
     fn with(options: BalanceOptions, endpoints: &[Endpoint]) -> Self {
-        let world = Virtual::new(7);
+        let env = Virtual::new(7);
         let (provider, receiver) = watch::channel(Endpoints::Known(endpoints.into()));
-        let balancer = Balancer::within(receiver, options, world.clone());
-        Self { world, provider, balancer }
+        let balancer = Balancer::within(receiver, options, env.clone());
+        Self { env, provider, balancer }
     }
 
     fn know(&self, endpoints: &[Endpoint]) {
@@ -77,22 +77,22 @@ impl Cluster {
     }
 
     fn pick(&self) -> Pick<Virtual> {
-        self.balancer.pick(&Want::default()).unwrap()
+        self.balancer.pick(&PickRequest::default()).unwrap()
     }
 
     fn pick_key(&self, key: u64) -> Pick<Virtual> {
-        self.balancer.pick(&Want { key: Some(key), ..Want::default() }).unwrap()
+        self.balancer.pick(&PickRequest { key: Some(key), ..PickRequest::default() }).unwrap()
     }
 
     fn pick_but(&self, avoid: &[NodeId]) -> Pick<Virtual> {
-        self.balancer.pick(&Want { avoid, ..Want::default() }).unwrap()
+        self.balancer.pick(&PickRequest { avoid, ..PickRequest::default() }).unwrap()
     }
 
-    /// A request that takes a millisecond, and where it went.
+    /// Simulates a 1 ms request and returns the node's name.
     fn request(&self, outcome: impl Fn(&str) -> Outcome) -> String {
         let pick = self.pick();
         let name = name(&pick);
-        self.world.pass(Duration::from_millis(1));
+        self.env.pass(Duration::from_millis(1));
         pick.finish(outcome(&name));
         name
     }
@@ -101,29 +101,29 @@ impl Cluster {
         self.request(|_| Outcome::Success)
     }
 
-    /// Where so many requests went, all of which succeed.
+    /// Counts successful requests per node.
     fn shares(&self, requests: usize) -> HashMap<String, usize> {
         count((0..requests).map(|_| self.succeed()))
     }
 
-    /// Sends requests until a node fails as often as it takes.
+    /// Fails requests to `victim` until it is ejected.
     fn eject(&self, victim: &str) {
         while self.request(|node| if node == victim { FAILED } else { Outcome::Success }) != victim
-            || !self.is_out(victim)
+            || !self.is_ejected(victim)
         {}
     }
 
-    fn is_out(&self, name: &str) -> bool {
+    fn is_ejected(&self, name: &str) -> bool {
         self.balancer
             .0
             .snapshot
             .load()
             .nodes()
-            .any(|node| node.is_out() && *node.base_url == *url(name))
+            .any(|node| node.is_ejected() && *node.base_url == *url(name))
     }
 
     fn out(&self) -> usize {
-        self.balancer.0.snapshot.load().nodes().filter(|node| node.is_out()).count()
+        self.balancer.0.snapshot.load().nodes().filter(|node| node.is_ejected()).count()
     }
 }
 

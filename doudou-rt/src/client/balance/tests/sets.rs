@@ -1,4 +1,4 @@
-//! Nodes come and go, and aren't all alike.
+//! Changing endpoint lists, states and zones.
 
 use super::*;
 
@@ -6,11 +6,11 @@ use super::*;
 fn without_nodes_there_is_none() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &[]);
-        assert_eq!(cluster.balancer.pick(&Want::default()).unwrap_err(), NoNode::None);
+        assert_eq!(cluster.balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
         cluster.know(&numbered(1));
         assert_eq!(cluster.succeed(), "n0");
         cluster.know(&[]);
-        assert_eq!(cluster.balancer.pick(&Want::default()).unwrap_err(), NoNode::None);
+        assert_eq!(cluster.balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
     }
 }
 
@@ -18,12 +18,12 @@ fn without_nodes_there_is_none() {
 async fn calls_wait_for_the_first_that_is_known() {
     let (provider, receiver) = watch::channel(Endpoints::Unknown);
     let balancer = Balancer::within(receiver, BalanceOptions::default(), Virtual::new(1));
-    assert_eq!(balancer.pick(&Want::default()).unwrap_err(), NoNode::None);
+    assert_eq!(balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
     let waiting = tokio::time::timeout(Duration::from_secs(60), balancer.known());
     assert!(waiting.await.is_err());
     provider.send_replace(Endpoints::Known(numbered(1).into()));
     balancer.known().await;
-    assert!(balancer.pick(&Want::default()).is_ok());
+    assert!(balancer.pick(&PickRequest::default()).is_ok());
     balancer.known().await;
 }
 
@@ -33,7 +33,7 @@ async fn calls_dont_wait_for_a_provider_that_is_gone() {
     let balancer = Balancer::within(receiver, BalanceOptions::default(), Virtual::new(1));
     drop(provider);
     balancer.known().await;
-    assert_eq!(balancer.pick(&Want::default()).unwrap_err(), NoNode::None);
+    assert_eq!(balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
 }
 
 #[test]
@@ -41,7 +41,7 @@ fn what_a_provider_said_last_stays() {
     let Cluster { provider, balancer, .. } = Cluster::new(Balance::RoundRobin, &numbered(1));
     provider.send_replace(Endpoints::Known(numbered(3).into()));
     drop(provider);
-    let went = count((0..9).map(|_| name(&balancer.pick(&Want::default()).unwrap())));
+    let went = count((0..9).map(|_| name(&balancer.pick(&PickRequest::default()).unwrap())));
     assert_eq!(went.len(), 3);
 }
 
@@ -92,11 +92,11 @@ fn what_was_learned_stays_with_the_id() {
     endpoints[1].weight = 7;
     cluster.know(&endpoints);
     cluster.succeed();
-    assert!(cluster.is_out("n1"));
+    assert!(cluster.is_ejected("n1"));
     endpoints[1].id = "n1 again".into();
     cluster.know(&endpoints);
     cluster.succeed();
-    assert!(!cluster.is_out("n1"));
+    assert!(!cluster.is_ejected("n1"));
 }
 
 #[test]
@@ -104,12 +104,12 @@ fn a_newcomer_gets_more_and_more() {
     for balance in [Balance::LeastLatency, Balance::RoundRobin, Balance::WeightedRoundRobin] {
         let cluster = Cluster::new(balance, &numbered(4));
         let newcomer = |seconds: u64| {
-            cluster.world.pass(Duration::from_millis(seconds * 1000 - 500));
+            cluster.env.pass(Duration::from_millis(seconds * 1000 - 500));
             let shares = cluster.shares(1000);
             shares.get("n4").copied().unwrap_or(0)
         };
         cluster.shares(1000);
-        cluster.world.pass(Duration::from_secs(10));
+        cluster.env.pass(Duration::from_secs(10));
         cluster.know(&numbered(5));
         let at_once = cluster.shares(100).get("n4").copied().unwrap_or(0);
         assert!(at_once < 10, "{balance:?} {at_once}");
@@ -128,7 +128,7 @@ fn a_newcomer_is_taken_for_as_fast_as_the_one_in_the_middle() {
     cluster.succeed();
     let snapshot = cluster.balancer.0.snapshot.load();
     let newcomer = snapshot.nodes().last().unwrap();
-    let latency = newcomer.latency(cluster.world.now());
+    let latency = newcomer.latency(cluster.env.now());
     assert!((0.9e6..1.1e6).contains(&latency), "{latency}");
 }
 
@@ -157,7 +157,7 @@ fn the_own_zone_gets_all_that_it_can_bear() {
     for balance in ALL {
         assert_eq!(near(&zoned(balance, 3, 3).shares(300)), 300, "{balance:?}");
         assert_eq!(near(&zoned(balance, 4, 2).shares(300)), 300, "{balance:?}");
-        // Of ten nodes in two zones, five should bear each half: one bears a fifth.
+        // A zone needs five of the ten nodes for its traffic, so one node keeps a fifth.
         let alone = zoned(balance, 1, 9).shares(3000);
         assert!((500..700).contains(&near(&alone)), "{balance:?} {alone:?}");
         assert_eq!(near(&zoned(balance, 0, 3).shares(300)), 0, "{balance:?}");
@@ -169,10 +169,10 @@ fn a_zone_that_loses_nodes_gets_less_and_all_of_them_when_they_are_back() {
     let cluster = zoned(Balance::RoundRobin, 4, 4);
     cluster.eject("near0");
     cluster.eject("near1");
-    // Six are left, three of which should bear this half: two bear two thirds.
+    // The zone needs three of the six healthy nodes, so two keep two thirds.
     let shares = cluster.shares(500);
     assert!((260..420).contains(&near(&shares)), "{shares:?}");
-    cluster.world.pass(Duration::from_secs(1));
+    cluster.env.pass(Duration::from_secs(1));
     let shares = cluster.shares(2000);
     assert!(near(&shares) > 1800, "{shares:?}");
     assert_eq!(cluster.out(), 0);

@@ -9,16 +9,16 @@ const LATENCY: Balance = Balance::LeastLatency;
 const SERVERS: usize = 10;
 const WORKERS: usize = 8;
 const CLIENTS: usize = 10;
-/// Of a server's work, in the middle.
+/// Mean service time, in nanoseconds.
 const WORK: f64 = 10e6;
 const LOAD: f64 = 0.6;
-/// There and back.
+/// One-way latency, in nanoseconds.
 const NETWORK: u64 = 250_000;
-/// A stall, and how often there is one.
+/// Duration and period of client stalls, in nanoseconds.
 const STALL: u64 = 100_000_000;
 const STALL_EVERY: u64 = 2_000_000_000;
 const TIMEOUT: u64 = 1_000_000_000;
-/// When the fault begins, and when all is over.
+/// Start of the fault and end of the simulation, in nanoseconds.
 const FAULT: u64 = 2_000_000_000;
 const END: u64 = 8_000_000_000;
 
@@ -27,16 +27,16 @@ enum Fault {
     None,
     /// Ten times slower.
     Slow,
-    /// An error at once.
+    /// Fails immediately.
     Fails,
-    /// Nobody listens.
+    /// Refuses connections.
     Refuses,
-    /// Nothing comes back.
+    /// Never responds.
     Swallows,
 }
 
 enum Event {
-    /// A request begins, or its second attempt.
+    /// An attempt starts.
     Begins {
         client: usize,
         since: u64,
@@ -45,12 +45,12 @@ enum Event {
     Arrives {
         request: usize,
     },
-    /// A worker is done with it.
+    /// A worker finishes the request.
     Done {
         server: usize,
         request: usize,
     },
-    /// The client learns of it.
+    /// The client receives the outcome.
     Ends {
         request: usize,
         outcome: Outcome,
@@ -65,7 +65,7 @@ struct Request {
     pick: Option<Pick<Virtual>>,
 }
 
-/// What came of the requests that began after the fault.
+/// Results of the requests that started after the fault.
 #[derive(Debug, Default)]
 struct Results {
     /// In nanoseconds, sorted.
@@ -84,9 +84,9 @@ impl Results {
 }
 
 struct Simulation {
-    /// Nobody learns of an answer for a while now and then, as on a machine with too much to do.
+    /// Whether clients pause periodically, as on an overloaded machine.
     stalls: bool,
-    world: Virtual,
+    env: Virtual,
     fault: Fault,
     balancers: Vec<Balancer<Virtual>>,
     queue: BinaryHeap<Reverse<(u64, usize)>>,
@@ -102,15 +102,15 @@ fn simulate(balance: Balance, fault: Fault) -> Results {
 }
 
 fn run(balance: Balance, fault: Fault, stalls: bool) -> Results {
-    let world = Virtual::new(11);
+    let env = Virtual::new(11);
     let (_provider, receiver) = watch::channel(Endpoints::Known(numbered(SERVERS).into()));
     let options = BalanceOptions { balance, ..BalanceOptions::default() };
-    let balancer = |_| Balancer::within(receiver.clone(), options.clone(), world.clone());
+    let balancer = |_| Balancer::within(receiver.clone(), options.clone(), env.clone());
     let mut simulation = Simulation {
         stalls,
         fault,
         balancers: (0..CLIENTS).map(balancer).collect(),
-        world: world.clone(),
+        env: env.clone(),
         queue: BinaryHeap::new(),
         events: Vec::new(),
         requests: Vec::new(),
@@ -120,13 +120,13 @@ fn run(balance: Balance, fault: Fault, stalls: bool) -> Results {
     };
     let mut at = 1.0;
     while at < END as f64 {
-        let client = (world.random() % CLIENTS as u64) as usize;
+        let client = (env.random() % CLIENTS as u64) as usize;
         let event = Event::Begins { client, since: at as u64, avoid: Vec::new() };
         simulation.plan(at as u64, event);
-        at += exponential(&world) * WORK / (LOAD * (SERVERS * WORKERS) as f64);
+        at += exponential(&env) * WORK / (LOAD * (SERVERS * WORKERS) as f64);
     }
     while let Some(Reverse((at, event))) = simulation.queue.pop() {
-        world.now.store(at, Ordering::Relaxed);
+        env.now.store(at, Ordering::Relaxed);
         if let Some(event) = simulation.events[event].take() {
             simulation.happens(event, at);
         }
@@ -135,8 +135,8 @@ fn run(balance: Balance, fault: Fault, stalls: bool) -> Results {
     simulation.results
 }
 
-fn exponential(world: &Virtual) -> f64 {
-    -(1.0 - (world.random() >> 11) as f64 / (1_u64 << 53) as f64).ln()
+fn exponential(env: &Virtual) -> f64 {
+    -(1.0 - (env.random() >> 11) as f64 / (1_u64 << 53) as f64).ln()
 }
 
 impl Simulation {
@@ -165,7 +165,8 @@ impl Simulation {
     }
 
     fn begin(&mut self, client: usize, since: u64, avoid: &[NodeId], now: u64) {
-        let pick = self.balancers[client].pick(&Want { avoid, ..Want::default() }).unwrap();
+        let pick =
+            self.balancers[client].pick(&PickRequest { avoid, ..PickRequest::default() }).unwrap();
         let server = name(&pick)[1..].parse().unwrap();
         let (request, attempt) = (self.requests.len(), avoid.len());
         self.requests.push(Request { client, server, since, attempt, pick: Some(pick) });
@@ -196,13 +197,13 @@ impl Simulation {
 
     fn work(&mut self, server: usize, request: usize, now: u64) {
         let slow = server == 0 && now >= FAULT && self.fault == Fault::Slow;
-        let work = exponential(&self.world) * WORK * if slow { 10.0 } else { 1.0 };
+        let work = exponential(&self.env) * WORK * if slow { 10.0 } else { 1.0 };
         self.plan(now + work as u64, Event::Done { server, request });
     }
 
     fn end(&mut self, number: usize, outcome: Outcome, now: u64) {
         let request = &mut self.requests[number];
-        // The other of answer and timeout was first.
+        // The request has already completed or timed out.
         let Some(pick) = request.pick.take() else { return };
         let node = pick.node();
         pick.finish(outcome);
@@ -227,7 +228,7 @@ fn a_server_that_is_ten_times_slower_is_hardly_noticed() {
     assert_eq!((slow.failed, slow.failed_once), (0, 0));
     let (before, after) = (healthy.quantile(0.99), slow.quantile(0.99));
     assert!(after < before * 1.2, "p99 was {before} ms and became {after} ms");
-    // To the others it isn't: in turns, a tenth of all is slow.
+    // Control: round robin sends a tenth of the requests to the slow server.
     let in_turns = simulate(Balance::RoundRobin, Fault::Slow).quantile(0.99);
     assert!(in_turns > before * 10.0, "p99 became {in_turns} ms");
 }
@@ -244,9 +245,9 @@ fn a_server_that_fails_at_once_has_no_requests_after_a_second() {
     for balance in [LATENCY, Balance::RoundRobin] {
         let results = simulate(balance, Fault::Fails);
         assert_eq!(results.failed, 0, "{balance:?}");
-        // Of every client a few, until it is left out.
+        // Each client sends a few requests before ejecting it.
         assert!(results.faulty[0] <= 6 * CLIENTS, "{balance:?} {:?}", results.faulty);
-        // After one and three seconds each tries it.
+        // Each client sends trials after one and three seconds.
         assert!(results.faulty[1] <= 2 * CLIENTS, "{balance:?} {:?}", results.faulty);
     }
 }
@@ -256,7 +257,7 @@ fn a_server_that_is_gone_costs_an_attempt_but_no_request() {
     for balance in ALL {
         let results = simulate(balance, Fault::Refuses);
         assert_eq!(results.failed, 0, "{balance:?}");
-        // The first attempt, and those after one and three seconds; some are under way.
+        // The first failure, two trials, and requests already in flight.
         assert!(results.failed_once <= 4 * CLIENTS, "{balance:?} {}", results.failed_once);
         assert!(results.quantile(0.99) < 60.0, "{balance:?} {}", results.quantile(0.99));
     }

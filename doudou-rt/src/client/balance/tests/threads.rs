@@ -1,11 +1,11 @@
-//! Many threads ask at once.
+//! Concurrent use of a balancer.
 
 use std::sync::Barrier;
 use std::sync::atomic::AtomicBool;
 use std::thread;
 
-use super::super::rotation::Rotation;
-use super::super::world::Real;
+use super::super::environment::System;
+use super::super::round_robin::RoundRobin;
 use super::*;
 
 const THREADS: usize = 4;
@@ -21,7 +21,7 @@ fn in_threads(balancer: &Balancer, requests: usize) -> HashMap<Arc<str>, usize> 
     thread::scope(|scope| {
         let work = || {
             let pick = |_| {
-                let pick: Pick<Real> = balancer.pick(&Want::default()).unwrap();
+                let pick: Pick<System> = balancer.pick(&PickRequest::default()).unwrap();
                 let base_url = pick.base_url().clone();
                 pick.finish(Outcome::Success);
                 base_url
@@ -52,11 +52,11 @@ fn turns_are_exact() {
 
 #[test]
 fn no_turn_is_taken_twice() {
-    let rotation = Rotation::new(&[1.0; 7]);
+    let schedule = RoundRobin::new(&[1.0; 7]);
     let barrier = Barrier::new(THREADS);
     let work = || {
         barrier.wait();
-        (0..70_000).filter(|_| rotation.next() == Some(0)).count()
+        (0..70_000).filter(|_| schedule.next() == Some(0)).count()
     };
     let firsts: usize = thread::scope(|scope| {
         let threads: Vec<_> = (0..THREADS).map(|_| scope.spawn(work)).collect();
@@ -71,12 +71,12 @@ fn a_trial_is_begun_once() {
     cluster.eject("n0");
     let snapshot = cluster.balancer.0.snapshot.load();
     let node = snapshot.nodes().next().unwrap();
-    let out_until = node.out_until();
-    assert!(node.begin_trial(out_until));
-    assert!(!node.begin_trial(out_until));
+    let ejected_until = node.ejected_until();
+    assert!(node.begin_trial(ejected_until));
+    assert!(!node.begin_trial(ejected_until));
     node.end_trial();
-    assert!(!node.begin_trial(out_until + 1), "it was left out anew");
-    assert!(node.begin_trial(out_until));
+    assert!(!node.begin_trial(ejected_until + 1), "it was left out anew");
+    assert!(node.begin_trial(ejected_until));
 }
 
 #[test]
@@ -91,8 +91,9 @@ fn no_thread_fails_while_nodes_come_and_go_and_fail() {
                     let mut number = thread;
                     while !over.load(Ordering::Relaxed) {
                         number += 1;
-                        let pick =
-                            balancer.pick(&Want { key: Some(number), ..Want::default() }).unwrap();
+                        let pick = balancer
+                            .pick(&PickRequest { key: Some(number), ..PickRequest::default() })
+                            .unwrap();
                         let outcome = match number % 7 {
                             0 => Outcome::Unreachable,
                             1 => FAILED,
@@ -110,11 +111,11 @@ fn no_thread_fails_while_nodes_come_and_go_and_fail() {
             over.store(true, Ordering::Relaxed);
         });
         provider.send_replace(Endpoints::Known(numbered(9).into()));
-        drop(balancer.pick(&Want::default()));
+        drop(balancer.pick(&PickRequest::default()));
         let snapshot = balancer.0.snapshot.load();
         assert_eq!(snapshot.nodes().count(), 9);
         assert!(snapshot.nodes().all(|node| node.in_flight() == 0), "{balance:?}");
-        assert!(snapshot.nodes().filter(|node| node.is_out()).count() <= 4, "{balance:?}");
+        assert!(snapshot.nodes().filter(|node| node.is_ejected()).count() <= 4, "{balance:?}");
         assert_eq!(balancer.0.total.load(Ordering::Relaxed), 0, "{balance:?}");
     }
 }
@@ -125,7 +126,7 @@ fn one_of_all_threads_tries_a_node() {
         let cluster = Cluster::new(ALL[round % ALL.len()], &numbered(2));
         let dead = |node: &str| if node == "n0" { Outcome::Unreachable } else { Outcome::Success };
         while cluster.request(dead) != "n0" {}
-        cluster.world.pass(Duration::from_secs(1));
+        cluster.env.pass(Duration::from_secs(1));
         let barrier = Barrier::new(THREADS);
         let work = || {
             barrier.wait();
@@ -150,7 +151,10 @@ fn limits_are_kept_by_all_together() {
         for _ in 0..THREADS {
             scope.spawn(|| {
                 for _ in 0..5000 {
-                    let picks = (balancer.pick(&Want::default()), balancer.pick(&Want::default()));
+                    let picks = (
+                        balancer.pick(&PickRequest::default()),
+                        balancer.pick(&PickRequest::default()),
+                    );
                     assert!(
                         balancer
                             .0
@@ -164,7 +168,7 @@ fn limits_are_kept_by_all_together() {
             });
         }
     });
-    let held: Vec<_> = std::iter::from_fn(|| balancer.pick(&Want::default()).ok()).collect();
+    let held: Vec<_> = std::iter::from_fn(|| balancer.pick(&PickRequest::default()).ok()).collect();
     assert_eq!(held.len(), 5);
 }
 
@@ -180,7 +184,7 @@ fn the_first_nodes_are_there_for_all_who_waited_for_them() {
                 scope.spawn(|| {
                     barrier.wait();
                     balancer
-                        .pick(&Want::default())
+                        .pick(&PickRequest::default())
                         .expect("nodes are known")
                         .finish(Outcome::Success);
                 });

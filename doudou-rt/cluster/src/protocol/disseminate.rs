@@ -1,53 +1,52 @@
-//! What members say about themselves, on its way: small records travel with foca's packets, of
-//! large ones a digest does, and the rest is fetched.
+//! Spreads records. Small ones are piggybacked on gossip; large ones are announced by digest and
+//! fetched over TCP.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use rand::Rng;
 
-use super::exchanges::Asked;
-use super::records::Heard;
-use super::roster::Known;
+use super::exchanges::RequestKind;
+use super::records::Received;
+use super::roster::Peer;
 use super::swim;
 use super::{Clock, Core, Transport};
 use crate::hash::hash;
 use crate::protocol::record::RecordError;
-use crate::protocol::wire::{Body, Digest, Id, News, Request};
+use crate::protocol::wire::{Body, Broadcast, Digest, Id, Request};
 use crate::{Event, EventKind, Record};
 
 const TARGET: &str = "doudou_rt::registry::core::tell";
 
-/// Larger records don't travel with foca's packets: what has no room in a packet stays in foca's
-/// queue for ever.
+/// Maximum size of a piggybacked record, in bytes. foca never drops a broadcast that does not fit.
 const IN_BAND: usize = 900;
 
-/// With more news in foca's queue digests alone are added to it.
+/// Above this broadcast backlog, only digests are queued.
 const CROWDED: usize = 32;
 
-/// What the rest of a packet may need: two identities, and the numbers of the digest.
+/// Bytes reserved in a packet for two identities and a digest.
 const HEAD: usize = 260;
 
-/// How many of those that miss a record ask for it at the same time is a matter of chance.
+/// Maximum random delay before a fetch, to spread the load on the owner.
 const SPREAD: Duration = Duration::from_millis(500);
 
-/// A record that was asked for is asked for again after this.
+/// Retry interval of a fetch.
 const AGAIN: Duration = Duration::from_secs(2);
 
-/// How many exchanges for records run.
+/// Maximum concurrent fetches.
 const PULLS: usize = 4;
 
-/// How many records are asked for in one exchange.
+/// Maximum records per fetch.
 const BATCH: usize = 256;
 
-/// Up to so many are fetched from whom they are about.
+/// Up to this many due records are fetched directly from their owners.
 const FROM_OWNERS: usize = 4;
 
-/// The records in one answer, in bytes.
+/// Maximum bytes of records per response.
 const ANSWER: usize = 1 << 20;
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// Says something else about this node. What it said before stays if this is no good.
+    /// Replaces and announces the local record. On error, the old record stays.
     pub(crate) fn set_record(&mut self, record: Record) -> Result<(), RecordError> {
         let bytes = record.encode()?;
         self.version += 1;
@@ -65,19 +64,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         Ok(())
     }
 
-    /// Passes on what this node says about itself.
+    /// Queues the local record for gossip.
     pub(super) fn announce(&mut self) {
         if let Some(held) = self.records.get(self.id.key) {
-            let news = if held.bytes.len() <= self.in_band() {
-                News::Record(held.digest, &held.bytes).encode()
+            let broadcast = if held.bytes.len() <= self.in_band() {
+                Broadcast::Record(held.digest, &held.bytes).encode()
             } else {
-                News::Digest(held.digest).encode()
+                Broadcast::Digest(held.digest).encode()
             };
-            self.pass_on(&news);
+            self.queue_broadcast(&broadcast);
         }
     }
 
-    /// This node goes on in a new life, and says what it said: others know it by its hash.
+    /// Announces the unchanged record under a new generation. Peers match it by hash.
     pub(super) fn announce_again(&mut self) {
         let id = self.id.clone();
         let Some(held) = self.records.get(id.key) else { return };
@@ -85,10 +84,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if let (bytes, Some(record)) = (held.bytes.clone(), held.record.clone()) {
             self.records.put(digest, bytes, record);
         }
-        self.pass_on(&News::Digest(digest).encode());
+        self.queue_broadcast(&Broadcast::Digest(digest).encode());
     }
 
-    /// How large a record may be to travel with packets.
+    /// Returns the current size limit for piggybacked records.
     fn in_band(&self) -> usize {
         if self.foca.custom_broadcast_backlog() > CROWDED {
             return 0;
@@ -96,99 +95,98 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         IN_BAND.min(swim::packet_size(&self.settings).saturating_sub(HEAD))
     }
 
-    fn pass_on(&mut self, news: &[u8]) {
-        if let Err(error) = self.foca.add_broadcast(news) {
-            tracing::debug!(target: TARGET, %error, "news of a member");
+    fn queue_broadcast(&mut self, broadcast: &[u8]) {
+        if let Err(error) = self.foca.add_broadcast(broadcast) {
+            tracing::debug!(target: TARGET, %error, "couldn't queue a broadcast");
         }
     }
 
-    /// An item beside the updates of a packet.
-    pub(super) fn hear_news(&mut self, item: &[u8]) {
-        // A later version may have news of another kind.
-        let Ok(news) = News::decode(item) else { return };
-        match news {
-            News::Digest(digest) => {
-                if matches!(self.hear_digest(digest), Heard::Taken | Heard::Missing) {
-                    self.pass_on(item);
+    /// Handles a piggybacked broadcast.
+    pub(super) fn handle_broadcast(&mut self, item: &[u8]) {
+        // Later versions may add other kinds of broadcast.
+        let Ok(broadcast) = Broadcast::decode(item) else { return };
+        match broadcast {
+            Broadcast::Digest(digest) => {
+                if matches!(self.handle_digest(digest), Received::Taken | Received::Missing) {
+                    self.queue_broadcast(item);
                 }
             }
-            News::Record(digest, bytes) => {
-                let heard = self.take(digest, bytes);
-                if heard == Heard::Taken {
+            Broadcast::Record(digest, bytes) => {
+                let received = self.take(digest, bytes);
+                if received == Received::Taken {
                     // Others may have larger packets than this node.
                     if bytes.len() <= self.in_band() {
-                        self.pass_on(item);
+                        self.queue_broadcast(item);
                     } else {
-                        self.pass_on(&News::Digest(digest).encode());
+                        self.queue_broadcast(&Broadcast::Digest(digest).encode());
                     }
                 }
             }
         }
     }
 
-    /// A digest has come.
-    pub(super) fn hear_digest(&mut self, digest: Digest) -> Heard {
+    /// Handles a received digest.
+    pub(super) fn handle_digest(&mut self, digest: Digest) -> Received {
         if !self.may_hold(&digest) {
-            return Heard::Old;
+            return Received::Old;
         }
         let due = self.clock.now() + self.jitter(SPREAD);
-        let heard = self.records.hear(digest, due);
-        if heard == Heard::Taken {
+        let received = self.records.offer_digest(digest, due);
+        if received == Received::Taken {
             self.roster.changed = true;
         }
-        heard
+        received
     }
 
-    /// A record has come from another node. Everybody hears of it if it comes from whom it is
-    /// about.
+    /// Handles a record from a sync, and gossips it if it came from its owner.
     pub(super) fn take_record(&mut self, body: Body, from: u64) {
         let Body { digest, bytes } = body;
-        if self.take(digest, &bytes) == Heard::Taken && digest.key == from {
-            let news = if bytes.len() <= self.in_band() {
-                News::Record(digest, &bytes).encode()
+        if self.take(digest, &bytes) == Received::Taken && digest.key == from {
+            let broadcast = if bytes.len() <= self.in_band() {
+                Broadcast::Record(digest, &bytes).encode()
             } else {
-                News::Digest(digest).encode()
+                Broadcast::Digest(digest).encode()
             };
-            self.pass_on(&news);
+            self.queue_broadcast(&broadcast);
         }
     }
 
-    fn take(&mut self, digest: Digest, bytes: &[u8]) -> Heard {
+    fn take(&mut self, digest: Digest, bytes: &[u8]) -> Received {
         if !self.may_hold(&digest) {
-            return Heard::Old;
+            return Received::Old;
         }
-        let before = self.roster.get(digest.key).and_then(|known| self.shown(known));
-        let heard = self.records.take(digest, bytes, self.clock.now());
-        match heard {
-            Heard::Taken => {
+        let before = self.roster.get(digest.key).and_then(|known| self.record_of(known));
+        let received = self.records.take(digest, bytes, self.clock.now());
+        match received {
+            Received::Taken => {
                 self.roster.changed = true;
                 let known = self.roster.get(digest.key).filter(|known| known.state.is_active());
                 if let (Some(known), Some(before)) = (known, before)
-                    && self.shown(known).is_some_and(|after| after != before)
+                    && self.record_of(known).is_some_and(|after| after != before)
                 {
                     let (at, member) = (self.wall(), known.id.name.clone());
                     let event = Event { at, member, kind: EventKind::Updated };
-                    self.roster.happened(event);
+                    self.roster.push_event(event);
                 }
             }
-            Heard::Refused => {
+            Received::Refused => {
                 self.counters.records_refused += 1;
-                if let Some(times) = self.alarms.ring("record", self.clock.now()) {
+                if let Some(times) = self.throttle.allow("record", self.clock.now()) {
                     let name = self.roster.get(digest.key).map(|known| known.id.name.clone());
                     tracing::warn!(
                         target: TARGET,
                         member = name.as_deref().unwrap_or("unknown"),
                         times,
-                        "what a member says about itself can't be: compare the versions"
+                        "a member sent an invalid record; compare the versions of both nodes"
                     );
                 }
             }
-            Heard::Old | Heard::Missing => {}
+            Received::Old | Received::Missing => {}
         }
-        heard
+        received
     }
 
-    /// Whether a record of this life of a node is of any use.
+    /// Returns whether the record is current and within the limits.
     fn may_hold(&self, digest: &Digest) -> bool {
         if digest.key == self.id.key || digest.len as usize > Record::MAX_LEN {
             return false;
@@ -199,14 +197,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// What a member says about itself, as far as it counts in this life of it.
-    pub(super) fn shown(&self, known: &Known) -> Option<Arc<Record>> {
+    /// Returns the record that applies to the member's current generation.
+    pub(super) fn record_of(&self, known: &Peer) -> Option<Arc<Record>> {
         let held = self.records.get(known.id.key)?;
         let counts = held.digest.generation >= known.record_from;
         held.record.clone().filter(|_| counts)
     }
 
-    /// The records that another has asked for, as far as there is room.
+    /// Returns the requested records, up to the size limit.
     pub(super) fn bodies(&self, keys: &[u64]) -> Vec<Body> {
         let mut room = ANSWER;
         let mut bodies = Vec::new();
@@ -218,19 +216,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         bodies
     }
 
-    /// When records are to be fetched next.
+    /// Returns the time of the next fetch.
     pub(super) fn next_pull(&self) -> Option<Duration> {
-        // With as many exchanges as there may be, the next answer goes on.
+        // At the concurrency limit, wait for a response instead of a timer.
         let is_free = self.pulls() < PULLS;
         self.records.next_due().filter(|_| is_free)
     }
 
     fn pulls(&self) -> usize {
-        let is_pull = |asked: &Asked| matches!(asked, Asked::Pull(_));
+        let is_pull = |asked: &RequestKind| matches!(asked, RequestKind::Pull(_));
         self.exchanges.count(self.clock.now(), AGAIN, is_pull)
     }
 
-    /// Fetches the records that are due: a few from whom they are about, many from anybody.
+    /// Fetches due records: a few from their owners, or a batch from a random peer.
     pub(super) fn pull(&mut self) {
         let now = self.clock.now();
         if self.records.next_due().is_none_or(|due| due > now) {
@@ -259,10 +257,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     fn pull_from(&mut self, from: &Id, keys: Vec<u64>) {
         let request = Request::Pull { keys: keys.clone() };
-        self.ask(from.addr, &request, Asked::Pull(keys));
+        self.start_exchange(from.addr, &request, RequestKind::Pull(keys));
     }
 
-    /// Records have come.
+    /// Handles the response to a fetch.
     pub(super) fn pulled(&mut self, asked: &[u64], records: Vec<Body>) {
         let mut missing: Vec<_> = asked.to_vec();
         for body in records.into_iter().filter(|body| asked.contains(&body.digest.key)) {
@@ -270,7 +268,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.counters.records_pulled += 1;
             self.take(body.digest, &body.bytes);
         }
-        // The one that was asked hasn't got them either.
+        // Retry the records that the peer did not have.
         let at = self.clock.now() + self.jitter(SPREAD);
         self.records.missed(&missing, at);
     }

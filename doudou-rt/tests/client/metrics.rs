@@ -1,14 +1,14 @@
-//! What the clients of a process count, as its servers show it.
+//! Client metrics as exposed by servers.
 
 use std::time::Duration;
 
 use doudou_rt::Error;
 use doudou_rt::client::{Balance, Client, reqwest};
 use doudou_rt::http::Method;
-use doudou_rt::registry::Endpoint;
+use doudou_rt::registry::{Dns, Endpoint};
 
 use crate::deadlines::{Running, Tells};
-use crate::node::{Act, Node, PATIENCE, Told, get, nobody, post, until};
+use crate::node::{Act, Manual, Node, PATIENCE, closed_port, get, post, until};
 
 async fn shown(server: &Running) -> Vec<String> {
     let url = format!("{}/go-doudou/prometheus", server.url());
@@ -18,8 +18,18 @@ async fn shown(server: &Running) -> Vec<String> {
 }
 
 fn client(service: &str, endpoints: impl IntoIterator<Item = Endpoint>) -> Client {
-    let builder = Client::builder(service).discover(Told::of(endpoints));
+    let builder = Client::builder(service).discover(Manual::of(endpoints));
     builder.timeout(PATIENCE).build().unwrap()
+}
+
+#[tokio::test]
+async fn a_server_shows_discovery_failures() {
+    // The service name makes the host invalid, so the lookup fails without a DNS query.
+    let _client = Client::discover("a/b", Dns::new("http://{service}").unwrap()).unwrap();
+    let server = Running::start(Tells).await;
+    let page = reqwest::get(format!("{}/go-doudou/prometheus", server.url())).await.unwrap();
+    let text = page.text().await.unwrap();
+    assert!(text.contains(r#"gdd_discover_failures_total{failure="look_up",provider="dns"}"#));
 }
 
 #[tokio::test]
@@ -28,14 +38,14 @@ async fn every_server_of_a_process_shows_what_its_clients_count() {
         Node::start(|nth| if nth == 0 { Act::Answer(503, 0) } else { Act::Answer(200, 1) });
     let unwell = unwell.await;
     get(&client("Counted", [unwell.endpoint()])).await.unwrap();
-    post(&client("counted", [nobody().await])).await.unwrap_err();
+    post(&client("counted", [closed_port()])).await.unwrap_err();
     get(&client("counted", [])).await.unwrap_err();
     let hole = Node::start(|_| Act::Wait).await;
     let call = client("counted", [hole.endpoint()]);
     let call = call.request(Method::GET).literal("/number").send::<u32, Error>();
     call.timeout(Duration::from_millis(100)).await.unwrap_err();
 
-    let told = Told::of([nobody().await, unwell.endpoint()]);
+    let told = Manual::of([closed_port(), unwell.endpoint()]);
     let with_a_dead_one = Client::builder("counted-3").discover(told).balance(Balance::RoundRobin);
     let with_a_dead_one = with_a_dead_one.build().unwrap();
     for _ in 0..2 {

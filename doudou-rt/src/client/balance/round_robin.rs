@@ -1,25 +1,24 @@
-//! One after the other, as often as the weights say and evenly spread.
+//! Smooth weighted round robin.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A round has at most so many turns, or [`PER_NODE`] for each node.
+/// Maximum schedule length, or [`PER_NODE`] turns per node if that is more.
 const TURNS: u64 = 1024;
 const PER_NODE: u64 = 16;
-/// The work that making a round may be.
+/// Work limit for the quadratic algorithm, in turns × nodes.
 const STEPS: u64 = 1 << 18;
-/// Weights are read to a thousandth.
+/// Weights are truncated to three decimal places.
 const PRECISION: f64 = 1000.0;
 
-/// The turns of a round, made beforehand, and whose turn it is. Threads that ask at once get
-/// different turns.
-pub(super) struct Rotation {
+/// A precomputed schedule with an atomic cursor.
+pub(super) struct RoundRobin {
     round: Box<[u32]>,
     turn: AtomicUsize,
 }
 
-impl Rotation {
+impl RoundRobin {
     pub(super) fn new(weights: &[f64]) -> Self {
         Self { round: round(weights), turn: AtomicUsize::new(0) }
     }
@@ -28,15 +27,15 @@ impl Rotation {
         self.round.len()
     }
 
-    /// Whose turn it is; none if there is nobody.
+    /// Returns the next node index, or `None` if the schedule is empty.
     pub(super) fn next(&self) -> Option<usize> {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
-        let place = turn.checked_rem(self.round.len())?;
-        self.round.get(place).map(|place| *place as usize)
+        let index = turn.checked_rem(self.round.len())?;
+        self.round.get(index).map(|index| *index as usize)
     }
 }
 
-/// The places in the order of their turns.
+/// Builds the schedule of node indices.
 fn round(weights: &[f64]) -> Box<[u32]> {
     let count = weights.len() as u64;
     let mut whole: Vec<u64> =
@@ -44,7 +43,7 @@ fn round(weights: &[f64]) -> Box<[u32]> {
     reduce(&mut whole);
     let (total, most) = (whole.iter().sum::<u64>(), TURNS.max(PER_NODE * count));
     if total > most {
-        // Nobody is left without a turn.
+        // Scale down, keeping at least one turn per node.
         for weight in &mut whole {
             let exact = u128::from(*weight) * u128::from(most) / u128::from(total);
             *weight = (exact as u64).max(1);
@@ -73,16 +72,16 @@ fn gcd(mut a: u64, mut b: u64) -> u64 {
     a
 }
 
-/// In each turn everybody is credited with their weight, and who has most pays for all.
+/// Each turn credits every node with its weight, picks the highest credit, and subtracts the total.
 fn smooth(weights: &[u64], turns: u64) -> Box<[u32]> {
     let mut credits: Vec<i64> = vec![0; weights.len()];
     (0..turns)
         .map(|_| {
             let mut next = 0;
-            for (place, weight) in weights.iter().enumerate() {
-                credits[place] += *weight as i64;
-                if credits[place] > credits[next] {
-                    next = place;
+            for (index, weight) in weights.iter().enumerate() {
+                credits[index] += *weight as i64;
+                if credits[index] > credits[next] {
+                    next = index;
                 }
             }
             credits[next] -= turns as i64;
@@ -91,20 +90,20 @@ fn smooth(weights: &[u64], turns: u64) -> Box<[u32]> {
         .collect()
 }
 
-/// The k-th of n turns of a node is due in the middle of the k-th of n parts of the round. For
-/// many nodes that is less work, and as even.
+/// Earliest deadline first: turn k of a node with weight n is due at (k + ½) / n. Cheaper than
+/// [`smooth`] for many nodes.
 fn by_deadline(weights: &[u64], turns: u64) -> Box<[u32]> {
     let due = |turn: u64, weight: u64| (u128::from(2 * turn + 1) << 64) / u128::from(2 * weight);
     let mut heap: BinaryHeap<_> = weights
         .iter()
         .enumerate()
-        .map(|(place, weight)| Reverse((due(0, *weight), place, 0_u64)))
+        .map(|(index, weight)| Reverse((due(0, *weight), index, 0_u64)))
         .collect();
     let mut round = Vec::with_capacity(turns as usize);
-    while let Some(Reverse((_, place, turn))) = heap.pop() {
-        round.push(place as u32);
-        if turn + 1 < weights[place] {
-            heap.push(Reverse((due(turn + 1, weights[place]), place, turn + 1)));
+    while let Some(Reverse((_, index, turn))) = heap.pop() {
+        round.push(index as u32);
+        if turn + 1 < weights[index] {
+            heap.push(Reverse((due(turn + 1, weights[index]), index, turn + 1)));
         }
     }
     round.into()

@@ -1,22 +1,22 @@
-//! A door for the benchmarks, which is no part of what this crate promises.
+//! Benchmark access to the balancer. Not part of the stable API.
 
 use std::time::Instant;
 
 use tokio::sync::watch;
 
-use super::{Balance, BalanceOptions, Balancer, Outcome, Want};
+use super::{Balance, BalanceOptions, Balancer, Outcome, PickRequest};
 use crate::registry::{Endpoint, Endpoints};
 
-/// A balancer among so many nodes.
+/// A balancer over synthetic nodes.
 #[derive(Debug)]
 pub struct Balanced {
     balancer: Balancer,
-    /// Kept, as a provider would be.
+    /// Keeps the channel open, as a real provider does.
     _provider: watch::Sender<Endpoints>,
 }
 
 impl Balanced {
-    /// All alike.
+    /// Creates a balancer over `nodes` identical nodes.
     #[must_use]
     pub fn new(balance: Balance, nodes: usize) -> Self {
         let node = |node| Endpoint::new(&format!("http://10.0.{}.{}:6060", node / 250, node % 250));
@@ -26,16 +26,16 @@ impl Balanced {
         Self { balancer: Balancer::new(receiver, options), _provider: provider }
     }
 
-    /// Chooses a node for a request with a key, as a client does that knows the time: it has to,
-    /// for its own limits. What is returned is dropped when it is given up.
+    /// Picks a node using the caller's clock reading, as a client does. Dropping the result
+    /// cancels.
     pub fn pick(&self, key: u64, now: Instant) -> impl Sized + use<> {
-        self.balancer.pick(&Want { key: Some(key), avoid: &[], now: Some(now) }).ok()
+        self.balancer.pick(&PickRequest { key: Some(key), avoid: &[], now: Some(now) }).ok()
     }
 
-    /// Chooses a node for a request with a key, and lets it succeed. Whether there was one.
+    /// Picks a node and reports a success. Returns whether a node was available.
     pub fn request(&self, key: u64) -> bool {
-        let want = Want { key: Some(key), avoid: &[], now: Some(Instant::now()) };
-        let picked = self.balancer.pick(&want);
+        let request = PickRequest { key: Some(key), avoid: &[], now: Some(Instant::now()) };
+        let picked = self.balancer.pick(&request);
         picked.map(|pick| pick.finish(Outcome::Success)).is_ok()
     }
 }

@@ -38,7 +38,7 @@ fn the_log_tells_who_comes_and_goes_unless_it_is_told_not_to() {
     b.signal("TERM");
     assert_eq!(b.exit_code(), Some(0));
     for node in [&a, &quiet] {
-        node.sees_as("b", "left", crate::process::PATIENCE);
+        node.sees_as("b", "left");
     }
     let (said, silent) = (a.log(), quiet.log());
     assert!(said.contains("a node joined") && said.contains("a node left"), "{said}");
@@ -53,18 +53,39 @@ fn without_a_key_a_node_that_everybody_reaches_says_so() {
         [open[0], open[1], ("GDD_MEM_SECRET_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")];
     let keyed = Node::spawn(&new_ip(), "b", "", &key);
     let here = Node::start("c", &[], &[]);
-    let wait = |node: &Node| {
-        let start = std::time::Instant::now();
-        while !node.log().contains(" started in ") {
-            assert!(start.elapsed() < crate::process::PATIENCE, "it doesn't start");
-            std::thread::sleep(std::time::Duration::from_millis(5));
-        }
-        // The node starts a moment later.
-        std::thread::sleep(std::time::Duration::from_millis(300));
+    // The warning precedes this line.
+    let wait = |mut node: Node| {
+        node.wait_for_log("gossip address is");
         node.log()
     };
     let warning = "set GDD_MEM_SECRET_KEY";
-    assert!(wait(&warned).contains(warning));
-    assert!(!wait(&keyed).contains(warning));
-    assert!(!wait(&here).contains(warning));
+    assert!(wait(warned).contains(warning));
+    assert!(!wait(keyed).contains(warning));
+    assert!(!wait(here).contains(warning));
+}
+
+#[test]
+fn log_filters_select_the_cluster_by_its_released_targets() {
+    let filter = ("RUST_LOG", "doudou_rt::registry::core::join=warn");
+    let ip = new_ip();
+    let mut node = Node::spawn(&ip, "a", &format!("{ip}:7947"), &[filter]);
+    node.wait_for_log("couldn't join");
+    assert!(!node.log().contains("gossip address is"));
+}
+
+#[test]
+fn keys_are_never_logged() {
+    let keys = [
+        "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=",
+        "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWc=",
+    ];
+    let variables = |key| [("GDD_MEM_SECRET_KEY", key), ("RUST_LOG", "trace")];
+    let mut a = Node::start("a", &[], &variables(keys[0]));
+    let mut b = Node::start("b", &[&a], &variables(keys[1]));
+    a.wait_for_log("authentication failed");
+    b.wait_for_log("couldn't join");
+    let log = a.log() + &b.log();
+    for form in ["MDEyMzQ1", "0123456789abcdef", "48, 49, 50"] {
+        assert!(!log.contains(form), "{log}");
+    }
 }

@@ -1,47 +1,46 @@
-//! What is passed on beside foca's own updates: that a member says something new about itself.
+//! Record updates piggybacked on foca's packets.
 
 use serde::{Deserialize, Serialize};
 
 use super::packet::Malformed;
 
-/// Tells a version of a record from all others.
+/// Identifies one version of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Digest {
     /// The key of the member.
     pub(crate) key: u64,
-    /// The life of the member that says it.
+    /// Generation of the member that published the record.
     pub(crate) generation: u64,
-    /// Rises with every change within a life.
+    /// Increases with every change of the record.
     pub(crate) version: u64,
     pub(crate) len: u32,
-    /// Of the encoded record.
+    /// Hash of the encoded record.
     pub(crate) hash: u64,
 }
 
 impl Digest {
-    /// Whether it is later than another of the same member.
+    /// Returns whether this digest supersedes another one of the same member.
     pub(crate) fn is_newer_than(&self, other: &Self) -> bool {
         (self.generation, self.version) > (other.generation, other.version)
     }
 }
 
-/// An item that foca passes on. The order of the variants is the protocol; one that isn't known
-/// is ignored.
+/// A custom foca broadcast. Variant order is part of the wire format; unknown variants are ignored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum News<'a> {
-    /// There is something to fetch.
+pub(crate) enum Broadcast<'a> {
+    /// Announces a record that must be fetched over TCP.
     Digest(Digest),
-    /// Here it is.
+    /// Carries a record inline.
     Record(Digest, &'a [u8]),
 }
 
-impl<'a> News<'a> {
+impl<'a> Broadcast<'a> {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Fails for no value of this type.
+        // Serializing this type cannot fail.
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
     pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, Malformed> {
-        postcard::take_from_bytes(bytes).map(|(news, _)| news).map_err(|_| Malformed)
+        postcard::take_from_bytes(bytes).map(|(broadcast, _)| broadcast).map_err(|_| Malformed)
     }
 }

@@ -1,15 +1,16 @@
-//! A request while it is written.
+//! The request builder.
 
-mod ends;
 mod parts;
+mod send;
 
-use super::identity::{self, Identity};
+use super::identity::{self, HeaderNames, Identity};
 use super::options::{self, Options};
 use super::payload::{Payload, Source};
 use super::transport::Transport;
 use crate::codec::text::{self, TextError};
 use crate::codec::{Place, header_out};
 use crate::layer::{Current, TRACEPARENT, X_REQUEST_ID};
+use doudou_cluster::syntax::redact_url;
 use http::Method;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, COOKIE, HeaderMap, HeaderValue};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -22,24 +23,35 @@ use std::time::{Duration, Instant};
 
 const JSON: &str = "application/json";
 
-/// How long most paths are with their queries, in bytes.
+/// Bytes preallocated for the path and query.
 const PATH: usize = 64;
 
 /// Everything but the unreserved characters of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A request that is being written: first the path, then the rest in any order.
+/// A request builder. Add the path first, then the rest in any order.
 ///
-/// A value that can't be written is reported when the request is sent; it isn't sent then. `None`
-/// writes nothing, a list writes several values.
-#[derive(Debug)]
+/// `None` adds nothing and a list adds several values. If a value cannot be encoded, the call fails
+/// without sending anything.
 #[must_use = "a request does nothing until it is sent"]
 pub struct Request {
-    /// In a box, for it is moved from one function to the next.
+    /// Boxed, because every builder method moves it.
     inner: Box<Inner>,
 }
 
-#[derive(Debug)]
+/// Omits the query, header values, cookies and body, which may contain secrets.
+impl fmt::Debug for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Request")
+            .field("method", &self.inner.method)
+            .field("url", &redact_url(&self.inner.url))
+            .field("headers", &HeaderNames(&self.inner.headers))
+            .field("identity", &self.inner.identity)
+            .field("options", &self.inner.options)
+            .finish_non_exhaustive()
+    }
+}
+
 struct Inner {
     transport: Transport,
     method: Method,
@@ -50,15 +62,14 @@ struct Inner {
     body: Option<Payload>,
     identity: Arc<Identity>,
     options: Options,
-    /// The first value that couldn't be written.
+    /// The first encoding error.
     refused: Option<String>,
 }
 
-/// A request that is written to the end. All of it can be sent more than once.
-#[derive(Debug)]
+/// A finished request that can be sent repeatedly. It holds secrets, so it has no `Debug`.
 pub(super) struct Prepared {
     pub(super) method: Method,
-    /// Of the request, or what follows the base URL of a node.
+    /// The full URL, or only the path and query for a load-balanced client.
     url: String,
     headers: HeaderMap,
     body: Option<Source>,
@@ -74,14 +85,14 @@ impl Prepared {
         &mut self.headers
     }
 
-    /// The request to a node with this base URL.
+    /// Builds the request for the node at `base_url`.
     pub(super) fn to(&self, base_url: &str) -> Result<reqwest::Request, String> {
         let mut text = String::with_capacity(base_url.len() + self.url.len());
         text.extend([base_url, &self.url]);
         let (method, headers, body) = (&self.method, &self.headers, &self.body);
         let mut request = request(method.clone(), url(&text)?, headers.clone(), body.clone());
         if base_url.contains('@') {
-            let credentials = identity::taken_from(request.url_mut());
+            let credentials = identity::take_credentials(request.url_mut());
             if let Some(credentials) = credentials {
                 request.headers_mut().entry(AUTHORIZATION).or_insert(credentials);
             }
@@ -91,11 +102,7 @@ impl Prepared {
 }
 
 fn url(text: &str) -> Result<Url, String> {
-    Url::parse(text).map_err(|error| {
-        // The query may hold a key.
-        let shown = text.split('?').next().unwrap_or_default();
-        format!("URL `{shown}`: {error}")
-    })
+    Url::parse(text).map_err(|error| format!("URL `{}`: {error}", redact_url(text)))
 }
 
 fn request(method: Method, url: Url, headers: HeaderMap, body: Option<Source>) -> reqwest::Request {
@@ -129,7 +136,7 @@ impl Request {
         Self { inner: Box::new(inner) }
     }
 
-    /// Appends to the path, as it is.
+    /// Appends to the path without encoding.
     pub fn literal(mut self, path: &str) -> Self {
         self.inner.url.push_str(path);
         self
@@ -178,7 +185,7 @@ impl Request {
         self
     }
 
-    /// Makes a value the JSON body, in place of whatever was the body before.
+    /// Sets a JSON body, replacing any previous body.
     pub fn json<T: Serialize + ?Sized>(mut self, value: &T) -> Self {
         match serde_json::to_string(value) {
             Ok(text) => self.inner.body = Some(Payload::Bytes(JSON, text.into())),
@@ -187,7 +194,7 @@ impl Request {
         self
     }
 
-    /// Appends a value to the urlencoded form that is the body, in place of a JSON body.
+    /// Appends a field to a urlencoded form body, replacing any other kind of body.
     pub fn form<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let mut form = self.take_form();
         let result = text::write(value, &mut |text, _| {
@@ -201,35 +208,33 @@ impl Request {
         self
     }
 
-    /// Says whether the request may be carried out twice without harm, so that it may be sent to
-    /// another node when one fails while it works. By default it may if its method is GET, HEAD,
-    /// OPTIONS, PUT or DELETE (RFC 9110).
+    /// Sets whether the request is safe to repeat on another node after a failure. Default: `true`
+    /// for GET, HEAD, OPTIONS, PUT and DELETE (RFC 9110).
     pub fn idempotent(mut self, idempotent: bool) -> Self {
         self.inner.options.idempotent = Some(idempotent);
         self
     }
 
-    /// How long the call may take, all attempts together, in place of what the client allows. For a
-    /// download and a stream of events that is the time until its head is there.
+    /// Overrides the client's timeout for this call, including retries. For downloads and event
+    /// streams, it limits the wait for the response head.
     pub fn timeout(mut self, time: Duration) -> Self {
         self.inner.options.timeout = Some(time);
         self
     }
 
-    /// Says what the request belongs to: with
-    /// [`Balance::ConsistentHash`](crate::client::Balance::ConsistentHash), requests with the same
-    /// key go to the same node.
+    /// Sets the key for [`Balance::ConsistentHash`](crate::client::Balance::ConsistentHash).
+    /// Requests with the same key go to the same node.
     pub fn key<K: Hash + ?Sized>(mut self, key: &K) -> Self {
-        self.inner.options.key = Some(options::number(key));
+        self.inner.options.key = Some(options::hash(key));
         self
     }
 
-    /// The request as reqwest has it, or why there is none.
+    /// Builds the reqwest request, or returns the first encoding error.
     pub(super) fn finish(self) -> Result<reqwest::Request, String> {
         self.prepare()?.into_request()
     }
 
-    /// The request as it goes to any node, or why there is none.
+    /// Builds a repeatable request, or returns the first encoding error.
     pub(super) fn prepare(mut self) -> Result<Prepared, String> {
         self.inner.headers.entry(ACCEPT).or_insert(HeaderValue::from_static(JSON));
         self.identify();
@@ -270,12 +275,12 @@ impl Request {
         &mut self.inner.headers
     }
 
-    /// When the caller of the call that the request is part of gives up.
+    /// Returns the deadline of the parent request.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.inner.identity.deadline.or_else(|| Current::get().deadline)
     }
 
-    /// Adds what the client says about itself, as late as that: nothing of it is shown before.
+    /// Adds the client's credentials and trace context.
     fn identify(&mut self) {
         let identity = self.inner.identity.clone();
         if let Some(refused) = &identity.refused {
@@ -293,8 +298,7 @@ impl Request {
         }
     }
 
-    /// Makes the request part of a call: the one that the client was told of, or else the one whose
-    /// handler runs now.
+    /// Propagates the request id and trace of the explicit context, or else of the current handler.
     fn join(&mut self) {
         let current = Current::get();
         if let Some(id) = current.id {
@@ -308,8 +312,8 @@ impl Request {
         }
     }
 
-    /// Refuses what wouldn't arrive as the one segment it is: nothing can be told from another
-    /// path, and dots climb in the path, encoded or not.
+    /// Rejects values that would change the route: lists, empty strings and dot segments. URL
+    /// parsers resolve dot segments even if they are percent-encoded.
     fn check_segment(&mut self, name: &str, start: usize, is_list: bool) {
         let reason = match &self.inner.url[start..] {
             _ if is_list => "a list isn't a segment of a path",

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::Watch;
+use super::MachineClock;
 use super::stream::StreamId;
 use crate::Event;
 use crate::protocol::LookupId;
 
-/// What waits for a process that is stopped, or is given to it at once.
+/// Input for a process, queued while the process is paused.
 pub(super) enum Arrival {
     Datagram { from: SocketAddr, bytes: Rc<[u8]> },
     Request { stream: StreamId },
@@ -20,27 +20,27 @@ pub(super) enum Arrival {
 }
 
 /// A machine, and the process that runs on it.
-pub(super) struct Place<N> {
+pub(super) struct Machine<N> {
     pub(super) address: SocketAddr,
-    pub(super) watch: Watch,
-    /// For a whole exchange.
+    pub(super) clock: MachineClock,
+    /// Timeout of a whole exchange.
     pub(super) tcp_timeout: Duration,
-    /// A machine that is off doesn't even refuse.
+    /// Connections to a machine that is off time out instead of being refused.
     pub(super) is_on: bool,
     pub(super) process: Option<N>,
-    /// Tells the processes of the place apart.
+    /// Distinguishes successive processes on the machine.
     pub(super) process_number: u32,
-    /// What waits for the process, if it is stopped.
+    /// Queued input while the process is paused.
     pub(super) stalled: Option<VecDeque<Arrival>>,
-    /// When the process is woken, and which of the wakings is that one.
+    /// Next wake-up time. `wake_number` invalidates earlier wake-ups.
     pub(super) wake: Option<Duration>,
     pub(super) wake_number: u64,
     pub(super) traffic: Traffic,
-    /// What its processes have noticed, and when in the world's time.
+    /// Events observed on this machine, with their simulation times.
     pub(super) events: Vec<(Duration, Event)>,
 }
 
-/// What a place has sent and received, with the headers of IP, UDP and TCP.
+/// Traffic counters, including IP, UDP and TCP headers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Traffic {
     pub(super) datagrams_sent: u64,
@@ -49,11 +49,11 @@ pub(super) struct Traffic {
     pub(super) tcp_sent: u64,
 }
 
-impl<N> Place<N> {
-    pub(super) fn new(address: SocketAddr, watch: Watch) -> Self {
+impl<N> Machine<N> {
+    pub(super) fn new(address: SocketAddr, clock: MachineClock) -> Self {
         Self {
             address,
-            watch,
+            clock,
             tcp_timeout: Duration::from_secs(10),
             is_on: true,
             process: None,
@@ -66,7 +66,7 @@ impl<N> Place<N> {
         }
     }
 
-    /// Keeps what arrives while the process is stopped, as much as the kernel does.
+    /// Queues input for a paused process. Like the kernel, drops datagrams when the buffer is full.
     pub(super) fn keep(&mut self, arrival: Arrival) {
         const DATAGRAMS: usize = 256;
         let Some(waiting) = &mut self.stalled else { return };

@@ -1,4 +1,4 @@
-//! Nodes that end in order while calls are made that mustn't be carried out twice.
+//! Graceful shutdowns during non-idempotent calls.
 
 use std::collections::HashMap;
 use std::iter::once;
@@ -12,9 +12,9 @@ use doudou_rt::registry::EndpointState;
 use doudou_rt::{Body, Description, Error, Response, Route, Service};
 
 use crate::deadlines::Running;
-use crate::node::Told;
+use crate::node::{Manual, until};
 
-/// Counts how often each order is carried out.
+/// Counts the executions of each order.
 #[derive(Clone, Default)]
 struct Orders(Arc<Mutex<HashMap<String, u32>>>);
 
@@ -35,7 +35,7 @@ impl Service for Orders {
     }
 }
 
-/// Orders all the time, from several tasks.
+/// Tasks that place orders continuously.
 struct Customers {
     ends: Arc<AtomicBool>,
     tasks: Vec<tokio::task::JoinHandle<Result<(), ClientError>>>,
@@ -59,7 +59,13 @@ impl Customers {
         Self { tasks: tasks.collect(), ends, ordered }
     }
 
-    /// Every order was carried out, and once.
+    /// Waits for about ten more orders per task.
+    async fn progress(&self) {
+        let goal = self.ordered.load(Ordering::Relaxed) + 80;
+        until(|| self.ordered.load(Ordering::Relaxed) >= goal).await;
+    }
+
+    /// Stops the tasks and asserts that every order ran exactly once.
     async fn end(self, orders: &Orders) {
         self.ends.store(true, Ordering::Relaxed);
         for task in self.tasks {
@@ -71,43 +77,43 @@ impl Customers {
     }
 }
 
-/// The nodes say over HTTP/2 what they won't begin any more.
+/// `GOAWAY` identifies the requests that were not processed.
 #[tokio::test]
 async fn nodes_that_speak_http2_end_without_a_word_before_and_no_order_is_lost() {
-    let (orders, told) = (Orders::default(), Told::nothing());
+    let (orders, told) = (Orders::default(), Manual::nothing());
     let client = Client::builder("orders").discover(told.clone()).http2(true).build().unwrap();
     let customers = Customers::of(&client);
     let mut node = Running::start(orders.clone()).await;
-    told.say([node.endpoint()]);
+    told.set([node.endpoint()]);
     for _ in 0..5 {
         let next = Running::start(orders.clone()).await;
-        told.say([node.endpoint(), next.endpoint()]);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        told.set([node.endpoint(), next.endpoint()]);
+        customers.progress().await;
         node.end().await;
-        told.say([next.endpoint()]);
+        told.set([next.endpoint()]);
         node = next;
     }
     customers.end(&orders).await;
 }
 
-/// Over HTTP/1 a node that closes an idle connection can't tell whether a request is on its way.
+/// HTTP/1 has no such signal, so nodes must drain before closing idle connections.
 #[tokio::test]
 async fn nodes_say_that_they_are_about_to_end_and_no_order_is_lost() {
-    let (orders, told) = (Orders::default(), Told::nothing());
+    let (orders, told) = (Orders::default(), Manual::nothing());
     let client = Client::builder("orders").discover(told.clone()).build().unwrap();
     let customers = Customers::of(&client);
     let mut node = Running::start(orders.clone()).await;
-    told.say([node.endpoint()]);
+    told.set([node.endpoint()]);
     for _ in 0..5 {
         let next = Running::start(orders.clone()).await;
-        told.say([node.endpoint(), next.endpoint()]);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        told.set([node.endpoint(), next.endpoint()]);
+        customers.progress().await;
         let mut draining = node.endpoint();
         draining.state = EndpointState::Draining;
-        told.say([draining, next.endpoint()]);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        told.set([draining, next.endpoint()]);
+        customers.progress().await;
         node.end().await;
-        told.say([next.endpoint()]);
+        told.set([next.endpoint()]);
         node = next;
     }
     customers.end(&orders).await;

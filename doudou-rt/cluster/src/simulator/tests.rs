@@ -1,19 +1,19 @@
-//! The world itself, tried with processes that do little.
+//! Tests of the simulator itself, with trivial processes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{Node, Sent, Watch, Wire, World};
+use super::{MachineClock, Node, Sent, Wire, World};
 use crate::Event;
 use crate::protocol::{Clock as _, ExchangeError, ExchangeId, LookupId, Transport as _};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Sends a datagram, a frame and a question every second, and counts what comes of it.
+/// Sends a datagram, a frame and a DNS query every second, and records the results.
 struct Pinger {
     wire: Wire,
-    clock: Watch,
+    clock: MachineClock,
     to: SocketAddr,
     next: Duration,
     sent: u64,
@@ -24,7 +24,7 @@ struct Pinger {
 }
 
 impl Pinger {
-    fn new(clock: Watch, to: SocketAddr) -> Self {
+    fn new(clock: MachineClock, to: SocketAddr) -> Self {
         Self {
             wire: Wire::default(),
             next: clock.now(),
@@ -97,18 +97,19 @@ fn address(last: u8) -> SocketAddr {
 /// Two processes that send to each other.
 fn pair(seed: u64) -> World<Pinger> {
     let mut world = World::new(seed);
-    for place in 0..2 {
-        world.add_place(address(place));
+    for machine in 0..2 {
+        world.add_machine(address(machine));
     }
-    for place in 0..2 {
-        let process = Pinger::new(world.places[place].watch.clone(), address(1 - place as u8));
-        world.start(place, process);
+    for machine in 0..2 {
+        let process =
+            Pinger::new(world.machines[machine].clock.clone(), address(1 - machine as u8));
+        world.start(machine, process);
     }
     world
 }
 
-fn process(world: &World<Pinger>, place: usize) -> &Pinger {
-    world.places[place].process.as_ref().unwrap()
+fn process(world: &World<Pinger>, machine: usize) -> &Pinger {
+    world.machines[machine].process.as_ref().unwrap()
 }
 
 fn errors(process: &Pinger, of: ExchangeError) -> usize {
@@ -154,13 +155,13 @@ fn an_exchange_takes_two_round_trips_and_as_long_as_what_is_lost() {
         let range = Duration::from_millis(least)..Duration::from_millis(most);
         lossy.iter().filter(|took| range.contains(took)).count() as f64 / lossy.len() as f64
     };
-    // Of two packets to connect, and three each way for a frame of 3,000 bytes, none is lost.
+    // No delay if all 8 packets arrive: two to connect and three each way.
     let at_once = share(0, 10);
     assert!((at_once - 0.9_f64.powi(8)).abs() < 0.05, "{at_once}");
     let connected_at_second = share(1_000, 1_010);
     let expected = 0.19 * 0.9_f64.powi(8);
     assert!((connected_at_second - expected).abs() < 0.03, "{connected_at_second}");
-    // Four lost SYNs in a row are longer than an exchange may take.
+    // Four lost SYNs in a row exceed the timeout.
     let timed_out = errors(process(&world, 0), ExchangeError::TimedOut);
     assert!(timed_out < 10, "{timed_out}");
 }
@@ -169,7 +170,7 @@ fn an_exchange_takes_two_round_trips_and_as_long_as_what_is_lost() {
 fn where_nobody_listens_it_is_refused_and_where_no_machine_is_it_times_out() {
     let mut world = pair(1);
     world.run(SECOND / 2);
-    // The other wasn't there when the first asked.
+    // The first exchange began before the second process started.
     assert_eq!(errors(process(&world, 0), ExchangeError::Refused), 1);
     world.kill(1);
     world.run(10 * SECOND);
@@ -185,7 +186,7 @@ fn where_nobody_listens_it_is_refused_and_where_no_machine_is_it_times_out() {
 fn parts_of_a_network_hear_nothing_of_each_other_and_a_link_can_fail_one_way() {
     let mut world = pair(1);
     world.run(SECOND / 2);
-    let received = |world: &World<_>| [0, 1].map(|place| process(world, place).received);
+    let received = |world: &World<_>| [0, 1].map(|machine| process(world, machine).received);
     world.network.part(vec![0, 1]);
     world.run(10 * SECOND);
     assert_eq!(received(&world), [1, 1]);
@@ -207,7 +208,7 @@ fn a_process_that_was_stopped_reads_what_has_arrived_and_then_looks_at_its_clock
     world.resume(1);
     assert_eq!((process(&world, 1).received, process(&world, 1).wakes), (6, 2));
     world.run(Duration::from_millis(10));
-    // What was asked meanwhile has its answer late.
+    // Requests sent during the pause are answered now.
     assert_eq!(process(&world, 0).answers.len(), 6);
 }
 
@@ -224,10 +225,10 @@ fn a_name_has_the_addresses_of_the_moment() {
 #[test]
 fn a_clock_that_is_set_back_changes_the_date_alone() {
     let mut world = pair(1);
-    let watch = world.places[0].watch.clone();
-    let (steady, date) = (watch.now(), watch.unix_millis());
-    watch.set(-3_600_000);
+    let clock = world.machines[0].clock.clone();
+    let (steady, date) = (clock.now(), clock.unix_millis());
+    clock.set(-3_600_000);
     world.run(SECOND);
-    assert_eq!(watch.now() - steady, SECOND);
-    assert_eq!(watch.unix_millis() + 3_599_000, date);
+    assert_eq!(clock.now() - steady, SECOND);
+    assert_eq!(clock.unix_millis() + 3_599_000, date);
 }

@@ -1,28 +1,28 @@
-//! Time and chance, which a test may own.
+//! The balancer's clock and random numbers, replaceable in tests.
 
 use std::cell::Cell;
 use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
-/// What a balancer needs of the world.
-pub(crate) trait World: Clone + Send + Sync + 'static {
-    /// Nanoseconds since some moment before; never 0, never less than before.
+/// A monotonic clock and a random number generator.
+pub(crate) trait Environment: Clone + Send + Sync + 'static {
+    /// Returns monotonic nanoseconds since an arbitrary origin. Never 0.
     fn now(&self) -> u64;
 
-    /// The same for a moment of the machine's clock.
+    /// Converts an `Instant` to the same scale.
     fn at(&self, moment: Instant) -> u64;
 
-    /// 64 random bits, as cheap as possible.
+    /// Returns 64 fast, non-cryptographic random bits.
     fn random(&self) -> u64;
 }
 
-/// The clock of the machine, and chance.
+/// The system clock and a thread-local xorshift generator.
 #[derive(Debug, Clone)]
-pub(crate) struct Real {
+pub(crate) struct System {
     start: Instant,
 }
 
-impl Default for Real {
+impl Default for System {
     fn default() -> Self {
         Self { start: Instant::now() }
     }
@@ -32,7 +32,7 @@ thread_local! {
     static STATE: Cell<u64> = const { Cell::new(0) };
 }
 
-impl World for Real {
+impl Environment for System {
     fn now(&self) -> u64 {
         self.at(Instant::now())
     }
@@ -50,13 +50,13 @@ impl World for Real {
                 bits = RandomState::new().hash_one(0_u8) | 1;
             }
             state.set(xorshift(bits));
-            // The low bits of a xorshift are its weak ones.
+            // The multiplication (xorshift*) improves the output.
             bits.wrapping_mul(0x2545_f491_4f6c_dd1d)
         })
     }
 }
 
-/// The next state of a generator of random numbers, which may be anything but 0.
+/// Advances a xorshift64 state, which must not be 0.
 pub(super) fn xorshift(mut state: u64) -> u64 {
     state ^= state << 13;
     state ^= state >> 7;

@@ -1,4 +1,4 @@
-//! What arrives: datagrams, and the questions of others.
+//! Handles incoming datagrams and TCP requests.
 
 use std::borrow::Cow;
 use std::net::SocketAddr;
@@ -15,32 +15,32 @@ use crate::protocol::wire::{
 
 const TARGET: &str = "doudou_rt::registry::core::hear";
 
-/// With so many down, the end of one that this node doesn't know isn't taken in.
-const DEAD_STRANGERS: usize = 512;
+/// With this many members down, deaths of unknown members are ignored.
+const MAX_UNKNOWN_DEAD: usize = 512;
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// A datagram has arrived. Whatever is in it, nothing breaks.
+    /// Handles an untrusted datagram.
     pub(crate) fn received(&mut self, from: SocketAddr, datagram: &[u8]) {
         if !self.is_listening() {
             return;
         }
         self.counters.datagrams_received += 1;
         self.counters.datagram_bytes_received += datagram.len() as u64;
-        if let Err(why) = self.hear_datagram(from, datagram) {
+        if let Err(why) = self.handle_datagram(from, datagram) {
             self.reject(why, from);
         }
         self.refresh();
     }
 
-    fn hear_datagram(&mut self, from: SocketAddr, datagram: &[u8]) -> Result<(), Rejected> {
+    fn handle_datagram(&mut self, from: SocketAddr, datagram: &[u8]) -> Result<(), Rejected> {
         if !self.allows(from.ip()) {
             return Err(Rejected::Cidr);
         }
         let packet = self.envelope.open(Kind::Datagram, &[], datagram)?;
-        self.hear(&packet, false)
+        self.handle_packet(&packet, false)
     }
 
-    /// A frame has arrived. Returns the one that answers it; without one the stream is closed.
+    /// Handles a request frame. Returns the response, or `None` to close the connection.
     pub(crate) fn requested(&mut self, from: SocketAddr, frame: &[u8]) -> Option<Vec<u8>> {
         if !self.is_listening() {
             return None;
@@ -77,8 +77,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if !self.allows(from.id.addr.ip()) {
                     return Err(Rejected::Cidr);
                 }
-                // Whoever took it in would take in a second node with its name.
-                if self.clock.now() < self.names.aside_until {
+                // A passive node must not sync, or the peer would learn a duplicate name.
+                if self.clock.now() < self.names.passive_until {
                     return Ok(Answer::Done);
                 }
                 Ok(self.answer_sync(&from, purpose, known, members, &digests, records))
@@ -87,11 +87,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             Request::Ping { packet } => {
                 let header = decode_header(&*packet).map_err(|_| Rejected::Decode)?;
                 self.capture = Some((header.src, None));
-                let heard = self.hear(&packet, true);
+                let result = self.handle_packet(&packet, true);
                 let captured = self.capture.take().and_then(|(_, packet)| packet);
-                heard.map(|()| Answer::Pong { packet: captured.unwrap_or_default() })
+                result.map(|()| Answer::Pong { packet: captured.unwrap_or_default() })
             }
-            // One that isn't a member holds no name.
+            // A node holds its name only once it has joined.
             Request::Who if self.joining.was_member => Ok(Answer::Who { from: self.hello() }),
             Request::Who => Ok(Answer::Done),
             Request::Leave { id } => {
@@ -104,21 +104,21 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Who this node is.
+    /// Returns this node's identity for a TCP message.
     pub(super) fn hello(&self) -> Hello {
         Hello { id: self.id.clone(), incarnation: self.incarnation(), origin: self.origin }
     }
 
-    /// Lets foca apply updates, and tell others of them.
+    /// Applies updates and queues them for gossip.
     pub(super) fn apply(&mut self, updates: impl IntoIterator<Item = Member<Id>>) {
         let updates = updates.into_iter();
         if let Err(error) = self.swim(|foca, outbox| foca.apply_many(updates, true, outbox)) {
-            tracing::debug!(target: TARGET, %error, "updates of members");
+            tracing::debug!(target: TARGET, %error, "couldn't apply member updates");
         }
     }
 
-    /// Hears a packet of foca's. foca gets of it what this node takes, and the news apart.
-    pub(super) fn hear(&mut self, packet: &[u8], is_stream: bool) -> Result<(), Rejected> {
+    /// Filters a packet's updates, passes them to foca, and handles its record broadcasts.
+    pub(super) fn handle_packet(&mut self, packet: &[u8], is_stream: bool) -> Result<(), Rejected> {
         if packet.len() > swim::packet_size(&self.settings) {
             return Err(Rejected::Size);
         }
@@ -126,7 +126,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let header = decode_header(&mut rest).map_err(|_| Rejected::Decode)?;
         if header.src.key == self.id.key {
             if header.src != self.id {
-                self.meet_rival(&header.src);
+                self.on_duplicate_name(&header.src);
             }
             return Ok(());
         }
@@ -152,7 +152,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
 
         let head = packet.len() - rest.len();
-        let (mut kept, mut count, mut is_whole) = (Vec::new(), 0_u16, true);
+        let (mut kept, mut count, mut is_complete) = (Vec::new(), 0_u16, true);
         if header.message != Message::Broadcast && rest.len() >= 2 {
             for _ in 0..rest.get_u16() {
                 let before = rest;
@@ -162,29 +162,29 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     kept.put_slice(bytes);
                     count += 1;
                 } else {
-                    is_whole = false;
+                    is_complete = false;
                 }
             }
         }
-        let (told, items) = packet.split_at(packet.len() - rest.len());
+        let (updates, items) = packet.split_at(packet.len() - rest.len());
         let items = split(items).ok_or(Rejected::Decode)?;
-        let told = if is_whole {
-            Cow::Borrowed(told)
+        let updates = if is_complete {
+            Cow::Borrowed(updates)
         } else {
-            let mut told = packet.get(..head).unwrap_or_default().to_vec();
-            told.put_u16(count);
-            told.extend(kept);
-            Cow::Owned(told)
+            let mut updates = packet.get(..head).unwrap_or_default().to_vec();
+            updates.put_u16(count);
+            updates.extend(kept);
+            Cow::Owned(updates)
         };
 
-        self.probes.hear(&header, is_stream);
-        if let Err(error) = self.swim(|foca, outbox| foca.handle_data(&told, outbox)) {
-            tracing::debug!(target: TARGET, %error, from = ?header.src, "a packet of a member");
+        self.probes.record_ack(&header, is_stream);
+        if let Err(error) = self.swim(|foca, outbox| foca.handle_data(&updates, outbox)) {
+            tracing::debug!(target: TARGET, %error, from = ?header.src, "couldn't handle a packet");
         }
-        // News of a node that is dead to this one aren't taken, as foca doesn't take its updates.
+        // Ignore broadcasts from dead senders, as foca ignores their updates.
         if self.roster.has(&header.src) {
             for item in items {
-                self.hear_news(item);
+                self.handle_broadcast(item);
             }
         }
         Ok(())
@@ -195,11 +195,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let id = member.id();
         let is_down = member.state() == State::Down;
         if id.key == self.id.key {
-            // foca would declare dead whoever has its name, and they it, for ever.
+            // Without this check, two nodes with the same name would keep declaring each other
+            // dead.
             if *id != self.id {
                 self.seen = self.seen.max(id.generation);
                 if !is_down {
-                    self.meet_rival(id);
+                    self.on_duplicate_name(id);
                 }
             }
             return *id == self.id;
@@ -212,9 +213,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.roster.has_left(id);
         }
         let is_known = self.roster.get(id.key).is_some();
-        // A death that was forgotten is no news, or two nodes that remember few would tell each
-        // other of it for ever.
-        if !is_known && is_down && self.roster.down_len() >= DEAD_STRANGERS {
+        // Otherwise nodes that evict dead members would gossip the same deaths back and forth.
+        if !is_known && is_down && self.roster.down_len() >= MAX_UNKNOWN_DEAD {
             return false;
         }
         if !is_known && self.is_full() {
@@ -226,7 +226,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         true
     }
 
-    /// The updates that two nodes exchange, as far as they change what this one believes.
+    /// Returns the push/pull updates that should change the local state.
     pub(super) fn admitted(&mut self, updates: Vec<Member<Id>>) -> Vec<Member<Id>> {
         let mut taken = Vec::new();
         for update in updates {
@@ -237,8 +237,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             let known = self.roster.get(id.key);
             match known.filter(|known| known.id == *id) {
                 Some(known) if !known.state.is_active() => {
-                    // Somebody believes it alive whom this node takes for dead. It can't be heard
-                    // before it knows.
+                    // The peer lists as alive a member that is dead here. Prompt that member to
+                    // rejoin.
                     if update.state() != State::Down {
                         self.notify_dead(update.id().clone());
                     }
@@ -247,11 +247,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     let is_later = update.incarnation() > known.incarnation;
                     match update.state() {
                         State::Down if update.incarnation() == LEFT => taken.push(update),
-                        // It may be that only the other was cut off from it. If it is there, it
-                        // hears it and goes on in a new life; if it isn't, it doesn't answer.
+                        // The peer may only have been partitioned from the member, so verify the
+                        // death. A live member rejoins with a new generation.
                         State::Down => {
                             self.notify_dead(update.id().clone());
-                            self.doubt(update.id().clone());
+                            self.verify_death(update.id().clone());
                         }
                         State::Alive if is_later => taken.push(update),
                         State::Suspect if update.incarnation() >= known.incarnation => {
@@ -267,7 +267,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 }
 
-/// The items behind the updates of a packet; `None` if they are no items.
+/// Splits length-prefixed broadcast items. Returns `None` if they are malformed.
 fn split(mut items: &[u8]) -> Option<Vec<&[u8]>> {
     let mut split = Vec::new();
     while !items.is_empty() {

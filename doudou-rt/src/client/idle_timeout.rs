@@ -1,4 +1,4 @@
-//! A body that may take any time, but not stand still.
+//! An idle timeout for streamed responses.
 
 use std::io;
 use std::pin::Pin;
@@ -9,22 +9,21 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use tokio::time::{Instant, Sleep, sleep};
 
-/// A body that fails when nothing of it comes for a while. The time counts only while it is
-/// waited for.
-pub(super) struct Pausing {
+/// A body that fails if no data arrives for too long. Only time spent waiting for data counts.
+pub(super) struct IdleTimeoutBody {
     body: reqwest::Body,
-    longest: Duration,
+    timeout: Duration,
     timer: Option<Pin<Box<Sleep>>>,
     waits: bool,
 }
 
-impl Pausing {
-    pub(super) fn new(body: reqwest::Body, longest: Duration) -> Self {
-        Self { body, longest, timer: None, waits: false }
+impl IdleTimeoutBody {
+    pub(super) fn new(body: reqwest::Body, timeout: Duration) -> Self {
+        Self { body, timeout, timer: None, waits: false }
     }
 }
 
-impl Body for Pausing {
+impl Body for IdleTimeoutBody {
     type Data = Bytes;
     type Error = crate::BoxError;
 
@@ -32,18 +31,18 @@ impl Body for Pausing {
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, crate::BoxError>>> {
-        let Self { body, longest, timer, waits } = self.get_mut();
+        let Self { body, timeout, timer, waits } = self.get_mut();
         if let Poll::Ready(frame) = Pin::new(body).poll_frame(context) {
             *waits = false;
             return Poll::Ready(frame.map(|frame| frame.map_err(Into::into)));
         }
-        let timer = timer.get_or_insert_with(|| Box::pin(sleep(*longest)));
+        let timer = timer.get_or_insert_with(|| Box::pin(sleep(*timeout)));
         if !*waits {
             *waits = true;
-            timer.as_mut().reset(Instant::now() + *longest);
+            timer.as_mut().reset(Instant::now() + *timeout);
         }
         timer.as_mut().poll(context).map(|()| {
-            let text = format!("the answer stood still for {longest:?}");
+            let text = format!("the response was idle for {timeout:?}");
             Some(Err(io::Error::new(io::ErrorKind::TimedOut, text).into()))
         })
     }
@@ -72,7 +71,7 @@ mod tests {
                 .map(|bytes| bytes.map(|it| Ok::<_, io::Error>(Frame::data(it))))
         });
         let body = reqwest::Body::wrap(StreamBody::new(stream));
-        let mut body = Pausing::new(body, Duration::from_secs(60));
+        let mut body = IdleTimeoutBody::new(body, Duration::from_secs(60));
         tokio::spawn(async move {
             for _ in 0..3 {
                 sleep(Duration::from_secs(50)).await;
@@ -81,11 +80,11 @@ mod tests {
             std::future::pending::<()>().await;
         });
         for _ in 0..3 {
-            // What its reader does with it takes its time too.
+            // Time spent by the reader does not count.
             sleep(Duration::from_secs(100)).await;
             body.frame().await.unwrap().unwrap();
         }
         let error = body.frame().await.unwrap().unwrap_err();
-        assert_eq!(error.to_string(), "the answer stood still for 60s");
+        assert_eq!(error.to_string(), "the response was idle for 60s");
     }
 }

@@ -1,4 +1,4 @@
-//! Streams that come in: each brings a frame and takes the answer along.
+//! Accepts TCP connections from peers. Each carries one request and one response.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -13,61 +13,61 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::frame::{self, FrameError};
-use super::sockets::{Sockets, narrowed};
+use super::sockets::{Sockets, to_canonical};
 use crate::AddressFilter;
 
 const TARGET: &str = "doudou_rt::registry::net::door";
 
-/// How many streams may be open at once.
-const STREAMS: usize = 32;
+/// Maximum number of open connections.
+const MAX_CONNECTIONS: usize = 32;
 
-/// How many of them may come from one address, so that nobody keeps the others out alone.
-const OF_AN_ADDRESS: usize = 16;
+/// Maximum connections per IP address, so that one peer cannot use them all.
+const MAX_PER_ADDRESS: usize = 16;
 
-/// How long accepting rests after an error of the system, such as too many open files.
+/// Pause after an accept error, such as too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
 
-/// A frame that has come, and where its answer goes; `None` closes the stream.
+/// A received frame and the channel for its response. Sending `None` closes the connection.
 pub(super) struct Request {
     pub(super) from: SocketAddr,
     pub(super) frame: Vec<u8>,
     pub(super) answer: oneshot::Sender<Option<Vec<u8>>>,
 }
 
-/// Who may come in, and who has been turned away.
+/// Applies the address filter and connection limits.
 #[derive(Debug)]
-pub(super) struct Door {
+pub(super) struct Acceptor {
     allowed: AddressFilter,
-    /// For a whole stream.
+    /// Timeout of a whole connection.
     limit: Duration,
     open: Mutex<HashMap<IpAddr, usize>>,
-    pub(super) turned_away: TurnedAway,
+    pub(super) rejections: Rejections,
 }
 
-/// Streams that brought nothing, by the reason.
+/// Counts of rejected connections, by reason.
 #[derive(Debug, Default)]
-pub(super) struct TurnedAway {
-    /// From an address that isn't allowed.
+pub(super) struct Rejections {
+    /// The address is not allowed.
     pub(super) address: AtomicU64,
-    /// There were too many.
-    pub(super) crowd: AtomicU64,
-    /// What came was no frame.
+    /// A connection limit was reached.
+    pub(super) over_limit: AtomicU64,
+    /// The frame was invalid.
     pub(super) frame: AtomicU64,
-    /// The frame didn't come in time, or nobody took the answer.
+    /// Reading the request or writing the response timed out.
     pub(super) slow: AtomicU64,
 }
 
-impl Door {
+impl Acceptor {
     pub(super) fn new(allowed: AddressFilter, limit: Duration) -> Self {
-        Self { allowed, limit, open: Mutex::default(), turned_away: TurnedAway::default() }
+        Self { allowed, limit, open: Mutex::default(), rejections: Rejections::default() }
     }
 
-    /// Takes streams in as long as it is polled, and hands on what they bring.
+    /// Accepts connections and forwards their frames to `requests`. Never returns.
     ///
     /// # Cancel safety
     ///
     /// Dropping the future closes all streams.
-    pub(super) async fn keep<S: Sockets>(
+    pub(super) async fn run<S: Sockets>(
         self: Arc<Self>,
         listener: &S::Listener,
         requests: mpsc::Sender<Request>,
@@ -76,61 +76,64 @@ impl Door {
         loop {
             match S::accept(listener).await {
                 Ok((stream, from)) => {
-                    let from = narrowed(from);
+                    let from = to_canonical(from);
                     while streams.try_join_next().is_some() {}
-                    if let Some(place) = self.clone().place_for(from.ip()) {
+                    if let Some(permit) = self.clone().try_acquire(from.ip()) {
                         let requests = requests.clone();
-                        streams.spawn(async move { place.serve(stream, from, &requests).await });
+                        streams.spawn(async move { permit.serve(stream, from, &requests).await });
                     }
                 }
                 Err(error) => {
-                    tracing::debug!(target: TARGET, %error, "couldn't accept a stream of the cluster");
+                    tracing::debug!(target: TARGET, %error, "couldn't accept a gossip connection");
                     sleep(ACCEPT_PAUSE).await;
                 }
             }
         }
     }
 
-    fn place_for(self: Arc<Self>, ip: IpAddr) -> Option<Place> {
+    fn try_acquire(self: Arc<Self>, ip: IpAddr) -> Option<ConnectionPermit> {
         if !self.allowed.allows(ip) {
-            self.turned_away.address.fetch_add(1, Relaxed);
+            self.rejections.address.fetch_add(1, Relaxed);
             return None;
         }
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let all: usize = open.values().sum();
         let of_this = open.get(&ip).copied().unwrap_or(0);
-        let is_free = all < STREAMS && of_this < OF_AN_ADDRESS;
+        let is_free = all < MAX_CONNECTIONS && of_this < MAX_PER_ADDRESS;
         if is_free {
             open.insert(ip, of_this + 1);
         } else {
-            self.turned_away.crowd.fetch_add(1, Relaxed);
+            self.rejections.over_limit.fetch_add(1, Relaxed);
         }
         drop(open);
-        is_free.then(|| Place { door: self, ip })
+        is_free.then(|| ConnectionPermit { acceptor: self, ip })
     }
 }
 
-/// A stream that counts as open.
-struct Place {
-    door: Arc<Door>,
+/// A slot in the connection limits, released on drop.
+struct ConnectionPermit {
+    acceptor: Arc<Acceptor>,
     ip: IpAddr,
 }
 
-impl Place {
+impl ConnectionPermit {
     async fn serve(
         self,
         mut stream: impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin,
         from: SocketAddr,
         requests: &mpsc::Sender<Request>,
     ) {
-        let counts = &self.door.turned_away;
+        let counts = &self.acceptor.rejections;
         let exchange = async {
             let frame = match frame::read(&mut stream).await {
                 Ok(frame) => frame,
                 Err(error) => {
                     counts.frame.fetch_add(1, Relaxed);
                     if let FrameError::TooLong(_) = error {
-                        tracing::debug!(target: TARGET, %from, %error, "something else than a node of a cluster");
+                        tracing::debug!(
+                            target: TARGET, %from, %error,
+                            "the peer is not a cluster node"
+                        );
                     }
                     return;
                 }
@@ -142,19 +145,19 @@ impl Place {
             if let Ok(Some(answer)) = answered.await
                 && frame::write(&mut stream, &answer).await.is_ok()
             {
-                // Whether the peer is still there shows in its own exchange.
+                // The peer detects a failed exchange itself.
                 let _ = stream.shutdown().await;
             }
         };
-        if timeout(self.door.limit, exchange).await.is_err() {
+        if timeout(self.acceptor.limit, exchange).await.is_err() {
             counts.slow.fetch_add(1, Relaxed);
         }
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut open = self.door.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.acceptor.open.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(count) = open.get_mut(&self.ip) {
             *count -= 1;
             if *count == 0 {
@@ -168,30 +171,30 @@ impl Drop for Place {
 mod tests {
     use super::*;
 
-    fn door(allowed: AddressFilter) -> Arc<Door> {
-        Arc::new(Door::new(allowed, Duration::from_secs(1)))
+    fn acceptor(allowed: AddressFilter) -> Arc<Acceptor> {
+        Arc::new(Acceptor::new(allowed, Duration::from_secs(1)))
     }
 
     #[test]
     fn nobody_keeps_the_others_out_alone() {
-        let door = door(AddressFilter::default());
-        let from = |last: u8| door.clone().place_for([10, 0, 0, last].into());
-        let first: Vec<_> = (0..OF_AN_ADDRESS + 1).map(|_| from(1)).collect();
-        assert_eq!(first.iter().flatten().count(), OF_AN_ADDRESS);
-        let second: Vec<_> = (0..STREAMS).map(|_| from(2)).collect();
-        assert_eq!(second.iter().flatten().count(), STREAMS - OF_AN_ADDRESS);
+        let acceptor = acceptor(AddressFilter::default());
+        let from = |last: u8| acceptor.clone().try_acquire([10, 0, 0, last].into());
+        let first: Vec<_> = (0..MAX_PER_ADDRESS + 1).map(|_| from(1)).collect();
+        assert_eq!(first.iter().flatten().count(), MAX_PER_ADDRESS);
+        let second: Vec<_> = (0..MAX_CONNECTIONS).map(|_| from(2)).collect();
+        assert_eq!(second.iter().flatten().count(), MAX_CONNECTIONS - MAX_PER_ADDRESS);
         assert!(from(3).is_none() && from(4).is_none());
         drop(first);
         assert!(from(3).is_some());
         drop(second);
-        assert!(door.open.lock().unwrap().is_empty());
+        assert!(acceptor.open.lock().unwrap().is_empty());
     }
 
     #[test]
     fn only_networks_that_are_allowed_come_in() {
-        let door = door(AddressFilter::new(|ip| ip == IpAddr::from([10, 9, 9, 9])));
-        assert!(door.clone().place_for([10, 9, 9, 9].into()).is_some());
-        assert!(door.clone().place_for([11, 9, 9, 9].into()).is_none());
-        assert_eq!(door.turned_away.address.load(Relaxed), 1);
+        let acceptor = acceptor(AddressFilter::new(|ip| ip == IpAddr::from([10, 9, 9, 9])));
+        assert!(acceptor.clone().try_acquire([10, 9, 9, 9].into()).is_some());
+        assert!(acceptor.clone().try_acquire([11, 9, 9, 9].into()).is_none());
+        assert_eq!(acceptor.rejections.address.load(Relaxed), 1);
     }
 }

@@ -1,0 +1,64 @@
+//! Methods that send a request and choose how its response is decoded.
+
+use super::Request;
+use crate::client::exchange::ReadMode;
+use crate::client::reply::EVENTS;
+use crate::client::{Answer, Call, ClientError};
+use crate::{Download, EventStream};
+use serde::de::DeserializeOwned;
+
+impl Request {
+    /// Sends the request and decodes the response body as JSON.
+    ///
+    /// # Errors
+    ///
+    /// Any [`ClientError`] except [`Address`](ClientError::Address).
+    pub fn send<T: DeserializeOwned, E>(self) -> Call<T, E> {
+        self.send_with(|answer| answer.json())
+    }
+
+    /// Sends the request and discards the response body.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send), except [`Decode`](ClientError::Decode).
+    pub fn send_empty<E>(self) -> Call<(), E> {
+        self.send_with(|_| Ok(()))
+    }
+
+    /// Sends the request and decodes the response, including its headers, with `read`.
+    ///
+    /// # Errors
+    ///
+    /// See [`send`](Self::send).
+    pub fn send_with<T, E>(self, read: fn(Answer) -> Result<T, ClientError<E>>) -> Call<T, E> {
+        Call::new(self, ReadMode::Whole, read)
+    }
+
+    /// Sends the request and returns a download as soon as the response head arrives.
+    ///
+    /// The body has no total timeout. Its idle timeout is 60 s, or the call timeout of a
+    /// load-balanced client. With [`with_http`](crate::client::Client::with_http), only that
+    /// client's read timeout applies.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send), except [`Decode`](ClientError::Decode).
+    pub fn send_download<E>(self) -> Call<Download, E> {
+        Call::new(self, ReadMode::Head("*/*"), |answer| Ok(answer.download()))
+    }
+
+    /// Sends the request and returns an event stream as soon as the response head arrives.
+    ///
+    /// The timeouts of [`send_download`](Self::send_download) apply.
+    ///
+    /// # Errors
+    ///
+    /// Any [`ClientError`] except [`Address`](ClientError::Address).
+    pub fn send_events<T, E>(self) -> Call<EventStream<T>, E>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        Call::new(self, ReadMode::Head(EVENTS), Answer::events)
+    }
+}

@@ -102,7 +102,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             check => {
                 let began = check.map_or(now, |check| check.began);
                 let is_room = check.is_some() || self.names.checks.len() < CHECKS;
-                if is_room && self.start_exchange(holder.addr, &Request::Who, RequestKind::Holder(holder.clone())) {
+                let kind = RequestKind::Holder(holder.clone());
+                if is_room && self.start_exchange(holder.addr, &Request::Who, kind) {
                     let check = Check { holder: holder.clone(), began, asked: now, found: None };
                     self.names.checks.insert(holder.key, check);
                 }

@@ -1,5 +1,4 @@
-//! A node of a cluster that the tests start, stop and kill: it answers `pong`, and says what it
-//! knows of the others.
+//! A cluster node for process tests. It responds with `pong` or with its member list.
 
 use std::fmt::Write;
 use std::iter::once;
@@ -11,7 +10,7 @@ use doudou_rt::{Body, Description, Response, Route, ServeError, Server, Service}
 const ROUTES: &[Route] =
     &[Route::new("ping", "GET", "/ping"), Route::new("members", "GET", "/members")];
 
-/// A service that looks at its registry.
+/// A service that exposes its registry.
 #[derive(Debug, Clone)]
 struct Node(Registry);
 
@@ -35,8 +34,7 @@ impl Service for Node {
 }
 
 impl Node {
-    /// A line for each member: its name, its state, what it has been through, and whether it
-    /// drains.
+    /// Returns one line per member: name, state, past events and whether it is draining.
     fn members(&self) -> String {
         let events = self.0.recent_events();
         let mut text = String::new();
@@ -46,7 +44,7 @@ impl Node {
             let past = events.iter().filter(|event| event.member == *name);
             let past: Vec<&str> = past.map(|event| event.kind.as_str()).collect();
             let draining = if draining { "draining" } else { "" };
-            // Writing to a text doesn't fail.
+            // Writing to a `String` cannot fail.
             let _ = writeln!(text, "{name} {state} {} {draining}", past.join(","));
         }
         text

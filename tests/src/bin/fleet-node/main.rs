@@ -1,8 +1,7 @@
-//! A node of the fleet that the tests of the same name call: `fleet-node NAME MILLIS`.
+//! A node for the fleet tests: `fleet-node NAME MILLIS`.
 //!
-//! A ping takes so many milliseconds and is answered with the name. Lines on the standard input say how it does
-//! from then on: `well`, `slow` (ten times slower), `failing` (a 500 at once); to `count` it says
-//! on the standard output how many pings there were.
+//! A ping returns `NAME` after `MILLIS` milliseconds. Commands on standard input: `well`, `slow`
+//! (ten times slower), `failing` (an immediate 500) and `count` (prints the number of pings).
 
 use std::io::{self, BufRead, Write};
 use std::sync::Arc;

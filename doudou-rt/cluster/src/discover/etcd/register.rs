@@ -222,7 +222,7 @@ impl Registrar {
         let revoked = revoked.await;
         match &revoked {
             Ok(()) => {
-                tracing::info!(target: TARGET, key = self.key, "the node is withdrawn from etcd")
+                tracing::info!(target: TARGET, key = self.key, "the node is withdrawn from etcd");
             }
             Err(error) => {
                 failures::count("etcd", "withdraw");

@@ -27,7 +27,7 @@ pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
 
 use crate::escape::OneLine;
-use crate::registry::OnConflict;
+use doudou_cluster::OnConflict;
 
 /// The settings of a server.
 ///

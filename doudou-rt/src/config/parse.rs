@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use doudou_cluster::syntax::is_host_name;
 pub(crate) use doudou_text::{parse_duration as duration, parse_size as size};
 use tracing::Level;
 
 use super::{LogFormat, MemProfile, Mode, Network};
-use crate::registry::{OnConflict, Seed};
+use doudou_cluster::{OnConflict, Seed};
 
 pub(super) fn switch(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
@@ -110,15 +111,6 @@ pub(super) fn host(text: &str) -> Option<String> {
     (text.is_empty() || is_host_name(name)).then(|| text.to_ascii_lowercase())
 }
 
-/// Whether `text` is a host name that is valid in a URL.
-pub(crate) fn is_host_name(text: &str) -> bool {
-    let is_label = |label: &str| {
-        let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-        (1..=63).contains(&label.len()) && label.chars().all(is_part)
-    };
-    text.len() <= 253 && text.trim_end_matches('.').split('.').all(is_label)
-}
-
 /// Parses comma-separated 32-byte keys in base64. An empty string gives no keys.
 pub(crate) fn secret_keys(text: &str) -> Option<Vec<[u8; 32]>> {
     list(text, |key| STANDARD.decode(key).ok()?.try_into().ok())
@@ -135,7 +127,7 @@ pub(super) fn datagram_size(text: &str) -> Option<u64> {
 }
 
 /// Parses an optional value. An empty string gives `Some(None)`.
-#[expect(clippy::option_option, reason = "a value that isn't there isn't a wrong one")]
+#[expect(clippy::option_option, reason = "distinguishes an empty value from an invalid one")]
 pub(super) fn optional<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Option<Option<T>> {
     if text.is_empty() { Some(None) } else { read(text).map(Some) }
 }

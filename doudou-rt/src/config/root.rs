@@ -68,12 +68,7 @@ impl FromStr for RootPath {
 
     fn from_str(text: &str) -> Result<Self, RootPathError> {
         let root = text.strip_suffix('/').unwrap_or(text);
-        let is_segment = |segment: &str| {
-            !matches!(segment, "" | "." | "..") && segment.bytes().all(stands_for_itself)
-        };
-        let is_management = root.split('/').nth(1) == Some("go-doudou");
-        let is_path = root.strip_prefix('/').is_some_and(|path| path.split('/').all(is_segment));
-        if text == "/" || text.is_empty() || is_path && !is_management {
+        if doudou_cluster::syntax::is_root_path(root) {
             Ok(Self(root.to_owned()))
         } else {
             Err(RootPathError { path: text.to_owned() })
@@ -92,11 +87,6 @@ impl fmt::Display for RootPath {
 #[error("the root path is `{path}`, but must be {ACCEPTS}")]
 pub struct RootPathError {
     path: String,
-}
-
-/// Whether a byte is allowed unencoded in a path segment (RFC 3986, section 3.3).
-fn stands_for_itself(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@".contains(&byte)
 }
 
 #[cfg(test)]

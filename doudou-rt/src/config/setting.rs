@@ -11,7 +11,7 @@ use super::secret::may_hold_a_secret;
 use super::{
     Config, LogFormat, MemProfile, Mode, Network, RootPath, Secret, VARIABLES, Variable, dotenv,
 };
-use crate::registry::OnConflict;
+use doudou_cluster::OnConflict;
 
 /// A variable with its effective value.
 #[derive(Debug)]

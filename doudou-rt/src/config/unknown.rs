@@ -16,7 +16,7 @@ pub struct UnknownVariable {
 
 impl fmt::Display for UnknownVariable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} isn't a variable that is known", self.name)?;
+        write!(f, "{} is not a known variable", self.name)?;
         match self.meant {
             Some(meant) => write!(f, "; did you mean {meant}?"),
             None => Ok(()),
@@ -67,9 +67,9 @@ mod tests {
         assert_eq!(
             shown,
             [
-                "GDD_LOGLEVEL isn't a variable that is known; did you mean GDD_LOG_LEVEL?",
-                "GDD_NACOS_ADDR isn't a variable that is known",
-                "GDD_PROT isn't a variable that is known; did you mean GDD_PORT?",
+                "GDD_LOGLEVEL is not a known variable; did you mean GDD_LOG_LEVEL?",
+                "GDD_NACOS_ADDR is not a known variable",
+                "GDD_PROT is not a known variable; did you mean GDD_PORT?",
             ]
         );
     }

@@ -247,7 +247,7 @@ mod tests {
 
     use super::super::{LogFormat, MemProfile, Mode};
     use super::*;
-    use crate::registry::OnConflict;
+    use doudou_cluster::OnConflict;
 
     #[test]
     fn every_field_has_a_variable_with_the_same_default() {

@@ -21,7 +21,7 @@ pub(super) const ACCESS: &str = "doudou_rt::access";
 pub(super) const BODIES: &str = "doudou_rt::bodies";
 
 /// Maximum number of bytes logged per body.
-const MOST_OF_A_BODY: usize = 4096;
+const MAX_LOGGED_BYTES: usize = 4096;
 
 /// An access log entry. It is written on drop, when the response is complete or aborted.
 #[derive(Debug)]
@@ -147,7 +147,7 @@ impl Tee {
     pub(crate) fn pass(&mut self, bytes: &Bytes) {
         self.total += bytes.len() as u64;
         if self.content != Content::Other {
-            let room = MOST_OF_A_BODY - self.bytes.len();
+            let room = MAX_LOGGED_BYTES - self.bytes.len();
             self.bytes.extend_from_slice(&bytes[..bytes.len().min(room)]);
         }
     }

@@ -17,7 +17,7 @@ const LONGEST: usize = 128;
 const LENGTH: usize = 36;
 
 /// Number of ids per allocation. A block lives as long as any of its ids.
-const AT_ONCE: usize = 32;
+const IDS_PER_BLOCK: usize = 32;
 
 /// The bits of a UUID after its variant.
 const BITS: u64 = (1 << 62) - 1;
@@ -47,7 +47,7 @@ impl RequestIds {
     pub(super) fn keep(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
         let mut ids = headers.get_all(X_REQUEST_ID).iter();
         if let (Some(id), None) = (ids.next(), ids.next())
-            && is_sane(id)
+            && is_valid(id)
         {
             return Some(id.clone());
         }
@@ -89,7 +89,7 @@ fn hold(id: &[u8; LENGTH]) -> Option<HeaderValue> {
     let take = |memory: &RefCell<BytesMut>| {
         let mut memory = memory.try_borrow_mut().ok()?;
         if memory.capacity() < LENGTH {
-            memory.reserve(AT_ONCE * LENGTH);
+            memory.reserve(IDS_PER_BLOCK * LENGTH);
         }
         memory.put_slice(id);
         Some(memory.split().freeze())
@@ -97,7 +97,7 @@ fn hold(id: &[u8; LENGTH]) -> Option<HeaderValue> {
     HeaderValue::from_maybe_shared(MEMORY.try_with(take).ok()??).ok()
 }
 
-fn is_sane(id: &HeaderValue) -> bool {
+fn is_valid(id: &HeaderValue) -> bool {
     let id = id.as_bytes();
     (1..=LONGEST).contains(&id.len()) && id.iter().all(u8::is_ascii_graphic)
 }
@@ -179,10 +179,10 @@ mod tests {
     #[test]
     fn ids_take_turns_in_the_same_memory() {
         let mut places = HashSet::new();
-        for _ in 0..100 * AT_ONCE {
+        for _ in 0..100 * IDS_PER_BLOCK {
             let id = hold(&[b'x'; LENGTH]).unwrap();
             places.insert(id.as_bytes().as_ptr() as usize);
         }
-        assert!(places.len() <= 2 * AT_ONCE, "{}", places.len());
+        assert!(places.len() <= 2 * IDS_PER_BLOCK, "{}", places.len());
     }
 }

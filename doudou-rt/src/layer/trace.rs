@@ -14,7 +14,7 @@ pub(crate) const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 const KNOWN_FLAGS: u8 = 0b11;
 
 /// Maximum number of members in `tracestate`.
-const MOST_MEMBERS: usize = 32;
+const MAX_MEMBERS: usize = 32;
 
 /// The [W3C Trace Context](https://www.w3.org/TR/trace-context/) of a request: its `traceparent`
 /// and `tracestate` headers.
@@ -235,7 +235,7 @@ fn is_state(text: &str) -> bool {
         .filter(|it| !it.is_empty())
         .collect();
     let mut keys = Vec::new();
-    (1..=MOST_MEMBERS).contains(&members.len())
+    (1..=MAX_MEMBERS).contains(&members.len())
         && members.iter().all(|member| {
             member.split_once('=').is_some_and(|(key, value)| {
                 let is_new = !keys.contains(&key);

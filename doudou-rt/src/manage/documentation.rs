@@ -79,8 +79,8 @@ pub(super) fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> R
         several => {
             if !try_out.enabled {
                 content.push(&Html::paragraph(&Html::fixed(
-                    "The service has a port of its own, and a browser lets this page talk to its \
-                     own port alone: operations are to be read here, not tried out.",
+                    "The service has a port of its own, which browsers block this page from \
+                     calling. Operations can be read here, but not tried out.",
                 )));
             }
             content.push(&Html::fixed("<div id=\"doc\"></div>\n"));

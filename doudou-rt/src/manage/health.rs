@@ -19,7 +19,7 @@ use crate::service::BoxFuture;
 use crate::{BoxError, Problem, Response};
 
 /// Cache time of check results. The endpoint is public and must not be able to overload a database.
-const HOLDS: Duration = Duration::from_secs(1);
+const CACHE_TIME: Duration = Duration::from_secs(1);
 
 // Lifecycle states, independent of the checks.
 const STARTING: u8 = 0;
@@ -87,7 +87,7 @@ impl fmt::Debug for Check {
 }
 
 /// The readiness state, with the results of the checks if they ran.
-pub(super) struct Verdict {
+pub(super) struct Readiness {
     pub(super) state: State,
     outcomes: Arc<[Outcome]>,
 }
@@ -118,23 +118,23 @@ impl Health {
     }
 
     /// Returns the state, running the checks if the server is serving.
-    pub(super) async fn verdict(&self) -> Verdict {
+    pub(super) async fn verdict(&self) -> Readiness {
         let state = match self.state.load(Relaxed) {
             STARTING => State::Starting,
             READY => State::Ready,
             _ => State::Stopping,
         };
         if state != State::Ready {
-            return Verdict { state, outcomes: Arc::default() };
+            return Readiness { state, outcomes: Arc::default() };
         }
         let outcomes = self.outcomes().await;
         let has_failed = outcomes.iter().any(|outcome| outcome.error.is_some());
-        Verdict { state: if has_failed { State::Failing } else { state }, outcomes }
+        Readiness { state: if has_failed { State::Failing } else { state }, outcomes }
     }
 
     /// Answers a readiness probe. Errors and durations are included only with `details`.
     pub(super) async fn response(&self, details: bool) -> Response {
-        let Verdict { state, outcomes } = self.verdict().await;
+        let Readiness { state, outcomes } = self.verdict().await;
         let pairs = || self.checks.iter().zip(&*outcomes);
         let checks: Value = pairs().map(|(check, it)| check.json(it, details)).collect();
         let problem = match state {
@@ -144,7 +144,7 @@ impl Health {
             State::Failing => {
                 let failed = pairs().filter(|(_, outcome)| outcome.error.is_some());
                 let failed: Vec<&str> = failed.map(|(check, _)| &*check.name).collect();
-                let detail = format_args!("not in order: {}", failed.join(", "));
+                let detail = format_args!("failing checks: {}", failed.join(", "));
                 Problem::new(503).with_detail(detail).with("checks", checks)
             }
             State::Starting | State::Stopping => {
@@ -155,7 +155,7 @@ impl Health {
     }
 
     /// Renders the results as a table; empty if there are none.
-    pub(super) fn html(&self, verdict: &Verdict) -> Html {
+    pub(super) fn html(&self, verdict: &Readiness) -> Html {
         if verdict.outcomes.is_empty() {
             return Html::default();
         }
@@ -180,7 +180,7 @@ impl Health {
         // Concurrent probes wait here and share one run.
         let mut last = self.last.lock().await;
         if let Some(round) = &*last
-            && round.end.elapsed() < HOLDS
+            && round.end.elapsed() < CACHE_TIME
         {
             return round.outcomes.clone();
         }
@@ -231,7 +231,9 @@ impl Health {
                 Some(error) if !had_failed => {
                     tracing::warn!(check = check.name, error, "the service isn't ready");
                 }
-                None if had_failed => tracing::info!(check = check.name, "in order again"),
+                None if had_failed => {
+                    tracing::info!(check = check.name, "the readiness check passes again")
+                }
                 _ => {}
             }
         }
@@ -315,7 +317,7 @@ mod tests {
         let (status, body) = ask(&health, true).await;
         assert_eq!(start.elapsed(), LIMIT);
         assert_eq!((status, &body["status"]), (503, &json!(503)), "{body}");
-        assert_eq!(body["detail"], "not in order: database, queue, mail, files");
+        assert_eq!(body["detail"], "failing checks: database, queue, mail, files");
         assert_eq!(body["state"], "failing");
         let checks = body["checks"].as_array().unwrap();
         let found: Vec<_> = checks
@@ -366,7 +368,7 @@ mod tests {
         }
         assert_eq!(asking.join_all().await, [503; 50]);
         assert_eq!((ask(&health, false).await.0, runs.load(Relaxed)), (503, 1));
-        advance(HOLDS).await;
+        advance(CACHE_TIME).await;
         let (status, body) = ask(&health, false).await;
         assert_eq!((status, runs.load(Relaxed)), (200, 2));
         let checks = json!([{ "name": "database", "state": "up" }]);

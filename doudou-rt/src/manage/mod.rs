@@ -67,12 +67,12 @@ const ROUTES: &[Route] = &[
 ];
 
 /// Number of trailing routes that need several documents.
-const OF_SEVERAL: usize = 2;
+const MULTI_DOCUMENT_ROUTES: usize = 2;
 
 /// The routes of the management of these services.
 pub(crate) fn routes(services: &[Description]) -> &'static [Route] {
     let documents = services.iter().filter(|service| service.openapi.is_some()).count();
-    if documents > 1 { ROUTES } else { &ROUTES[..ROUTES.len() - OF_SEVERAL] }
+    if documents > 1 { ROUTES } else { &ROUTES[..ROUTES.len() - MULTI_DOCUMENT_ROUTES] }
 }
 
 /// The index in `routes` that a path belongs to.
@@ -199,7 +199,7 @@ impl Manage {
                 Ok(text) => with_type("text/plain; version=0.0.4; charset=utf-8", text),
                 Err(error) => Problem::internal(&error).into_response(),
             },
-            _ => match self.in_two_forms(place, headers).await {
+            _ => match self.html_or_json(place, headers).await {
                 None => return self.part(place, headers),
                 Some(response) => response,
             },
@@ -207,7 +207,7 @@ impl Manage {
     }
 
     /// Serves a page as HTML or JSON, depending on `Accept` or a `.json` suffix.
-    async fn in_two_forms(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
+    async fn html_or_json(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
         let name = place.strip_suffix(".json").unwrap_or(place);
         if !matches!(name, "routes" | "config" | "registry") {
             return None;
@@ -216,10 +216,10 @@ impl Manage {
         let mut response = match (name, as_json) {
             ("routes", true) => json_response(&routes::json(&self.services, &self.root)),
             ("routes", false) => {
-                self.page(name, ROUTES_SAY, &routes::html(&self.services, &self.root))
+                self.page(name, ROUTES_INTRO, &routes::html(&self.services, &self.root))
             }
             ("config", true) => json_response(&settings::json(&self.settings)),
-            ("config", false) => self.page(name, CONFIG_SAYS, &settings::html(&self.settings)),
+            ("config", false) => self.page(name, CONFIG_INTRO, &settings::html(&self.settings)),
             (_, as_json) => match &self.cluster {
                 Some(cluster) if as_json => cluster.json(),
                 Some(cluster) => cluster.page(&self.frame),
@@ -228,7 +228,7 @@ impl Manage {
                     if as_json {
                         json_response(&self.node.json(state))
                     } else {
-                        self.page(name, REGISTRY_SAYS, &self.node.html(state))
+                        self.page(name, REGISTRY_INTRO, &self.node.html(state))
                     }
                 }
             },
@@ -261,14 +261,14 @@ impl Manage {
     }
 }
 
-const ROUTES_SAY: &str = "What the service answers, in the order in which it declares it. Also as \
+const ROUTES_INTRO: &str = "The routes of the service, in declaration order. Also as \
                           <a href=\"routes.json\">JSON</a>.";
 
-const CONFIG_SAYS: &str = "Every variable that the service reads, and what it was at its start. \
+const CONFIG_INTRO: &str = "Every variable that the service reads, with its value at startup. \
                            Secrets aren’t shown. Also as <a href=\"config.json\">JSON</a>.";
 
-const REGISTRY_SAYS: &str = "This service stands alone (<code>GDD_MODE=mono</code>): there is no \
-                             cluster, and this node is all there is. Also as \
+const REGISTRY_INTRO: &str = "This service runs standalone (<code>GDD_MODE=mono</code>): there is no \
+                             cluster, so only this node is listed. Also as \
                              <a href=\"registry.json\">JSON</a>.";
 
 /// The default content security policy, which allows nothing.

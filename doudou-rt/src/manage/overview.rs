@@ -11,14 +11,14 @@ pub(super) fn html(
     is_in_cluster: bool,
 ) -> Html {
     let registry = if is_in_cluster {
-        "the nodes of the cluster, how they are and what happened to them"
+        "cluster nodes, their states and events"
     } else {
-        "this node, which stands alone"
+        "this standalone node"
     };
     let mut rows = vec![
         row("doc", "Documentation", "every operation, to read and to try out"),
-        row("routes", "Routes", "methods, paths and who may call them"),
-        row("config", "Configuration", "every variable, its value and where that comes from"),
+        row("routes", "Routes", "methods, paths, security and roles"),
+        row("config", "Configuration", "every variable, its value and its source"),
         row("registry", "Registry", registry),
     ];
     match documents {
@@ -38,15 +38,15 @@ pub(super) fn html(
     }
     rows.extend([
         row("prometheus", "Metrics", "requests, times and the process, for Prometheus"),
-        row("health/live", "Liveness", "answers as long as the process does; everybody may ask"),
-        row("health/ready", "Readiness", "whether the service wants requests; everybody may ask"),
+        row("health/live", "Liveness", "succeeds while the process runs; needs no password"),
+        row("health/ready", "Readiness", "succeeds while the service is ready; needs no password"),
         row("routes.json", "Routes", "as JSON"),
         row("config.json", "Configuration", "as JSON"),
         row("registry.json", "Registry", "as JSON"),
     ]);
     let mut html = facts.clone();
     html.push(checks);
-    html.push(&Html::table(["Page", "Place", "What it is"], rows));
+    html.push(&Html::table(["Page", "Path", "Description"], rows));
     html
 }
 

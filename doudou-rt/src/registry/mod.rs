@@ -20,7 +20,6 @@ pub use discover::{
 };
 #[cfg(feature = "etcd")]
 pub use discover::{Etcd, EtcdError, Registration};
-pub(crate) use doudou_cluster::Seed;
 pub(crate) use doudou_cluster::node::{ClusterMetrics, Node};
 pub use doudou_cluster::{
     Event, EventKind, Member, MemberState, Members, OnConflict, Record, ServedService,

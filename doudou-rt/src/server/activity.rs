@@ -84,7 +84,7 @@ impl Limits {
     }
 
     /// Returns the limits for a full server, which closes idle connections early.
-    pub(super) fn crowded(self) -> Self {
+    pub(super) fn when_full(self) -> Self {
         /// Idle timeout in ticks.
         const IDLE: u32 = 2;
         Self { idle: Some(self.idle.map_or(IDLE, |idle| idle.min(IDLE))), ..self }
@@ -276,7 +276,7 @@ impl Activity {
         let is_stuck = blocked != 0 && passed(blocked.wrapping_sub(1), limits.write);
         let is_offered = self.offered.load(Relaxed) > 0;
         if is_stuck || is_offered && passed(self.taken.load(Relaxed), limits.write) {
-            return Verdict::Drop("the client took nothing of its response");
+            return Verdict::Drop("write timeout");
         }
         if self.in_flight.load(Acquire) > 0 {
             return Verdict::Keep;
@@ -284,7 +284,7 @@ impl Activity {
         let since = self.since.load(Relaxed);
         match self.phase() {
             Phase::New | Phase::Head if passed(since, limits.read) => {
-                Verdict::Drop("the head of a request took too long")
+                Verdict::Drop("timeout while reading the request head")
             }
             Phase::Idle if passed(since, limits.idle) => {
                 self.enter(Phase::Closing);

@@ -14,10 +14,10 @@ use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
 use super::cluster::{self, Cluster};
-use super::connection::{Shared, Style};
+use super::connection::{PortOptions, Shared};
 use super::cores::Workers;
-use super::handle::{Handle, Life, Order, Stage};
-use super::listen::{self, Doors, Listeners};
+use super::handle::{Command, EndGuard, Handle, Stage};
+use super::listen::{self, Listeners, Sockets};
 use super::panic::catch_panic;
 use super::services::{self, Services};
 use super::ticks::Ticks;
@@ -29,14 +29,14 @@ use crate::layer::{Front, Metrics};
 use crate::manage::{self, Health, Manage};
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
-const CUT_PATIENCE: Duration = Duration::from_secs(1);
+const ABORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A shutdown hook.
 pub(super) type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A server whose sockets are bound. [`serve`](Self::serve) starts answering requests.
 pub struct Bound<S> {
-    life: Life,
+    end_guard: EndGuard,
     listeners: Listeners,
     address: SocketAddr,
     service: S,
@@ -60,23 +60,23 @@ impl<S> Bound<S> {
         config.check()?;
         services.check()?;
         let timeouts = services.timeouts()?;
-        let Options { life, defaults, layered, hooks, mut checks, per_core, .. } = options;
+        let Options { end_guard, defaults, layered, hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
-        let Doors { service: listeners, address, manage: manage_listener } =
+        let Sockets { service: listeners, address, manage: manage_listener } =
             listen::open(&config, per_core, sockets).await?;
         let manage_address = manage_listener.as_ref().map(TcpListener::local_addr).transpose();
         let manage_address = manage_address.map_err(ServeError::Listener)?;
-        life.0.set_addresses(address, manage_address);
+        end_guard.0.set_addresses(address, manage_address);
         if let Some(tls) = &tls {
-            life.0.set_tls(tls.clone());
+            end_guard.0.set_tls(tls.clone());
         }
 
         let Services { descriptions, route } = &services;
-        let introduction = options.introduction;
+        let metadata = options.metadata;
         let cluster =
-            Cluster::bind(&config, descriptions, introduction, address, manage_address).await?;
+            Cluster::bind(&config, descriptions, metadata, address, manage_address).await?;
         checks.extend(cluster.as_ref().and_then(|cluster| cluster.check(config.mem_join_wait)));
         let pages = manage::routes(descriptions);
         let metrics = if config.manage_enable {
@@ -96,32 +96,42 @@ impl<S> Bound<S> {
             let (metrics, routes) = (metrics.clone(), services.routes().collect());
             let mut front =
                 Front::new(&config, defaults, metrics, *route, routes, pages, timeouts.clone());
-            if !layered && !services.ask_for_peer() {
+            if !layered && !services.need_peer() {
                 front.keep_ids_from_requests();
             }
             front
         };
-        let style = Style { cancel_on_disconnect, per_core, only_manage: false };
+        let options = PortOptions { cancel_on_disconnect, per_core, only_manage: false };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {
                 // The management port stays reachable when the service is at its limit.
                 let config = Config { max_connections: 0, ..config.clone() };
-                let style = Style { only_manage: true, ..Style::default() };
+                let options = PortOptions { only_manage: true, ..PortOptions::default() };
                 let (health, tls) = (health.clone(), tls.clone());
-                let shared = Shared::new(config, front(), manage, health, false, style, tls);
+                let shared = Shared::new(config, front(), manage, health, false, options, tls);
                 (None, Some((listener, Arc::new(shared))))
             }
             None => (manage, None),
         };
-        let (front, peer) = (front(), services.ask_for_peer());
-        let shared = Arc::new(Shared::new(config, front, here, health, peer, style, tls));
+        let (front, peer) = (front(), services.need_peer());
+        let shared = Arc::new(Shared::new(config, front, here, health, peer, options, tls));
         let manage = elsewhere;
-        Ok(Self { life, listeners, address, service, services, shared, manage, hooks, cluster })
+        Ok(Self {
+            end_guard,
+            listeners,
+            address,
+            service,
+            services,
+            shared,
+            manage,
+            hooks,
+            cluster,
+        })
     }
 
     /// Returns a handle to observe and stop the server.
     pub fn handle(&self) -> Handle {
-        self.life.0.clone()
+        self.end_guard.0.clone()
     }
 
     /// Returns the listening address, with the actual port.
@@ -152,7 +162,7 @@ impl<S> Bound<S> {
         let _ = out.write_all(text.as_bytes());
 
         self.announce_address("listening on", self.address);
-        if let Some(address) = self.life.0.manage_addr() {
+        if let Some(address) = self.end_guard.0.manage_addr() {
             self.announce_address(&format!("{} is on", manage::PREFIX), address);
         } else if config.manage_port.is_some() && !config.manage_enable {
             tracing::warn!("GDD_MANAGE_PORT has no effect without GDD_MANAGE_ENABLE");
@@ -204,8 +214,8 @@ impl<S: Stack> Bound<S> {
     ///
     /// Dropping the future closes the listener, and each connection at its next await point.
     pub async fn serve(self, shutdown: impl Future<Output = ()>) -> Result<(), ServeError> {
-        let Self { life, listeners, service, shared, manage, hooks, cluster, .. } = self;
-        let handle = life.0.clone();
+        let Self { end_guard, listeners, service, shared, manage, hooks, cluster, .. } = self;
+        let handle = end_guard.0.clone();
         let manage_service = service.clone();
         let work = async {
             match listeners {
@@ -229,12 +239,12 @@ impl<S: Stack> Bound<S> {
         let stop = async {
             tokio::select! {
                 () = shutdown => {}
-                () = handle.ordered(Order::Stop) => {}
+                () = handle.commanded(Command::Stop) => {}
             }
         };
         tokio::select! {
             biased;
-            () = handle.ordered(Order::StopAtOnce) => Err(ServeError::EndedAtOnce),
+            () = handle.commanded(Command::StopAtOnce) => Err(ServeError::EndedAtOnce),
             end = serve_and_stop(work, stop, &shared, &handle, cluster, hooks) => end,
             error = serve_management(manage, manage_service) => Err(ServeError::Listener(error)),
         }
@@ -279,8 +289,8 @@ async fn serve_and_stop(
     let cut = match timeout(grace_timeout, &mut work).await {
         Ok(cut) => cut.map_err(ServeError::Listener)?,
         Err(_) => {
-            handle.enter(Stage::Cutting);
-            match timeout(CUT_PATIENCE, work).await {
+            handle.enter(Stage::Aborting);
+            match timeout(ABORT_TIMEOUT, work).await {
                 Ok(cut) => cut.map_err(ServeError::Listener)?,
                 // A handler is blocking its thread.
                 Err(_) => 1,
@@ -288,7 +298,7 @@ async fn serve_and_stop(
         }
     };
     if cut > 0 {
-        tracing::warn!(connections = cut, "cut off after the grace time");
+        tracing::warn!(connections = cut, "aborted connections after GDD_GRACE_TIMEOUT");
     }
     let closed = run(hooks, rest).await;
     if cut > 0 {
@@ -306,11 +316,11 @@ async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeE
         match timeout(rest(), catch_panic(hook.as_mut())).await {
             Ok(Ok(())) => {}
             Ok(Err(panic)) => {
-                tracing::error!(error = panic.message(), "what runs at the end panicked");
+                tracing::error!(error = panic.message(), "a shutdown hook panicked");
                 end = Err(ServeError::NotClosed);
             }
             Err(_) => {
-                tracing::warn!("what runs at the end took longer than the grace time");
+                tracing::warn!("a shutdown hook exceeded GDD_GRACE_TIMEOUT");
                 end = Err(ServeError::NotClosed);
             }
         }

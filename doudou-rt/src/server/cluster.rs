@@ -18,7 +18,7 @@ use crate::{Config, Description};
 
 /// Node metadata set by the program.
 #[derive(Default)]
-pub(super) struct Introduction {
+pub(super) struct NodeMetadata {
     /// Receives the node's view of the cluster.
     pub(super) registry: Option<Registry>,
     /// Application data, as JSON.
@@ -38,11 +38,11 @@ impl Cluster {
     pub(super) async fn bind(
         config: &Config,
         services: &[Description],
-        introduction: Introduction,
+        metadata: NodeMetadata,
         address: SocketAddr,
         manage: Option<SocketAddr>,
     ) -> Result<Option<Self>, ServeError> {
-        let Introduction { registry, data, build_user, build_time } = introduction;
+        let NodeMetadata { registry, data, build_user, build_time } = metadata;
         if config.mode == Mode::Mono && registry.is_none() {
             return Ok(None);
         }

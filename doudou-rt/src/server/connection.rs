@@ -26,11 +26,11 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
 
 use super::activity::Activity;
-use super::entrance::Entrance;
 use super::panic::catch_panic_now;
+use super::root_path::RootStripper;
 use super::socket::Socket;
 use super::tls::Tls;
-use super::worker::Gate;
+use super::worker::ConnectionLimit;
 use super::{Incoming, Stack, framing};
 use crate::codec::{Rejection, RouteError};
 use crate::layer::{Current, Front, ID_NAME, Watch, X_REQUEST_ID};
@@ -54,13 +54,13 @@ pub(super) struct Shared {
     only_manage: bool,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(super) draining: AtomicBool,
-    pub(super) gate: Gate,
+    pub(super) connection_limit: ConnectionLimit,
     pub(super) tls: Option<Arc<Tls>>,
 }
 
 /// Options for the connections of one port.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Style {
+pub(super) struct PortOptions {
     pub(super) cancel_on_disconnect: bool,
     pub(super) per_core: bool,
     /// Whether this port serves only the management pages.
@@ -74,13 +74,26 @@ impl Shared {
         manage: Option<Manage>,
         health: Arc<Health>,
         peer: bool,
-        style: Style,
+        options: PortOptions,
         tls: Option<Arc<Tls>>,
     ) -> Self {
-        let (http1, http2) = protocols(&config, style);
-        let (draining, gate) = (AtomicBool::new(false), Gate::new(config.max_connections));
-        let only_manage = style.only_manage;
-        Self { config, http1, http2, front, manage, health, peer, only_manage, draining, gate, tls }
+        let (http1, http2) = protocols(&config, options);
+        let (draining, connection_limit) =
+            (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
+        let only_manage = options.only_manage;
+        Self {
+            config,
+            http1,
+            http2,
+            front,
+            manage,
+            health,
+            peer,
+            only_manage,
+            draining,
+            connection_limit,
+            tls,
+        }
     }
 
     /// Returns `http` or `https`.
@@ -90,7 +103,10 @@ impl Shared {
 }
 
 /// Configures hyper for HTTP/1 and HTTP/2.
-fn protocols(config: &Config, style: Style) -> (http1::Builder, http2::Builder<TokioExecutor>) {
+fn protocols(
+    config: &Config,
+    options: PortOptions,
+) -> (http1::Builder, http2::Builder<TokioExecutor>) {
     /// hyper's default maximum buffer size for HTTP/1, in bytes.
     const BUFFER: usize = 8192 + 4096 * 100;
     let header_limit = usize::try_from(config.header_limit).unwrap_or(usize::MAX);
@@ -98,12 +114,12 @@ fn protocols(config: &Config, style: Style) -> (http1::Builder, http2::Builder<T
     // With `half_close` hyper doesn't read ahead to notice a client that leaves, which would
     // take an 8 KiB buffer and a system call for every request. The timeout for the head is
     // kept by `Activity`; hyper's allocates a timer for every request.
-    http1.half_close(!style.cancel_on_disconnect).header_read_timeout(None);
+    http1.half_close(!options.cancel_on_disconnect).header_read_timeout(None);
     http1.max_header_size(header_limit);
     if header_limit > BUFFER {
         http1.max_buf_size(header_limit);
     }
-    if style.per_core {
+    if options.per_core {
         // Copying a response into one buffer is cheaper for small ones. Large ones get slower, and
         // the buffer does not shrink. `pipeline_flush` is not used because it delays a response
         // while the next request is incomplete.
@@ -120,12 +136,12 @@ pub(super) struct Connection {
     pub(super) shared: Arc<Shared>,
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
-    entrance: Entrance,
+    root_path: RootStripper,
 }
 
 impl Connection {
     pub(super) fn new(shared: Arc<Shared>, peer: SocketAddr, activity: Activity) -> Self {
-        Self { shared, peer, activity, entrance: Entrance::default() }
+        Self { shared, peer, activity, root_path: RootStripper::default() }
     }
 }
 
@@ -134,7 +150,7 @@ pub(super) async fn serve<S: Stack>(
     stream: TcpStream,
     connection: Arc<Connection>,
     service: S,
-    _place: Option<OwnedSemaphorePermit>,
+    _permit: Option<OwnedSemaphorePermit>,
 ) {
     let Connection { shared, peer, activity, .. } = &*connection;
     let _counted = shared.front.connection();
@@ -142,12 +158,12 @@ pub(super) async fn serve<S: Stack>(
     let Some(tls) = &shared.tls else {
         let Some(version) = version(&stream, activity).await else { return };
         let socket = Socket::new(stream, connection.clone());
-        return speak(socket, version, &connection, service).await;
+        return serve_http(socket, version, &connection, service).await;
     };
     // Boxed to keep the task of a plain connection small.
     let work = async {
         match tls.handshake(Socket::new(stream, connection.clone()), activity).await {
-            Ok(Some((stream, version))) => speak(stream, version, &connection, service).await,
+            Ok(Some((stream, version))) => serve_http(stream, version, &connection, service).await,
             Ok(None) => {}
             Err(error) => tracing::debug!(%peer, %error, "a handshake failed"),
         }
@@ -156,7 +172,7 @@ pub(super) async fn serve<S: Stack>(
 }
 
 /// Runs the HTTP protocol until the connection closes.
-async fn speak<S: Stack>(
+async fn serve_http<S: Stack>(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     version: Version,
     connection: &Arc<Connection>,
@@ -250,7 +266,7 @@ fn answer<S: Stack>(
         if let Some(problem) = refusal {
             connection.activity.leave_unread();
             outcome = Outcome::Failed(problem.into());
-        } else if !root.is_empty() && !connection.entrance.enter(root, request.uri_mut()) {
+        } else if !root.is_empty() && !connection.root_path.strip(root, request.uri_mut()) {
             // Paths outside the prefix get the default outcome, a 404.
         } else if let Some(manage) = &shared.manage
             && Manage::owns(request.uri().path())
@@ -259,7 +275,7 @@ fn answer<S: Stack>(
             let head = request.into_parts().0;
             // Boxed, so that the requests of the service don't carry its size.
             let answer = Box::pin(manage.answer(head, peer));
-            outcome = Outcome::Ours(answer.await);
+            outcome = Outcome::Management(answer.await);
         } else if !shared.only_manage {
             let tee = arrival.tee(request.headers());
             let client = arrival.peer();
@@ -309,7 +325,7 @@ fn answer<S: Stack>(
             Outcome::Service(response) => {
                 response.map(|body| Outgoing::new(Either::Left(body), in_flight))
             }
-            Outcome::Ours(response) => {
+            Outcome::Management(response) => {
                 response.map(|body| Outgoing::new(Either::Right(body), in_flight))
             }
             Outcome::Failed(failure) => {
@@ -348,7 +364,7 @@ enum Outcome<B> {
     /// The response of the service within its layers.
     Service(Response<B>),
     /// A management response.
-    Ours(Response<crate::Body>),
+    Management(Response<crate::Body>),
     Failed(Rejection),
 }
 

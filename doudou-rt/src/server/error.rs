@@ -16,10 +16,10 @@ use crate::registry::JoinError;
 #[non_exhaustive]
 pub enum ServeError {
     /// The settings are wrong.
-    #[error("the configuration is wrong")]
+    #[error("invalid configuration")]
     Config(#[from] ConfigError),
     /// The cluster node could not be started.
-    #[error("GDD_MODE is `micro`, but the server can't be a node of a cluster")]
+    #[error("GDD_MODE is `micro`, but the cluster node couldn't start")]
     Cluster(#[from] JoinError),
     /// Routes are shadowed by a service that comes earlier in the tuple.
     #[error("{}", Conflict::list(.0))]
@@ -38,16 +38,16 @@ pub enum ServeError {
         source: io::Error,
     },
     /// TLS could not be set up.
-    #[error("TLS can't be spoken")]
+    #[error("couldn't set up TLS")]
     Tls(#[from] TlsError),
     /// A socket passed by systemd is not a TCP listener.
-    #[error("LISTEN_FDS hands over something else than TCP sockets")]
+    #[error("a socket passed in LISTEN_FDS is not a TCP listener")]
     Inherited(#[source] io::Error),
     /// A listener, or a thread that was to serve it, failed.
     #[error("couldn't serve the listener")]
     Listener(#[source] io::Error),
     /// The log file can't be written to.
-    #[error("couldn't open {}; set GDD_LOG_PATH to a folder that can be written to", file.display())]
+    #[error("couldn't open {}; set GDD_LOG_PATH to a writable directory", file.display())]
     LogFile {
         /// The file.
         file: PathBuf,
@@ -55,14 +55,14 @@ pub enum ServeError {
         source: io::Error,
     },
     /// The signal handlers could not be installed.
-    #[error("couldn't listen to the signals that stop the server")]
+    #[error("couldn't install the signal handlers")]
     Signal(#[source] io::Error),
     /// The metrics can't be set up.
     #[error("couldn't set up the metrics")]
     Metrics(#[from] prometheus::Error),
     /// `GDD_GRACE_TIMEOUT` expired while requests were still open.
     #[error(
-        "the grace time was over before all was answered; connections that were cut off: \
+        "GDD_GRACE_TIMEOUT expired with requests still open; aborted connections: \
          {connections}"
     )]
     CutOff {
@@ -70,10 +70,10 @@ pub enum ServeError {
         connections: usize,
     },
     /// An [`on_shutdown`](super::Server::on_shutdown) hook panicked or timed out.
-    #[error("what was to be done at the end wasn't done")]
+    #[error("a shutdown hook panicked or exceeded GDD_GRACE_TIMEOUT")]
     NotClosed,
     /// A second signal, or [`Handle::shutdown_now`](super::Handle::shutdown_now).
-    #[error("the server was told to end at once")]
+    #[error("the shutdown was forced")]
     EndedAtOnce,
     /// The address given to [`listen`](super::Server::listen) is invalid or unavailable.
     #[error("couldn't listen on `{address}`, the address given to `Server::listen`")]
@@ -137,7 +137,7 @@ pub enum TlsError {
     },
     /// The key belongs to another certificate.
     #[error(
-        "the key in {} of GDD_TLS_KEY doesn't fit the first certificate in {} of GDD_TLS_CERT",
+        "the key in {} of GDD_TLS_KEY doesn't match the first certificate in {} of GDD_TLS_CERT",
         key.display(),
         cert.display()
     )]
@@ -230,7 +230,7 @@ impl fmt::Display for Conflict {
         let Self { service, route, winner, taken_by } = self;
         write!(
             f,
-            "`{} {}` of {service} would never be asked, since `{} {}` of {winner} takes its \
+            "`{} {}` of {service} is unreachable, because `{} {}` of {winner} takes its \
              requests; ",
             route.method, route.path, taken_by.method, taken_by.path
         )?;

@@ -25,7 +25,9 @@ pub(super) fn refusal<B: Body>(request: &Request<B>) -> Option<Problem> {
         headers.get_all(HOST).iter().count() == 1
     };
     if !has_host {
-        return Some(Problem::new(400).with_detail("a request has one header `host`"));
+        return Some(
+            Problem::new(400).with_detail("the request must have exactly one `Host` header"),
+        );
     }
     if request.body().is_end_stream() {
         return None;
@@ -35,7 +37,10 @@ pub(super) fn refusal<B: Body>(request: &Request<B>) -> Option<Problem> {
     if first.as_bytes().eq_ignore_ascii_case(b"chunked") && codings.next().is_none() {
         return None;
     }
-    Some(Problem::new(501).with_detail("the only transfer coding is `chunked`, once"))
+    Some(
+        Problem::new(501)
+            .with_detail("unsupported transfer coding; only a single `chunked` is accepted"),
+    )
 }
 
 #[cfg(test)]

@@ -21,14 +21,14 @@ pub(super) enum Stage {
     /// No longer accepting; finishing the open requests.
     Draining,
     /// Aborting the remaining connections.
-    Cutting,
+    Aborting,
     /// Stopped or dropped.
     Ended,
 }
 
 /// The requested state of a server. It only ever increases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Order {
+pub(super) enum Command {
     Serve,
     Stop,
     StopAtOnce,
@@ -62,7 +62,7 @@ pub struct Handle(Arc<State>);
 
 struct State {
     stage: watch::Sender<Stage>,
-    order: watch::Sender<Order>,
+    command: watch::Sender<Command>,
     addresses: OnceLock<(SocketAddr, Option<SocketAddr>)>,
     tls: OnceLock<Arc<Tls>>,
 }
@@ -98,13 +98,13 @@ impl Handle {
     /// for `GDD_SHUTDOWN_DELAY`, and finishes open requests within `GDD_GRACE_TIMEOUT`. A server
     /// that is not serving yet stops as soon as it starts.
     pub fn shutdown(&self) {
-        self.raise(Order::Stop);
+        self.raise(Command::Stop);
     }
 
     /// Stops the server immediately, like a second signal. Connections are aborted and
     /// [`on_shutdown`](super::Server::on_shutdown) hooks are skipped.
     pub fn shutdown_now(&self) {
-        self.raise(Order::StopAtOnce);
+        self.raise(Command::StopAtOnce);
     }
 
     /// Waits until the shutdown begins or the server is dropped. Requests are still served for
@@ -142,10 +142,10 @@ impl Handle {
         let _ = self.0.tls.set(tls);
     }
 
-    fn raise(&self, order: Order) {
-        self.0.order.send_if_modified(|current| {
-            let raised = *current < order;
-            *current = (*current).max(order);
+    fn raise(&self, command: Command) {
+        self.0.command.send_if_modified(|current| {
+            let raised = *current < command;
+            *current = (*current).max(command);
             raised
         });
     }
@@ -167,9 +167,9 @@ impl Handle {
         reached(&mut self.stage(), stage).await;
     }
 
-    pub(super) async fn ordered(&self, order: Order) {
+    pub(super) async fn commanded(&self, command: Command) {
         // Cannot fail: `self` holds the sender.
-        let _ = self.0.order.subscribe().wait_for(|current| *current >= order).await;
+        let _ = self.0.command.subscribe().wait_for(|current| *current >= command).await;
     }
 }
 
@@ -189,13 +189,13 @@ impl fmt::Debug for Handle {
 }
 
 /// Sets [`Stage::Ended`] on drop, so that no waiter hangs.
-pub(super) struct Life(pub(super) Handle);
+pub(super) struct EndGuard(pub(super) Handle);
 
-impl Life {
+impl EndGuard {
     pub(super) fn new() -> Self {
         let state = State {
             stage: watch::Sender::new(Stage::Starting),
-            order: watch::Sender::new(Order::Serve),
+            command: watch::Sender::new(Command::Serve),
             addresses: OnceLock::new(),
             tls: OnceLock::new(),
         };
@@ -203,7 +203,7 @@ impl Life {
     }
 }
 
-impl Drop for Life {
+impl Drop for EndGuard {
     fn drop(&mut self) {
         self.0.enter(Stage::Ended);
     }

@@ -83,7 +83,7 @@ fn share(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
 }
 
 /// The listeners of a server.
-pub(super) struct Doors {
+pub(super) struct Sockets {
     pub(super) service: Listeners,
     pub(super) address: SocketAddr,
     /// The separate management port, if any.
@@ -103,7 +103,7 @@ pub(super) async fn open(
     config: &Config,
     per_core: bool,
     [service, manage]: [Option<StdListener>; 2],
-) -> Result<Doors, ServeError> {
+) -> Result<Sockets, ServeError> {
     let Config { host, port, .. } = config;
     // systemd keeps its socket open, so the address cannot be bound again.
     let several = if service.is_some() { share } else { spread };
@@ -122,7 +122,7 @@ pub(super) async fn open(
         Some(_) if manage.is_some() => manage,
         Some(port) => Some(listen(host, port, "GDD_MANAGE_PORT").await?),
     };
-    Ok(Doors { service, address, manage })
+    Ok(Sockets { service, address, manage })
 }
 
 /// Accepts a connection. Errors are logged, and accepting goes on.
@@ -152,12 +152,12 @@ fn is_of_one_connection(error: &io::Error) -> bool {
 /// Accepts the connections in the backlog, up to the connection limit, and closes the listener.
 pub(super) fn accept_backlog(
     listener: TcpListener,
-    has_place: impl Fn() -> bool,
+    has_capacity: impl Fn() -> bool,
     mut open: impl FnMut(TcpStream, SocketAddr),
 ) {
     // Bypass tokio, which may not have seen the latest readiness event.
     let Ok(listener) = listener.into_std() else { return };
-    while has_place() {
+    while has_capacity() {
         match listener.accept() {
             Ok((stream, peer)) => {
                 let stream =

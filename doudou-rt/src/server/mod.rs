@@ -7,7 +7,6 @@ mod bound;
 mod cluster;
 mod connection;
 mod cores;
-mod entrance;
 mod error;
 mod framing;
 mod handle;
@@ -15,6 +14,7 @@ mod handler;
 mod listen;
 mod logging;
 mod panic;
+mod root_path;
 mod services;
 mod signals;
 mod socket;
@@ -38,10 +38,10 @@ use tower_layer::Layer;
 pub use body::Incoming;
 pub use bound::Bound;
 use bound::Hook;
-use cluster::Introduction;
+use cluster::NodeMetadata;
 pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
+use handle::EndGuard;
 pub use handle::Handle;
-use handle::Life;
 pub use handler::Stack;
 use services::Services;
 
@@ -133,7 +133,7 @@ pub struct Server<S> {
 
 /// Options set through the builder methods.
 struct Options {
-    life: Life,
+    end_guard: EndGuard,
     defaults: Defaults,
     /// Whether any layer was added.
     layered: bool,
@@ -143,13 +143,13 @@ struct Options {
     /// The address given to [`Server::listen`].
     address: Option<String>,
     cancel_on_disconnect: bool,
-    introduction: Introduction,
+    metadata: NodeMetadata,
 }
 
 impl Options {
     fn new() -> Self {
         Self {
-            life: Life::new(),
+            end_guard: EndGuard::new(),
             defaults: Defaults::default(),
             layered: false,
             hooks: Vec::new(),
@@ -157,7 +157,7 @@ impl Options {
             per_core: false,
             address: None,
             cancel_on_disconnect: false,
-            introduction: Introduction::default(),
+            metadata: NodeMetadata::default(),
         }
     }
 }
@@ -293,7 +293,7 @@ impl<S> Server<S> {
     /// before the server starts. With `GDD_MODE=mono` the registry contains only this node.
     #[must_use]
     pub fn registry(mut self, registry: Registry) -> Self {
-        self.options.introduction.registry = Some(registry);
+        self.options.metadata.registry = Some(registry);
         self
     }
 
@@ -303,7 +303,7 @@ impl<S> Server<S> {
     /// In a cluster, the start fails if the data cannot be serialized or the record exceeds 64 KiB.
     #[must_use]
     pub fn data(mut self, data: &impl Serialize) -> Self {
-        self.options.introduction.data = Some(serde_json::to_string(data));
+        self.options.metadata.data = Some(serde_json::to_string(data));
         self
     }
 
@@ -319,14 +319,14 @@ impl<S> Server<S> {
     /// ```
     #[must_use]
     pub fn build_info(mut self, user: impl Into<String>, time: impl Into<String>) -> Self {
-        let introduction = &mut self.options.introduction;
-        (introduction.build_user, introduction.build_time) = (user.into(), time.into());
+        let metadata = &mut self.options.metadata;
+        (metadata.build_user, metadata.build_time) = (user.into(), time.into());
         self
     }
 
     /// Returns a handle to observe and stop the server.
     pub fn handle(&self) -> Handle {
-        self.options.life.0.clone()
+        self.options.end_guard.0.clone()
     }
 
     /// Adds a readiness check. `/go-doudou/health/ready` answers 503 while any check fails. All

@@ -48,7 +48,7 @@ impl Services {
     }
 
     /// Whether any method needs the peer address.
-    pub(super) fn ask_for_peer(&self) -> bool {
+    pub(super) fn need_peer(&self) -> bool {
         self.descriptions.iter().any(|description| description.peer)
     }
 

@@ -51,10 +51,10 @@ impl Hangups {
         if let Some((mut signal, tls)) = self.0 {
             while signal.recv().await.is_some() {
                 match tls.reload() {
-                    Ok(()) => tracing::info!("SIGHUP received, the certificate was read again"),
+                    Ok(()) => tracing::info!("SIGHUP received, certificate reloaded"),
                     Err(error) => {
                         let error = ServeError::from(error);
-                        tracing::error!("SIGHUP received, the old certificate stays: {error:?}");
+                        tracing::error!("SIGHUP received, keeping the old certificate: {error:?}");
                     }
                 }
             }

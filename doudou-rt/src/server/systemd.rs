@@ -16,16 +16,16 @@ pub(super) async fn report(handle: &Handle) -> Result<(), ServeError> {
     handle.reached(Stage::Serving).await;
     if handle.is_ready() {
         let address = handle.local_addr().map(|it| it.to_string()).unwrap_or_default();
-        tell(&[NotifyState::Ready, NotifyState::Status(&format!("serving on {address}"))]);
+        notify(&[NotifyState::Ready, NotifyState::Status(&format!("serving on {address}"))]);
     }
     handle.reached(Stage::Leaving).await;
-    tell(&[NotifyState::Stopping, NotifyState::Status("answering what has been asked")]);
+    notify(&[NotifyState::Stopping, NotifyState::Status("finishing open requests")]);
     std::future::pending().await
 }
 
-fn tell(news: &[NotifyState<'_>]) {
-    if let Err(error) = sd_notify::notify(news) {
-        tracing::warn!("couldn't tell the service manager through NOTIFY_SOCKET: {error}");
+fn notify(states: &[NotifyState<'_>]) {
+    if let Err(error) = sd_notify::notify(states) {
+        tracing::warn!("couldn't notify systemd through NOTIFY_SOCKET: {error}");
     }
 }
 

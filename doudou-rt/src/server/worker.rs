@@ -21,10 +21,10 @@ use super::panic::Panic;
 use super::ticks::Ticks;
 
 /// Time for which a draining server keeps idle connections open, in case a request is in transit.
-const LAST_CALL: Duration = Duration::from_millis(500);
+const IDLE_GRACE: Duration = Duration::from_millis(500);
 
 /// Finished connections are freed when the list exceeds twice the open ones plus this number.
-const CROWD: usize = 64;
+const REAP_SLACK: usize = 64;
 
 /// Accepts connections until shutdown, then drains them. Returns the number that were aborted.
 ///
@@ -46,7 +46,7 @@ pub(super) async fn serve<S: Stack>(
         let mut draining = pin!(reached(&mut stage, Stage::Draining));
         loop {
             let next = async {
-                shared.gate.wait().await;
+                shared.connection_limit.wait().await;
                 accept(&listener).await
             };
             // Not `biased`: a flood of connections must not starve the other branches.
@@ -61,26 +61,26 @@ pub(super) async fn serve<S: Stack>(
         }
     }
 
-    let has_place = || !shared.gate.is_full();
-    accept_backlog(listener, has_place, |stream, peer| connections.open(stream, peer));
+    let has_capacity = || !shared.connection_limit.is_full();
+    accept_backlog(listener, has_capacity, |stream, peer| connections.open(stream, peer));
     let count = connections.count();
     if count == 0 {
         return Ok(0);
     }
     tracing::info!(
         connections = count,
-        "stopped listening, waiting up to {:?} for what is being answered",
+        "stopped listening, waiting up to {:?} for open requests",
         shared.config.grace_timeout
     );
     connections.close(Activity::is_multiplexed);
-    let mut last_call = pin!(sleep(LAST_CALL));
+    let mut idle_grace = pin!(sleep(IDLE_GRACE));
     let mut called = false;
     loop {
         tokio::select! {
             biased;
             () = connections.all_ended() => return Ok(0),
-            () = reached(&mut stage, Stage::Cutting) => return Ok(connections.count()),
-            () = &mut last_call, if !called => {
+            () = reached(&mut stage, Stage::Aborting) => return Ok(connections.count()),
+            () = &mut idle_grace, if !called => {
                 called = true;
                 connections.close(|_| true);
             }
@@ -93,9 +93,9 @@ pub(super) async fn serve<S: Stack>(
 }
 
 /// Enforces `GDD_MAX_CONNECTIONS` across all runtimes.
-pub(super) struct Gate(Option<Arc<Semaphore>>);
+pub(super) struct ConnectionLimit(Option<Arc<Semaphore>>);
 
-impl Gate {
+impl ConnectionLimit {
     pub(super) fn new(max_connections: u32) -> Self {
         let limit = usize::try_from(max_connections).unwrap_or(usize::MAX);
         Self((limit > 0).then(|| Arc::new(Semaphore::new(limit.min(Semaphore::MAX_PERMITS)))))
@@ -104,19 +104,19 @@ impl Gate {
     /// Waits until a permit is available, without keeping it. An idle runtime must not hold
     /// permits.
     async fn wait(&self) {
-        if let Some(places) = &self.0 {
+        if let Some(permits) = &self.0 {
             // Cannot fail: the semaphore is never closed.
-            let _ = places.acquire().await;
+            let _ = permits.acquire().await;
         }
     }
 
     /// Takes a permit. If another runtime took the last one, this connection exceeds the limit.
-    fn enter(&self) -> Option<OwnedSemaphorePermit> {
-        self.0.as_ref().and_then(|places| places.clone().try_acquire_owned().ok())
+    fn try_acquire(&self) -> Option<OwnedSemaphorePermit> {
+        self.0.as_ref().and_then(|permits| permits.clone().try_acquire_owned().ok())
     }
 
     fn is_full(&self) -> bool {
-        self.0.as_ref().is_some_and(|places| places.available_permits() == 0)
+        self.0.as_ref().is_some_and(|permits| permits.available_permits() == 0)
     }
 }
 
@@ -127,20 +127,20 @@ struct Connections<S> {
     clock: Arc<Clock>,
     limits: Limits,
     /// The limits while the server is full.
-    crowded: Limits,
+    when_full: Limits,
     /// Open connections, and finished ones that are not yet freed.
     open: Vec<(Arc<Connection>, JoinHandle<()>)>,
     /// List length that triggers the next cleanup. Many short connections can fit between two
     /// ticks.
-    crowd: usize,
+    reap_at: usize,
 }
 
 impl<S: Stack> Connections<S> {
     fn new(service: S, shared: Arc<Shared>) -> Self {
         let clock = Clock::new(&shared.config);
         let limits = Limits::new(&shared.config, &clock);
-        let crowded = limits.crowded();
-        Self { service, shared, clock, limits, crowded, open: Vec::new(), crowd: CROWD }
+        let when_full = limits.when_full();
+        Self { service, shared, clock, limits, when_full, open: Vec::new(), reap_at: REAP_SLACK }
     }
 
     fn open(&mut self, stream: TcpStream, peer: SocketAddr) {
@@ -148,11 +148,11 @@ impl<S: Stack> Connections<S> {
         let _ = stream.set_nodelay(true);
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
-        let (service, place) = (self.service.clone(), self.shared.gate.enter());
-        let work = connection::serve(stream, connection.clone(), service, place);
+        let (service, permit) = (self.service.clone(), self.shared.connection_limit.try_acquire());
+        let work = connection::serve(stream, connection.clone(), service, permit);
         // Boxing avoids repeated copies of the large future during the spawn.
         self.open.push((connection, tokio::spawn(Box::pin(work))));
-        if self.open.len() > self.crowd {
+        if self.open.len() > self.reap_at {
             self.reap();
         }
     }
@@ -166,7 +166,8 @@ impl<S: Stack> Connections<S> {
     fn sweep(&mut self) {
         self.reap();
         let now = self.clock.advance();
-        let limits = if self.shared.gate.is_full() { &self.crowded } else { &self.limits };
+        let limits =
+            if self.shared.connection_limit.is_full() { &self.when_full } else { &self.limits };
         self.open.retain(|(connection, task)| {
             let Connection { activity, peer, .. } = &**connection;
             match activity.verdict(limits, now) {
@@ -176,7 +177,7 @@ impl<S: Stack> Connections<S> {
                     true
                 }
                 Verdict::Drop(reason) => {
-                    tracing::debug!(%peer, "a connection is dropped: {reason}");
+                    tracing::debug!(%peer, "dropping a connection: {reason}");
                     // Keep the entry until the task has actually ended.
                     task.abort();
                     true
@@ -198,7 +199,7 @@ impl<S: Stack> Connections<S> {
             let end = if task.is_finished() { task.now_or_never() } else { None };
             end.map(log_panic).is_none()
         });
-        self.crowd = 2 * self.open.len() + CROWD;
+        self.reap_at = 2 * self.open.len() + REAP_SLACK;
     }
 
     async fn all_ended(&mut self) {

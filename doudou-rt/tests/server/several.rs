@@ -139,9 +139,9 @@ async fn refusal<S: Service>(services: S) -> String {
 async fn a_route_that_another_service_takes_ends_the_start() {
     assert_eq!(
         refusal((Posts, Users, Twins)).await,
-        "`GET /users/{name}` of Twins would never be asked, since `GET /users/{id}` of Users takes \
+        "`GET /users/{name}` of Twins is unreachable, because `GET /users/{id}` of Users takes \
          its requests; give one of them another path\n\
-         `HEAD /users` of Twins would never be asked, since `GET /users` of Users takes its \
+         `HEAD /users` of Twins is unreachable, because `GET /users` of Users takes its \
          requests; give one of them another path"
     );
     let twice = refusal((Posts, Posts)).await;
@@ -152,7 +152,7 @@ async fn a_route_that_another_service_takes_ends_the_start() {
 async fn a_fixed_path_goes_before_a_parameter_of_another_service() {
     assert_eq!(
         refusal((Users, Me)).await,
-        "`GET /users/me` of Me would never be asked, since `GET /users/{id}` of Users takes its \
+        "`GET /users/me` of Me is unreachable, because `GET /users/{id}` of Users takes its \
          requests; serve Me before Users, or give one of them another path"
     );
     let server = Running::serve((Me, Users), config()).await;

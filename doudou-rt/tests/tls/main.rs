@@ -296,7 +296,7 @@ async fn wrong_files_are_named_with_what_is_wrong() {
     let second = Files::of("second");
     let other = Config { tls_key: second.config().tls_key, ..config.clone() };
     let error = refusal(other).await;
-    assert!(error.contains("doesn't fit the first certificate in "), "{error}");
+    assert!(error.contains("doesn't match the first certificate in "), "{error}");
 
     files.write("cert.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
     let error = refusal(config.clone()).await;

@@ -73,9 +73,13 @@ fn the_grace_timeout_bounds_the_end() {
     example.signal("TERM");
     assert_eq!(example.exit_code(), Some(1));
     assert!(wire.answer().is_none());
-    assert!(example.log().contains("cut off after the grace time"), "{}", example.log());
+    assert!(
+        example.log().contains("aborted connections after GDD_GRACE_TIMEOUT"),
+        "{}",
+        example.log()
+    );
     let errors = example.output("stderr");
-    assert!(errors.contains("the grace time was over before all was answered"), "{errors}");
+    assert!(errors.contains("GDD_GRACE_TIMEOUT expired with requests still open"), "{errors}");
 }
 
 #[test]
@@ -117,7 +121,7 @@ fn the_service_manager_is_told_of_the_start_and_the_end() {
     let mut example = Example::spawn(home, &[("NOTIFY_SOCKET", path.to_str().unwrap())]).started();
     assert_eq!(next(), format!("READY=1\nSTATUS=serving on {}\n", example.address));
     example.signal("TERM");
-    assert_eq!(next(), "STOPPING=1\nSTATUS=answering what has been asked\n");
+    assert_eq!(next(), "STOPPING=1\nSTATUS=finishing open requests\n");
     assert_eq!(example.exit_code(), Some(0));
 }
 

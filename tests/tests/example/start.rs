@@ -168,7 +168,7 @@ fn a_variable_that_nobody_knows_is_warned_of_with_the_one_that_was_meant() {
     let variables = [("GDD_ENV", "prod"), ("GDD_IDLE_TIMOUT", "1s"), ("GDD_MEM_SEED", "node-1")];
     let log = Example::spawn(home, &variables).started().log();
     for (name, meant) in [("GDD_BANER", "GDD_BANNER"), ("GDD_IDLE_TIMOUT", "GDD_IDLE_TIMEOUT")] {
-        let warning = format!("{name} isn't a variable that is known; did you mean {meant}?");
+        let warning = format!("{name} is not a known variable; did you mean {meant}?");
         let line = log.lines().find(|line| line.contains(&warning));
         assert!(line.is_some_and(|line| line.contains("WARN")), "{warning}\n{log}");
     }

@@ -34,17 +34,15 @@ impl Process {
     }
 
     fn metrics(&self, usage: &Usage) -> prometheus::Result<Vec<Box<dyn Collector>>> {
-        let cpu = Counter::new(
-            "process_cpu_seconds_total",
-            "Time of processors that the process has used, in seconds.",
-        )?;
+        let cpu =
+            Counter::new("process_cpu_seconds_total", "User and system CPU time, in seconds.")?;
         cpu.inc_by(usage.cpu);
         let mut metrics: Vec<Box<dyn Collector>> =
             vec![Box::new(cpu), Box::new(self.start.clone())];
         for (name, help, value) in [
             ("process_threads", "Threads of the process.", usage.threads),
-            ("process_resident_memory_bytes", "Memory that the process holds.", usage.resident),
-            ("process_virtual_memory_bytes", "Addresses that the process has taken.", usage.taken),
+            ("process_resident_memory_bytes", "Resident memory size, in bytes.", usage.resident),
+            ("process_virtual_memory_bytes", "Virtual memory size, in bytes.", usage.taken),
             ("process_open_fds", "Open file descriptors.", usage.open_files),
             ("process_max_fds", "The largest number of open file descriptors.", usage.max_files),
         ] {

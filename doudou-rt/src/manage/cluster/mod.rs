@@ -36,7 +36,7 @@ const HEAD: &str = concat!(
     "\" defer></script>\n"
 );
 
-const SAYS: &str = "The nodes of the cluster, as this one knows them. Also as \
+const INTRO: &str = "The nodes of the cluster, as this one knows them. Also as \
                     <a href=\"registry.json\">JSON</a>.";
 
 /// Static parts of the page: state icons, connection status and node filter.
@@ -114,7 +114,7 @@ impl Cluster {
     /// Renders the registry as HTML.
     pub(super) fn page(&self, frame: &Frame) -> Response {
         let mut content = Html::title("Registry");
-        content.push(&Html::paragraph(&Html::fixed(SAYS)));
+        content.push(&Html::paragraph(&Html::fixed(INTRO)));
         content.push(&Html::fixed(AROUND));
         content.push(&self.html(&self.view()));
         with_headers(

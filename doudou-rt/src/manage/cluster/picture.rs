@@ -16,7 +16,7 @@ const STEP: f64 = 15.0;
 const INNERMOST: f64 = 60.0;
 
 /// Minimum radius of a single ring.
-const ROOMY: f64 = 78.0;
+const MIN_RADIUS: f64 = 78.0;
 
 /// Maximum number of members on a single ring.
 const ONE_RING: usize = 60;
@@ -31,12 +31,12 @@ const NAMED_GROUPS: usize = 12;
 const NAME: usize = 16;
 
 #[derive(Clone, Copy)]
-struct Place {
+struct Position {
     angle: f64,
     radius: f64,
 }
 
-impl Place {
+impl Position {
     fn x(self) -> f64 {
         self.angle.cos() * self.radius
     }
@@ -51,31 +51,31 @@ pub(super) fn html(view: &View) -> Html {
     let count = view.members.all.len();
     // Leave one empty position per ring between groups.
     let between = if groups.len() > 1 { rings(count) } else { 0 };
-    let (places, radius) = places(count + groups.len() * between);
+    let (positions, radius) = positions(count + groups.len() * between);
     let is_named = count <= NAMED;
     // Do not enlarge a single node, and keep the apparent font size constant.
-    let half = radius.max(ROOMY);
-    let letter = 8.0 * (half + 30.0) / (ROOMY + 30.0);
-    let mut places = places.into_iter();
+    let half = radius.max(MIN_RADIUS);
+    let letter = 8.0 * (half + 30.0) / (MIN_RADIUS + 30.0);
+    let mut positions = positions.into_iter();
     let (mut members, mut texts) = (Html::default(), Html::default());
     let mut joined = Vec::new();
     for (group, of_group) in &groups {
-        let taken: Vec<Place> = places.by_ref().take(of_group.len()).collect();
-        places.by_ref().take(between).for_each(drop);
-        for (member, place) in of_group.iter().zip(&taken) {
-            members.push(&sign(view, member, group, *place));
+        let taken: Vec<Position> = positions.by_ref().take(of_group.len()).collect();
+        positions.by_ref().take(between).for_each(drop);
+        for (member, position) in of_group.iter().zip(&taken) {
+            members.push(&sign(view, member, group, *position));
             if is_named {
                 let below = if groups.len() > 1 { group } else { "" };
-                texts.push(&label(&member.name, below, *place, radius + 12.0, letter));
+                texts.push(&label(&member.name, below, *position, radius + 12.0, letter));
             }
             if member.state.is_active() {
-                joined.push((*place, Condition::of(member)));
+                joined.push((*position, Condition::of(member)));
             }
         }
         if let (false, 2..=NAMED_GROUPS, Some(first), Some(last)) =
             (is_named, groups.len(), taken.first(), taken.last())
         {
-            let middle = Place { angle: f64::midpoint(first.angle, last.angle), radius };
+            let middle = Position { angle: f64::midpoint(first.angle, last.angle), radius };
             texts.push(&label(group, "", middle, radius + 6.0 + letter, letter));
         }
     }
@@ -152,32 +152,32 @@ fn ring(index: usize) -> f64 {
 }
 
 /// Returns `count` positions, clockwise from the top, and the outer radius.
-fn places(count: usize) -> (Vec<Place>, f64) {
+fn positions(count: usize) -> (Vec<Position>, f64) {
     let radii: Vec<f64> = match rings(count) {
         1 if count <= 1 => vec![0.0],
-        1 => vec![f64::max(ROOMY, count as f64 * STEP / TAU)],
+        1 => vec![f64::max(MIN_RADIUS, count as f64 * STEP / TAU)],
         several => (0..several).map(ring).collect(),
     };
     let mut left = count;
     let mut left_radii: f64 = radii.iter().sum();
-    let mut places = Vec::with_capacity(count);
+    let mut positions = Vec::with_capacity(count);
     for radius in &radii {
         // Each ring takes a share proportional to its radius; the last takes the rest.
         let share = if left_radii > *radius { radius / left_radii } else { 1.0 };
         let here = (left as f64 * share).round() as usize;
-        places.extend((0..here).map(|index| Place {
+        positions.extend((0..here).map(|index| Position {
             angle: (index as f64 + 0.5) / here as f64 * TAU - FRAC_PI_2,
             radius: *radius,
         }));
         left -= here.min(left);
         left_radii -= radius;
     }
-    places.sort_by(|a, b| a.angle.total_cmp(&b.angle).then(a.radius.total_cmp(&b.radius)));
-    (places, radii.last().copied().unwrap_or_default())
+    positions.sort_by(|a, b| a.angle.total_cmp(&b.angle).then(a.radius.total_cmp(&b.radius)));
+    (positions, radii.last().copied().unwrap_or_default())
 }
 
 /// Renders a member's icon, with a tooltip and a link to its documentation.
-fn sign(view: &View, member: &Member, group: &str, place: Place) -> Html {
+fn sign(view: &View, member: &Member, group: &str, position: Position) -> Html {
     let condition = Condition::of(member);
     let this = if view.is_this(member) { ", this node" } else { "" };
     let comma = if group.is_empty() { "" } else { ", " };
@@ -199,15 +199,15 @@ fn sign(view: &View, member: &Member, group: &str, place: Place) -> Html {
         [
             ("data-key", &member.name),
             ("class", &condition.name()),
-            ("transform", &format_args!("translate({:.1} {:.1})", place.x(), place.y())),
+            ("transform", &format_args!("translate({:.1} {:.1})", position.x(), position.y())),
         ],
         &content,
     )
 }
 
 /// Renders a label of one or two lines outside the ring, in font size `letter`.
-fn label(name: &str, below: &str, place: Place, radius: f64, letter: f64) -> Html {
-    let at = Place { radius, ..place };
+fn label(name: &str, below: &str, position: Position, radius: f64, letter: f64) -> Html {
+    let at = Position { radius, ..position };
     let anchor = match at.angle.cos() {
         0.3.. => "start",
         ..=-0.3 => "end",
@@ -238,7 +238,7 @@ fn shortened(name: &str) -> String {
 }
 
 /// Draws a line between each pair of active members, dashed if one is suspect.
-fn lines(joined: &[(Place, Condition)]) -> Html {
+fn lines(joined: &[(Position, Condition)]) -> Html {
     let (mut solid, mut dashed) = (String::new(), String::new());
     for (index, (from, condition)) in joined.iter().enumerate() {
         for (to, other) in &joined[..index] {
@@ -263,12 +263,12 @@ mod tests {
     #[test]
     fn everybody_has_a_place_and_nobody_stands_on_another() {
         for count in [0, 1, 2, 3, 16, 17, 60, 61, 62, 100, 257, 1_000, 1_024] {
-            let (places, radius) = places(count);
-            assert_eq!(places.len(), count);
-            for (index, place) in places.iter().enumerate() {
-                assert!(place.radius <= radius, "{count}");
-                for other in &places[..index] {
-                    let distance = (place.x() - other.x()).hypot(place.y() - other.y());
+            let (positions, radius) = positions(count);
+            assert_eq!(positions.len(), count);
+            for (index, position) in positions.iter().enumerate() {
+                assert!(position.radius <= radius, "{count}");
+                for other in &positions[..index] {
+                    let distance = (position.x() - other.x()).hypot(position.y() - other.y());
                     // An icon is ten units wide.
                     assert!(distance > 11.0, "{count}: {distance}");
                 }

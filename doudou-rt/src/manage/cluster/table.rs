@@ -11,7 +11,7 @@ struct Column {
     name: &'static str,
     cell: fn(&View, &Member, &Record) -> Html,
     /// Whether a record has a value for this column. Columns without any value are omitted.
-    is_said: fn(&Record) -> bool,
+    has_value: fn(&Record) -> bool,
 }
 
 const COLUMNS: [Column; 7] = [
@@ -36,16 +36,18 @@ impl Column {
     const fn optional(
         name: &'static str,
         cell: fn(&View, &Member, &Record) -> Html,
-        is_said: fn(&Record) -> bool,
+        has_value: fn(&Record) -> bool,
     ) -> Self {
-        Self { name, cell, is_said }
+        Self { name, cell, has_value }
     }
 }
 
 pub(super) fn html(view: &View) -> Html {
     let records = || view.members.all.iter().filter_map(|member| member.record.as_deref());
-    let columns: Vec<&Column> =
-        COLUMNS.iter().filter(|column| records().any(|record| (column.is_said)(record))).collect();
+    let columns: Vec<&Column> = COLUMNS
+        .iter()
+        .filter(|column| records().any(|record| (column.has_value)(record)))
+        .collect();
     let names = ["Node", "State"].into_iter().chain(columns.iter().map(|column| column.name));
     let mut head = Html::default();
     for name in names {

@@ -259,7 +259,7 @@ async fn events_are_shown_with_the_newest_first() {
     assert_eq!(json["events"].as_array().unwrap().len(), 256);
 }
 
-/// What another node says is checked before it comes here; this is the second wall.
+/// Records are validated on arrival; escaping is a second line of defence.
 #[tokio::test]
 async fn nothing_that_a_member_says_is_markup_or_runs() {
     let evil = "\"'><script>alert(1)</script>";
@@ -437,7 +437,7 @@ async fn the_first_page_tells_whether_there_is_a_cluster() {
     assert!(micro.contains("the nodes of the cluster"), "{micro}");
     let mono = overview(None).await;
     assert!(mono.contains("<dt>Cluster</dt><dd><span class=\"faint\">none"), "{mono}");
-    assert!(mono.contains("this node, which stands alone"), "{mono}");
+    assert!(mono.contains("this standalone node"), "{mono}");
 }
 
 #[tokio::test]

@@ -12,24 +12,24 @@ use crate::config::RootPath;
 ///
 /// A [`Uri`] cannot be sliced. The requests of a connection reuse one buffer for the new path.
 #[derive(Default)]
-pub(super) struct Entrance {
-    memory: Mutex<BytesMut>,
+pub(super) struct RootStripper {
+    buffer: Mutex<BytesMut>,
 }
 
-impl Entrance {
+impl RootStripper {
     /// Strips the root from `uri`. Returns false and changes nothing if the path is outside it.
-    pub(super) fn enter(&self, root: &RootPath, uri: &mut Uri) -> bool {
+    pub(super) fn strip(&self, root: &RootPath, uri: &mut Uri) -> bool {
         let Some(path) = root.strip(uri.path()) else { return false };
         let query = uri.query();
         let path = {
-            let mut memory = self.memory.lock().unwrap_or_else(PoisonError::into_inner);
-            memory.reserve(path.len() + query.map_or(0, |query| query.len() + 1));
-            memory.put_slice(path.as_bytes());
+            let mut buffer = self.buffer.lock().unwrap_or_else(PoisonError::into_inner);
+            buffer.reserve(path.len() + query.map_or(0, |query| query.len() + 1));
+            buffer.put_slice(path.as_bytes());
             if let Some(query) = query {
-                memory.put_u8(b'?');
-                memory.put_slice(query.as_bytes());
+                buffer.put_u8(b'?');
+                buffer.put_slice(query.as_bytes());
             }
-            memory.split().freeze()
+            buffer.split().freeze()
         };
         // Cannot fail: the parts come from a valid URI.
         let Ok(path) = PathAndQuery::from_maybe_shared(path) else { return false };
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn a_request_keeps_all_but_the_root() {
-        let (entrance, root) = (Entrance::default(), "/api".parse().unwrap());
+        let (stripper, root) = (RootStripper::default(), "/api".parse().unwrap());
         for (outer, inner) in [
             ("/api/users?id=1&x=?", "/users?id=1&x=?"),
             ("/api", "/"),
@@ -54,34 +54,34 @@ mod tests {
             ("http://host:80/api/users", "http://host:80/users"),
         ] {
             let mut uri: Uri = outer.parse().unwrap();
-            assert!(entrance.enter(&root, &mut uri));
+            assert!(stripper.strip(&root, &mut uri));
             assert_eq!(uri, inner);
         }
         for outside in ["/users", "/", "*", "host:80", "http://host/apis"] {
             let mut uri: Uri = outside.parse().unwrap();
-            assert!(!entrance.enter(&root, &mut uri));
+            assert!(!stripper.strip(&root, &mut uri));
             assert_eq!(uri, outside);
         }
     }
 
     #[test]
     fn one_request_after_another_takes_no_more_memory() {
-        let (entrance, root) = (Entrance::default(), "/api".parse().unwrap());
-        let enter = |outer: &str| {
+        let (stripper, root) = (RootStripper::default(), "/api".parse().unwrap());
+        let strip = |outer: &str| {
             let mut uri: Uri = outer.parse().unwrap();
-            assert!(entrance.enter(&root, &mut uri));
+            assert!(stripper.strip(&root, &mut uri));
             uri
         };
-        let first = enter("/api/users/1234?page=1");
+        let first = strip("/api/users/1234?page=1");
         let place = first.path().as_ptr();
         // The buffer of an open request is not reused.
-        let second = enter("/api/users/5678");
+        let second = strip("/api/users/5678");
         assert_eq!(first, "/users/1234?page=1");
         assert_eq!(second, "/users/5678");
         drop((first, second));
         let mut places = vec![place];
         for number in 0..100 {
-            let uri = enter(&format!("/api/users/{number}"));
+            let uri = strip(&format!("/api/users/{number}"));
             assert_eq!(uri.path(), format!("/users/{number}"));
             places.push(uri.path().as_ptr());
         }

@@ -64,7 +64,7 @@ pub(crate) fn hide_url_passwords(text: &str) -> String {
         let authority = part.split(['/', '?', ' ', '"', '\n']).next().unwrap_or_default();
         match (authority.find(':'), authority.rfind('@')) {
             (Some(colon), Some(at)) if colon < at => {
-                out.extend(["://", &part[..=colon], "***", &part[at..]])
+                out.extend(["://", &part[..=colon], "***", &part[at..]]);
             }
             _ => out.extend(["://", part]),
         }

@@ -232,7 +232,7 @@ impl Health {
                     tracing::warn!(check = check.name, error, "the service isn't ready");
                 }
                 None if had_failed => {
-                    tracing::info!(check = check.name, "the readiness check passes again")
+                    tracing::info!(check = check.name, "the readiness check passes again");
                 }
                 _ => {}
             }

@@ -42,7 +42,7 @@ impl Service for Careless {
             Some("panic") => panic!("{text}"),
             Some("task") => drop(tokio::spawn(async move { panic!("{text}") }).await),
             Some("log") => {
-                tracing::info_span!("span", %text).in_scope(|| tracing::info!(%text, "{text}"))
+                tracing::info_span!("span", %text).in_scope(|| tracing::info!(%text, "{text}"));
             }
             _ => return Problem::new(400).with_detail(text.trim_start()).into_response(),
         }

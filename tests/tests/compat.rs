@@ -143,7 +143,7 @@ fn a_change_says_where_it_is_and_whose_it_is() {
     assert_eq!(change.operation_id.as_deref(), Some("get_user"));
     assert_eq!((change.subject.as_str(), change.kind), ("a/b", ChangeKind::FieldRequired));
     assert_eq!(change.message, "`User.a/b` in responses: it is now optional");
-    assert_eq!(change.help.as_deref(), Some("keep it there: not as an `Option`"));
+    assert_eq!(change.help.as_deref(), Some("don't make it an `Option`"));
 }
 
 #[test]

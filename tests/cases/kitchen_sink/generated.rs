@@ -1456,7 +1456,7 @@ impl crate::cases::kitchen_sink::svc::Shop for ShopMock {
         ::doudou_rt::EventStream<crate::cases::kitchen_sink::svc::catalog::ShopEvent>,
         ::doudou_rt::Error,
     > {
-        Ok(::doudou_rt::EventStream::from_iter([self.watch.get()]))
+        Ok(::core::iter::FromIterator::from_iter([self.watch.get()]))
     }
 
     #[allow(deprecated)]

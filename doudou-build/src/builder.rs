@@ -125,7 +125,8 @@ impl Builder {
     ///
     /// Cargo reports the package's features and the target. It doesn't report options that the
     /// build script itself sets, or the features of another package. Such an option counts as
-    /// unset and causes a warning, unless it is given here.
+    /// unset and causes a warning, unless it is given here or `main` sets it with an
+    /// unconditional `println!`.
     pub fn cfg(mut self, option: impl Into<String>, is_set: bool) -> Self {
         self.settings.cfg.push((option.into(), is_set));
         self

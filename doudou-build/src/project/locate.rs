@@ -144,7 +144,9 @@ impl Locator<'_> {
 
     fn empty_tree(&self, crate_dir: &Path, package: &Manifest, foreign: bool) -> Modules {
         let mut tree = Modules::new(Sources::new(&self.manifest.dir), crate_dir);
-        tree.cfg = Some(Cfg { foreign, ..self.cfg.clone() });
+        let constant = package.constant_cfgs().into_iter().map(|option| (option, true));
+        let options = constant.chain(self.cfg.options.clone()).collect();
+        tree.cfg = Some(Cfg { options, foreign });
         tree.runtime = package.runtime_alias();
         tree.extern_types.clone_from(&self.extern_types);
         tree

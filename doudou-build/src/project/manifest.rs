@@ -83,6 +83,12 @@ impl Manifest {
         (root == self.library()).then(|| name.replace('-', "_"))
     }
 
+    /// Lists the `cfg` options that the package's build script always sets.
+    pub(crate) fn constant_cfgs(&self) -> Vec<String> {
+        let file = self.dir.join(self.values(&["package", "build"]).next().unwrap_or("build.rs"));
+        super::script::constant_cfgs(&std::fs::read_to_string(file).unwrap_or_default())
+    }
+
     fn library(&self) -> PathBuf {
         self.dir.join(self.values(&["lib", "path"]).next().unwrap_or("src/lib.rs"))
     }

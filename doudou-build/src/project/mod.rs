@@ -3,6 +3,7 @@
 pub(crate) mod files;
 mod locate;
 mod manifest;
+mod script;
 mod toml;
 
 pub(crate) use locate::{Located, Locator};

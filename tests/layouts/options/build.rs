@@ -2,7 +2,6 @@ fn main() {
     println!("cargo::rustc-check-cfg=cfg(has_items)");
     println!("cargo::rustc-cfg=has_items");
     doudou_build::configure()
-        .cfg("has_items", true)
         .type_attribute("ShopClient", "#[derive(Debug)]")
         .type_attribute("ShopClient", "#[deprecated]")
         .type_attribute("ShopServer", "#[derive(Clone, PartialEq)]")

@@ -128,6 +128,8 @@ fn a_wrong_option_says_what_to_write() {
 fn an_unknown_cfg_is_a_warning_until_its_value_is_given() {
     let service = SERVICE.replace("async fn delete", "#[cfg(has_items)] async fn delete");
     let package = Package::with("unknown-cfg", &service.replace("String", "crate::Used"));
+    let set = r#"println!("cargo::rustc-cfg=has_items");"#;
+    script(&package, &format!("if probe() {{ {set} }} if probe() {{ return; }} {set}"));
     package.write(
         "src/lib.rs",
         "pub mod svc; #[cfg(unrelated)] struct Unused;

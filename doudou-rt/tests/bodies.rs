@@ -24,7 +24,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-/// How long a test waits for what must happen; far longer than it takes.
+/// Generous deadline for conditions that must become true.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 const PARTS: &[Part] = &[
@@ -210,13 +210,13 @@ impl Running {
         Client::new(&format!("http://{}", self.address)).unwrap()
     }
 
-    /// A client whose calls must be over after a short time.
+    /// Returns a client with a short timeout.
     fn hasty_client(&self) -> Client {
         let http = reqwest::Client::builder().timeout(Duration::from_millis(300)).build().unwrap();
         Client::with_http(&format!("http://{}", self.address), http).unwrap()
     }
 
-    /// Sends a request as it is, and reads what comes until the connection ends.
+    /// Sends a raw request and reads until the connection closes.
     async fn exchange(&self, request: &str) -> String {
         let mut stream = TcpStream::connect(&self.address).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
@@ -240,7 +240,7 @@ fn problem<T: std::fmt::Debug>(result: Result<T, ClientError>) -> Problem {
     }
 }
 
-/// The most memory that this process has had so far, in KiB.
+/// Returns the peak memory use of this process, in KiB.
 #[cfg(target_os = "linux")]
 fn peak() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
@@ -413,7 +413,7 @@ async fn the_time_for_a_call_does_not_end_a_download_or_a_stream() {
     assert_eq!(file.bytes().await.unwrap(), (0..10).collect::<Vec<u8>>());
     let events = request("/events").send_events::<u32, Error>().await.unwrap();
     assert_eq!(events.count().await, 11);
-    // The limit is in force otherwise.
+    // The timeout still applies to ordinary calls.
     let late = request("/slow").send_empty::<Error>().await.unwrap_err();
     assert!(matches!(late, ClientError::Transport(_)), "{late}");
 }
@@ -447,7 +447,7 @@ async fn a_stream_that_nobody_reads_any_more_is_dropped_by_the_service() {
     timeout(PATIENCE, gone).await.expect("the stream is still there");
 }
 
-/// A server that answers one request with these pieces, one by one.
+/// Starts a server that responds to one request with `pieces`, written separately.
 async fn pieces(pieces: Vec<Vec<u8>>) -> Client {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = Client::new(&format!("http://{}", listener.local_addr().unwrap())).unwrap();

@@ -1,4 +1,5 @@
-//! What SIGTERM does to `Server::run`. Alone in its process, which gets the signals.
+//! SIGTERM handling of `Server::run`. This is a separate test program because signals affect the
+//! whole process.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
@@ -37,8 +38,8 @@ fn terminate() {
     assert!(killed.success());
 }
 
-/// Starts the server, asks it something that takes `millis`, and sends `signals` meanwhile.
-/// Gives the answer, the time that the end took, and how `run` ended.
+/// Starts the server and sends it `signals` signals during a request that takes `millis`
+/// milliseconds. Returns the response, the shutdown duration and the result of `run`.
 fn ask_and_terminate(millis: u64, signals: usize) -> (String, Duration, Result<(), ServeError>) {
     let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let config = Config { host: "127.0.0.1".to_owned(), port: free.port(), ..Config::default() };
@@ -60,11 +61,11 @@ fn ask_and_terminate(millis: u64, signals: usize) -> (String, Duration, Result<(
     let start = Instant::now();
     for _ in 0..signals {
         terminate();
-        // Two signals at once would be one.
+        // Signals sent without a pause would be coalesced.
         std::thread::sleep(Duration::from_millis(100));
     }
     let mut answer = String::new();
-    // A reset is an end too.
+    // Treat a reset as a closed connection.
     let _ = stream.read_to_string(&mut answer);
     let end = server.join().unwrap();
     (answer, start.elapsed(), end)

@@ -1,4 +1,4 @@
-//! Balancing: what it takes to choose a node for a request.
+//! Measures the time that the load balancer takes to pick a node.
 //!
 //! `cargo bench -p doudou-tests --bench balance`; see `README.md` in this folder.
 
@@ -19,7 +19,7 @@ const WAYS: [(&str, Balance); 4] = [
 ];
 const NODES: [usize; 2] = [10, 1000];
 const THREADS: [usize; 2] = [1, 2];
-/// So many turns are measured at once.
+/// Number of iterations timed together.
 const CHUNK: u64 = 256;
 
 fn main() {
@@ -31,7 +31,7 @@ fn main() {
     for (name, balance) in WAYS {
         for nodes in NODES {
             let balanced = Balanced::new(balance, nodes);
-            // What an answer takes is known.
+            // Warm up the latency estimates.
             assert!((0..20_000).all(|key| balanced.request(key)));
             let mut group = criterion.benchmark_group(format!("{name}, {nodes} nodes"));
             for threads in THREADS {
@@ -48,7 +48,7 @@ fn main() {
     criterion.final_summary();
 }
 
-/// How long it takes to choose so many times, while up to [`CHUNK`] requests are under way.
+/// Times `turns` picks with up to [`CHUNK`] requests in flight.
 fn picks(balanced: &Balanced, turns: u64) -> Duration {
     let mut picks = Vec::with_capacity(CHUNK as usize);
     steadily(turns, |keys| {
@@ -59,7 +59,7 @@ fn picks(balanced: &Balanced, turns: u64) -> Duration {
     })
 }
 
-/// How long so many requests take that are answered at once.
+/// Times `turns` requests that complete immediately.
 fn requests(balanced: &Balanced, turns: u64) -> Duration {
     steadily(turns, |keys| {
         let start = Instant::now();
@@ -70,8 +70,7 @@ fn requests(balanced: &Balanced, turns: u64) -> Duration {
     })
 }
 
-/// How long so many turns take if all are like the chunk in the middle: what else the machine does
-/// falls on a few.
+/// Extrapolates the time of `turns` iterations from the median chunk, to filter out machine noise.
 fn steadily(turns: u64, mut time: impl FnMut(Range<u64>) -> Duration) -> Duration {
     let chunks = turns.div_ceil(CHUNK);
     let mut times: Vec<Duration> =
@@ -80,7 +79,7 @@ fn steadily(turns: u64, mut time: impl FnMut(Range<u64>) -> Duration) -> Duratio
     times[times.len() / 2].mul_f64(turns as f64 / CHUNK as f64)
 }
 
-/// How long the slowest of threads that begin at once takes.
+/// Runs `work` on several threads at once and returns the longest duration.
 fn in_threads(threads: usize, work: impl Fn() -> Duration + Sync) -> Duration {
     let barrier = Barrier::new(threads);
     let work = || {

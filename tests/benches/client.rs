@@ -1,4 +1,4 @@
-//! Calls: the generated client beside one written by hand with reqwest.
+//! Compares the generated client with a hand-written reqwest client.
 //!
 //! `cargo bench -p doudou-tests --bench client`; see `README.md` in this folder.
 
@@ -14,12 +14,12 @@ use doudou_bench_rig::process::{self, Program, Server};
 use doudou_bench_rig::table::{grouped, median, table};
 use doudou_bench_rig::{Error, by_hand, callgrind, load};
 
-/// How often the clients take turns.
+/// Number of rounds. Each round measures every client.
 const ROUNDS: usize = 31;
 
 fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
     }
@@ -48,7 +48,7 @@ fn main() -> Result<(), Error> {
     Ok(())
 }
 
-/// Sees that all clients get their answers, and measures nothing.
+/// Checks that all clients work, without measuring.
 fn smoke() -> Result<(), Error> {
     let address = process::free_address()?;
     thread::spawn(move || process::runtime()?.block_on(by_hand::serve(address)));
@@ -60,7 +60,8 @@ fn smoke() -> Result<(), Error> {
     Ok(())
 }
 
-/// The time of a call in every round, of every client; none if criterion's filter leaves it out.
+/// Returns the time per call for each client and round. A client that criterion's filter excludes
+/// has no rounds.
 fn measure(criterion: &mut Criterion, server: &Server) -> Result<Vec<Vec<f64>>, Error> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let callers: Vec<Caller> = How::ALL

@@ -1,4 +1,4 @@
-//! Compilation: what a service costs rustc beside the same one written for other frameworks.
+//! Compares the compile time of a service with its equivalents in other frameworks.
 //!
 //! `cargo bench -p doudou-tests --bench compile`; see `README.md` in this folder.
 
@@ -11,22 +11,22 @@ use doudou_bench_rig::endpoints::Framework;
 use doudou_bench_rig::package::{self, Cost, Package};
 use doudou_bench_rig::table::table;
 
-/// How many endpoints the services have.
+/// Numbers of endpoints per service.
 const SIZES: [usize; 2] = [100, 500];
-/// What cargo is asked to do.
+/// The cargo commands to time, as name and arguments.
 const COMMANDS: [(&str, &[&str]); 3] =
     [("check", &["check"]), ("debug", &["build"]), ("release", &["build", "--release"])];
-/// How often everything is done. The shortest time is told: what is longer was disturbed.
+/// Number of repetitions. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 3;
 
 fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let asked = |option: &str| arguments.iter().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
     }
-    // Names of commands choose, numbers are numbers of endpoints instead of the usual ones.
+    // Arguments select commands by name. Numeric arguments replace the default endpoint counts.
     let numbers: Vec<usize> = arguments.iter().filter_map(|number| number.parse().ok()).collect();
     let sizes = if numbers.is_empty() { SIZES.to_vec() } else { numbers };
     let named = COMMANDS.iter().any(|(name, _)| asked(name));
@@ -66,7 +66,7 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
             packages.push(package);
         }
         let mut costs = Framework::ALL.map(|_| Cost::MOST);
-        // They take turns: what slows the machine down for a while hits all of them.
+        // Interleave the packages so that temporary machine load affects all of them.
         for _ in 0..RUNS {
             for (package, cost) in packages.iter().zip(&mut costs) {
                 package.touch("src/main.rs")?;
@@ -89,7 +89,7 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
     Ok(table(&header, &rows))
 }
 
-/// Sees that our service compiles, and that the others are written.
+/// Checks that the doudou service compiles and that the other sources can be generated.
 fn smoke() -> Result<(), Error> {
     for framework in Framework::ALL {
         package(framework, 2)?;

@@ -1,4 +1,4 @@
-//! The generator: how long it takes for 1,000 methods, and what its output costs to check.
+//! Times the generator on 1,000 methods, and `cargo check` on its output.
 //!
 //! `cargo bench -p doudou-tests --bench generator`; see `README.md` in this folder.
 
@@ -13,16 +13,16 @@ use doudou_bench_rig::package::{self, Cost, Package};
 use doudou_bench_rig::table::table;
 use doudou_bench_rig::{Error, process, synthetic};
 
-/// Two structs and four methods each.
+/// Number of resources, each with two structs and four methods.
 const RESOURCES: usize = 250;
-/// How often everything is done. The shortest time is told: what is longer was disturbed.
+/// Number of generator runs. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 5;
-/// The same for the compiler.
+/// Number of compiler runs.
 const CHECKS: usize = 3;
 
 fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
     }
@@ -45,7 +45,7 @@ fn main() -> Result<(), Error> {
     Ok(())
 }
 
-/// Sees that the generator takes what it will be measured with.
+/// Checks that the generator accepts the benchmark input.
 fn smoke() -> Result<(), Error> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("generator-smoke");
     let package = package(&folder)?;
@@ -58,10 +58,10 @@ fn smoke() -> Result<(), Error> {
     }
 }
 
-/// The time of the generator, and of its parts.
+/// Times the generator and its phases.
 ///
-/// Its parts can't be told apart from outside, but what it generates can be chosen: the time of a
-/// product is the difference between a run with it and a run without any.
+/// Phases cannot be timed from outside. The time of each output is therefore the difference between
+/// a run with that output and a run with none.
 fn phases(generate: &Path, package: &Package) -> Result<String, Error> {
     let shortest = |what: &str, clear: bool| -> Result<Duration, Error> {
         let mut shortest = Duration::MAX;
@@ -80,7 +80,7 @@ fn phases(generate: &Path, package: &Package) -> Result<String, Error> {
     let [server, client, document] = [measure("server")?, measure("client")?, measure("openapi")?]
         .map(|t| t.saturating_sub(parse));
     let all = measure("server,client,openapi")?;
-    // The files are there now: they are compared, not written.
+    // The files now exist, so the generator only compares them.
     let unchanged = shortest("server,client,openapi", false)?;
 
     let [rust, json] = ["svc.rs", "svc.openapi.json"].map(|name| out(package).join(name));
@@ -106,7 +106,7 @@ fn milliseconds(time: Duration) -> String {
     format!("{:.0} ms", time.as_secs_f64() * 1e3)
 }
 
-/// Runs the generator in a process of its own, as a build script is.
+/// Runs the generator in a fresh process, like a build script.
 fn run(generate: &Path, package: &Package, what: &str) -> Result<Duration, Error> {
     let output =
         Command::new(generate).args([&package.folder, &out(package)]).arg(what).output()?;
@@ -116,7 +116,7 @@ fn run(generate: &Path, package: &Package, what: &str) -> Result<Duration, Error
     Ok(Duration::from_nanos(String::from_utf8(output.stdout)?.trim().parse()?))
 }
 
-/// The time that rustc takes for the types, for the trait, and for what is generated.
+/// Times rustc on the types, the trait and the generated code.
 fn checks(generate: &Path, package: &Package) -> Result<String, Error> {
     let (types, service) = (synthetic::types(RESOURCES), synthetic::service(RESOURCES));
     let module = "pub mod svc;\n";
@@ -128,7 +128,7 @@ fn checks(generate: &Path, package: &Package) -> Result<String, Error> {
         ("and the client", &service, included, "server,client,openapi"),
     ];
     let mut checks = variants.map(|_| Cost::MOST);
-    // They take turns: what slows the machine down for a while hits all of them.
+    // Interleave the variants so that temporary machine load affects all of them.
     for round in 0..=CHECKS {
         for ((_, svc, lib, products), shortest) in variants.iter().zip(&mut checks) {
             package.write("src/svc.rs", &service)?;
@@ -152,7 +152,7 @@ fn checks(generate: &Path, package: &Package) -> Result<String, Error> {
     Ok(table(&["", "CPU time", "time", "ratio"], &rows.collect::<Vec<_>>()))
 }
 
-/// The package that is generated for: the file and what is made of it.
+/// Creates the package that holds `svc.rs` and the generated code.
 fn package(folder: &Path) -> Result<Package, Error> {
     let dependencies = format!(
         "[dependencies]\n{}serde = {{ version = \"1\", features = [\"derive\"] }}\n",
@@ -163,7 +163,7 @@ fn package(folder: &Path) -> Result<Package, Error> {
     Ok(package)
 }
 
-/// Where the generator writes to.
+/// Returns the generator's output folder.
 fn out(package: &Package) -> PathBuf {
     package.folder.join("out")
 }

@@ -1,4 +1,4 @@
-//! Look-up: what a request costs in a service with many routes.
+//! Measures the cost of a request in a service with many routes.
 //!
 //! `cargo bench -p doudou-tests --bench lookup`; see `README.md` in this folder.
 
@@ -10,12 +10,12 @@ use doudou_bench_rig::load::SCENARIOS;
 use doudou_bench_rig::table::{grouped, table};
 use doudou_bench_rig::{Error, callgrind, routes};
 
-/// Routes besides the three that are asked for.
+/// Numbers of routes added to the three that receive requests.
 const EXTRA: [usize; 2] = [0, 500];
 
 fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
     }
@@ -43,7 +43,7 @@ fn main() -> Result<(), Error> {
     Ok(())
 }
 
-/// Sees that the service can be generated.
+/// Checks that the service can be generated.
 fn smoke() -> Result<(), Error> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lookup-smoke");
     routes::package(&folder, &folder.join("target"), 6)?;

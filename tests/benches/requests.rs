@@ -1,4 +1,4 @@
-//! Requests: the generated server beside one written by hand on hyper, and beside other frameworks.
+//! Compares the generated server with a hand-written hyper server and with other frameworks.
 //!
 //! `cargo bench -p doudou-tests --bench requests`; see `README.md` in this folder.
 
@@ -16,19 +16,19 @@ use doudou_bench_rig::table::{grouped, median, table};
 use doudou_bench_rig::{Error, by_hand, callgrind, peers, routes};
 
 const CONNECTIONS: usize = 16;
-/// How often the servers take turns. Rounds are short and many: what slows the machine down for a
-/// while hits all of them, and medians pass over the rest.
+/// Number of rounds, each of which measures every server. Many short rounds spread machine noise
+/// evenly, and medians discard the outliers.
 const ROUNDS: usize = 15;
-/// Connections that do nothing: the memory of one is the slope between the two numbers.
+/// Numbers of idle connections. Memory per connection is the slope between the two.
 const IDLE: [usize; 2] = [1000, 5000];
-/// So many of them are opened at once.
+/// Number of idle connections opened at once.
 const BATCH: usize = 100;
-/// Routes besides those that are asked for, of the servers with many.
+/// Number of unused routes added to the servers with many routes.
 const MORE_ROUTES: usize = 500;
 
 fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
     }
@@ -71,7 +71,7 @@ fn main() -> Result<(), Error> {
     Ok(())
 }
 
-/// The programs. The first is the yardstick.
+/// Builds the server programs. The first is the baseline.
 fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
     let ours = process::build(&["by-hand", "generated"], "release")?;
     let program = |name: &str, file: &str, arguments: &[&str]| Program {
@@ -84,14 +84,14 @@ fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
     programs.extend(peers::programs(folder)?);
     programs.push(program("doudou, bare", "generated", &["bare"]));
     programs.push(program("doudou, default stack", "generated", &["stack"]));
-    // Of one core, so that it has one thread as the others do.
+    // Pin it to one core, so that it has one thread like the other servers.
     let under = &["taskset", "--cpu-list", "0"];
     programs.push(Program { under, ..program("doudou, per core", "generated", &["per-core"]) });
     Ok(programs)
 }
 
-/// The same programs with many routes, in their order. What one does for a connection doesn't
-/// depend on them when it is written by hand.
+/// Returns the variants of `programs` with many routes, in the same order. The hand-written server
+/// needs no variant, because its cost per connection does not depend on the routes.
 fn with_many_routes(folder: &Path, programs: &[Program]) -> Result<Vec<Program>, Error> {
     let generated = routes::program(folder, MORE_ROUTES)?;
     let with = |program: &Program| {
@@ -107,7 +107,7 @@ fn with_many_routes(folder: &Path, programs: &[Program]) -> Result<Vec<Program>,
     Ok(programs.iter().map(with).collect())
 }
 
-/// Sees that our servers work, and measures nothing.
+/// Checks that the servers of this workspace work, without measuring.
 fn smoke() -> Result<(), Error> {
     peers::package(
         &Path::new(env!("CARGO_TARGET_TMPDIR")).join("peers-smoke"),
@@ -136,12 +136,12 @@ fn works(address: std::net::SocketAddr) -> Result<(), Error> {
     Ok(())
 }
 
-/// What was measured of one server in one round.
+/// Measurements of one server in one round.
 #[derive(Debug, Clone, Copy)]
 struct Round {
     requests: u64,
     time: Duration,
-    /// The time that the server's threads were running for, where the system tells.
+    /// CPU time of the server, if the OS reports it.
     cpu: Option<Duration>,
 }
 
@@ -155,7 +155,7 @@ impl Round {
     }
 }
 
-/// The rounds of every server for one scenario; none if criterion's filter leaves it out.
+/// Measures every server in one scenario. A server that criterion's filter excludes has no rounds.
 fn measure(
     criterion: &mut Criterion,
     programs: &[Program],
@@ -218,7 +218,7 @@ fn throughput_table(programs: &[Program], rounds: &[Vec<Round>]) -> String {
     table(&["", "1/s", "ratio", "CPU µs", "ratio"], &rows)
 }
 
-/// What every server has in memory with idle connections, each of which has asked once.
+/// Measures each server's memory with idle connections that have sent one request each.
 fn memory_table(programs: &[Program]) -> Result<String, Error> {
     let ping = &SCENARIOS[2];
     let mut rows = Vec::new();
@@ -228,7 +228,8 @@ fn memory_table(programs: &[Program]) -> Result<String, Error> {
         let mut row = vec![program.name.clone(), grouped(memory())];
         let (mut open, mut loads, mut all) = (0, Vec::new(), Vec::new());
         for count in IDLE {
-            // A few at a time: the backlog is short, and a connection must soon ask.
+            // Connect in batches: the backlog is short, and a new connection must send its request
+            // soon.
             while open < count {
                 let mut load = Load::open(server.address(), ping, BATCH)?;
                 load.send(BATCH as u64)?;
@@ -238,7 +239,7 @@ fn memory_table(programs: &[Program]) -> Result<String, Error> {
             all.push(memory());
             row.push(grouped(memory()));
         }
-        // None of them has been closed meanwhile.
+        // Check that all connections are still open.
         for load in &mut loads {
             load.send(BATCH as u64)?;
         }

@@ -1,4 +1,4 @@
-//! Tables: how long 1,000 of them take to be read, compared and made.
+//! Measures the time to read, compare and create 1,000 tables.
 //!
 //! `cargo bench -p doudou-tests --bench tables`; see `README.md` in this folder.
 
@@ -21,12 +21,12 @@ use sqlx::{ConnectOptions as _, Connection as _};
 
 use self::server::{Database, servers};
 
-/// How many tables.
+/// Number of tables.
 const TABLES: usize = 1_000;
-/// How often what is short is done. The shortest time is told: what is longer was disturbed.
+/// Repetitions of the fast steps. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 7;
 
-/// What a tool that reads the catalogue can't do without.
+/// The minimum queries needed to read the catalogue, as a baseline.
 const CATALOGUE: [&str; 5] = [
     "SELECT * FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()",
     "SELECT * FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = DATABASE()",
@@ -38,7 +38,7 @@ const CATALOGUE: [&str; 5] = [
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
-    // `cargo test` asks for neither, `cargo bench -- --test` for both.
+    // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     let (tables, runs) = if !asked("--bench") || asked("--test") { (3, 1) } else { (TABLES, RUNS) };
     let declared = declare(tables)?;
     let (parsing, comparing) = without_server(&declared, runs)?;
@@ -68,7 +68,7 @@ fn schema(folder: &Path) -> Result<Schema, Error> {
     Ok(parsed.schema)
 }
 
-/// The shortest of some runs.
+/// Returns the shortest time of `runs` runs.
 fn shortest<T>(runs: usize, mut work: impl FnMut() -> Result<T, Error>) -> Result<Duration, Error> {
     let mut best = Duration::MAX;
     for _ in 0..runs {
@@ -151,7 +151,7 @@ async fn with_server(
     ])
 }
 
-/// The same statements through the `mariadb` client, into a database beside.
+/// Times the same statements through the `mariadb` client, in a separate database.
 async fn pipe(plan: &Plan, database: &Database) -> Result<Duration, Error> {
     let beside = database.server.database("piped").await;
     let sql: String =
@@ -174,7 +174,7 @@ async fn pipe(plan: &Plan, database: &Database) -> Result<Duration, Error> {
     if status.success() { Ok(took) } else { Err("the client failed".into()) }
 }
 
-/// What stands between the second colon and the `@`.
+/// Extracts the password from a database URL.
 fn password(url: &str) -> String {
     let (user, _) = url.rsplit_once('@').unwrap_or((url, ""));
     user.rsplit(':').next().unwrap_or_default().to_owned()

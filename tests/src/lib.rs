@@ -1,13 +1,13 @@
-//! The golden cases, compiled with warnings denied: a golden that isn't compiled proves nothing. And
-//! what tests of programs have in common.
+//! Compiles the golden cases with warnings denied, and provides helpers for tests that run
+//! programs.
 #![deny(warnings)]
 
-// There are no unit tests here, and what a case keeps under `cfg(test)` isn't there.
+// This crate has no unit tests, and the `cfg(test)` items of the cases must stay disabled.
 #[cfg(not(test))]
 #[path = "../cases/mod.rs"]
 pub mod cases;
 #[cfg(not(test))]
 pub mod shop;
-// What a test needs and doesn't get is a failed test.
+// A failed setup step fails the test.
 #[allow(clippy::unwrap_used, missing_docs)]
 pub mod program;

@@ -1,5 +1,4 @@
-//! A program under test: started in a folder of its own with its output in files, and ended
-//! whatever happens.
+//! Runs a program under test in its own folder, with its output in files, and kills it on drop.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -9,16 +8,16 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{panicking, sleep};
 use std::time::{Duration, Instant};
 
-/// How long a test waits for what must happen; far longer than it takes.
+/// Generous deadline for conditions that must become true.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Between two looks at what is waited for.
+/// Polling interval.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// How much of what it said a failed test shows, in lines.
+/// Number of output lines shown when a test fails.
 const SHOWN: usize = 60;
 
-/// A program, running.
+/// A running program.
 #[derive(Debug)]
 pub struct Program {
     child: Child,
@@ -42,8 +41,8 @@ pub fn new_ip() -> String {
     format!("127.{}.{low}.{number}", 100 + high % 100)
 }
 
-/// Starts a command in a folder that is its own from now on. It sees these variables, those that
-/// the command has, and no others.
+/// Starts a command and takes ownership of the folder `home`. The environment contains only the
+/// given variables and those set on the command.
 pub fn start<'a>(
     command: &mut Command,
     home: PathBuf,
@@ -62,12 +61,12 @@ pub fn start<'a>(
 }
 
 impl Program {
-    /// What it has written to the standard output so far.
+    /// Returns the standard output so far.
     pub fn log(&self) -> String {
         self.output("stdout")
     }
 
-    /// The text of a file in its folder.
+    /// Reads a file in the program's folder.
     pub fn output(&self, name: &str) -> String {
         let bytes = fs::read(self.home.join(name)).unwrap();
         String::from_utf8_lossy(&bytes).into_owned()
@@ -83,7 +82,7 @@ impl Program {
         }
     }
 
-    /// Waits until it serves, and gives the address with the port, as its log has it.
+    /// Waits until the program serves, and returns the address and port from its log.
     #[track_caller]
     pub fn wait_for_address(&mut self) -> String {
         self.wait_for_log(" started in ");
@@ -99,7 +98,7 @@ impl Program {
         writeln!(self.child.stdin.as_ref().unwrap(), "{line}").unwrap();
     }
 
-    /// The number of its process.
+    /// Returns the process id.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
@@ -113,7 +112,7 @@ impl Program {
         assert!(kill.unwrap().success());
     }
 
-    /// Waits for the end.
+    /// Waits for the program to exit.
     #[track_caller]
     pub fn wait(&mut self) -> ExitStatus {
         let start = Instant::now();
@@ -126,7 +125,7 @@ impl Program {
         }
     }
 
-    /// Waits for the end, and gives the exit code.
+    /// Waits for the program to exit and returns its exit code.
     #[track_caller]
     pub fn exit_code(&mut self) -> Option<i32> {
         self.wait().code()
@@ -135,7 +134,7 @@ impl Program {
 
 impl Drop for Program {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
         if panicking() {
@@ -150,7 +149,7 @@ impl Drop for Program {
     }
 }
 
-/// Writes a line past the test harness: a measurement is shown although the test passes.
+/// Prints a line that bypasses output capture, so that passing tests can show measurements.
 pub fn say(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }

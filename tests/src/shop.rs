@@ -1,4 +1,4 @@
-//! A shop that keeps its goods in memory: what the service of every feature is tried with.
+//! An in-memory implementation of the shop, the test service that uses every feature.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -24,7 +24,7 @@ struct Stock {
 }
 
 impl Memory {
-    /// A shop with one good, whose number is 7.
+    /// Creates a shop with one good, which has id 7.
     #[must_use]
     pub fn new() -> Self {
         let shop = Self::default();
@@ -238,7 +238,7 @@ impl Shop for Memory {
     }
 }
 
-/// Knows `ada` by her password, and her token and key, which are `secret` as well.
+/// Authenticates `ada`. Her password, token and API key are all `secret`.
 #[derive(Debug, Clone, Copy)]
 pub struct Door;
 

@@ -1,8 +1,8 @@
-//! Two documents compared: what breaks clients, and what doesn't.
+//! Detection of breaking changes between two OpenAPI documents.
 //!
-//! The cases are data: `compat/schemas.json` has schemas that change, each looked at in a request
-//! and in an answer; `compat/operations.json` has the paths of two documents. What is expected are
-//! kinds of changes, a `!` before those that break.
+//! `compat/schemas.json` lists schema changes, each checked in a request and in a response.
+//! `compat/operations.json` lists changes to paths. Each case names the expected kinds of change,
+//! with a `!` before the breaking ones.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod numbers;
@@ -21,7 +21,7 @@ fn cases(file: &str) -> Vec<Value> {
     serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
-/// A document of these paths, and of what else there is.
+/// Builds a document from `paths` and the additional members in `others`.
 fn document(version: &str, paths: &Value, others: &Value) -> String {
     let mut document = json!({ "openapi": version, "info": { "title": "", "version": "" } });
     let members = document.as_object_mut().unwrap();
@@ -45,7 +45,7 @@ fn expected(case: &Value, name: &str) -> Vec<String> {
     kinds
 }
 
-/// A message when something else was found.
+/// Returns a failure message if the detected changes differ from the expected ones.
 fn differs(case: &Value, name: &str, documents: [&str; 2]) -> Option<String> {
     let changes = compat_all(documents[0], documents[1]).unwrap();
     let (found, expected) = (kinds(&changes), expected(case, name));
@@ -118,7 +118,7 @@ fn without_its_paths_a_document_has_lost_each_of_them() {
         let lost = compat(&text, &bare.to_string()).unwrap();
         assert_eq!(lost.len(), paths.as_object().unwrap().len(), "{}", path.display());
         assert!(lost.iter().all(|change| change.kind == ChangeKind::PathRemoved));
-        // There and back: what was lost is new, and that breaks nobody.
+        // In the other direction the paths are added, which is compatible.
         assert_eq!(compat(&bare.to_string(), &text).unwrap(), []);
     }
 }
@@ -160,7 +160,7 @@ fn what_is_no_document_is_refused_with_its_side() {
     assert!(error(&good, &"[".repeat(100_000)).contains("isn't JSON"));
 }
 
-/// Values that mean something in a document.
+/// Returns OpenAPI fragments to use in mutations.
 fn pieces() -> Vec<Value> {
     let schemas =
         ["#/components/schemas/Problem", "#", "#/paths", "#/%7e/~2", "x.json", "#/a/0/-1"];
@@ -184,7 +184,7 @@ fn pieces() -> Vec<Value> {
     pieces
 }
 
-/// Every pointer of a value.
+/// Collects the JSON pointers of all nodes in a value.
 fn pointers(value: &Value, at: &str, found: &mut Vec<String>) {
     found.push(at.to_owned());
     let escape = |name: &str| name.replace('~', "~0").replace('/', "~1");
@@ -208,7 +208,7 @@ fn mutate(document: &Value, pieces: &[Value], numbers: &mut Numbers) -> Value {
     for _ in 0..=numbers.next(5) {
         let mut all = Vec::new();
         pointers(&document, "", &mut all);
-        // Past the root, the version and what is only for people.
+        // Skip the root pointer.
         let at = &all[numbers.next(all.len() - 1) + 1];
         let other = document.pointer(&all[numbers.next(all.len())]).unwrap().clone();
         let value = document.pointer_mut(at).unwrap();
@@ -265,7 +265,7 @@ fn schemas_that_are_made_to_confuse_end_in_time() {
         let paths = json!({ "/a": { "post": { "requestBody": { "content": content } } } });
         document("3.1.0", &paths, &json!({ "components": { "schemas": schemas } }))
     };
-    // A long chain: nothing recurses along it.
+    // A long chain of references must not overflow the stack.
     let chain = |last: &str| {
         let item = |n: usize| json!({ "type": "array", "items": reference(&(n + 1).to_string()) });
         let mut schemas: serde_json::Map<_, _> =
@@ -276,7 +276,7 @@ fn schemas_that_are_made_to_confuse_end_in_time() {
     let changes = compat(&chain("string"), &chain("integer")).unwrap();
     assert_eq!(changes.len(), 1, "{changes:?}");
 
-    // Fields whose schemas are ever other sets of schemas.
+    // Each field leads to a different combination of schemas.
     let sets = |most: usize| {
         let pair = |a: usize, b: usize| json!({ "allOf": [reference(&a.to_string()), reference(&b.to_string())] });
         let object = |n: usize| {
@@ -288,7 +288,7 @@ fn schemas_that_are_made_to_confuse_end_in_time() {
     };
     assert!(matches!(compat(&sets(200), &sets(199)), Err(CompatError::Tangled) | Ok(_)));
 
-    // Choices of many variants, and an operation with many parameters.
+    // Unions with many variants, and an operation with many parameters.
     let choice = |from: usize| {
         let variants: Vec<_> = (from..from + 3_000).map(|n| json!({ "const": n })).collect();
         with(&[("0".to_owned(), json!({ "oneOf": variants }))].into_iter().collect())

@@ -1,4 +1,4 @@
-//! Sources that grow without an end, or far beyond what was written: the run ends all the same.
+//! The generator terminates on sources whose expansion is infinite or huge.
 
 #[test]
 fn nothing_that_is_written_makes_the_generator_hang() {
@@ -65,7 +65,7 @@ fn nothing_that_is_written_makes_the_generator_hang() {
         );
         std::fs::write(home.join("src/svc.rs"), text).unwrap();
         let builder = doudou_build::configure().root(&home).out_dir(&home);
-        // Whether it is refused is the golden cases' matter.
+        // Only termination matters here. The golden cases check the result.
         let _ = builder.try_compile("svc.rs");
     }
     std::fs::remove_dir_all(&home).unwrap();

@@ -1,6 +1,6 @@
-//! Every case under `cases/`: the document and the findings are as they were blessed.
+//! Compares the document and the diagnostics of every case in `cases/` with its golden files.
 //!
-//! `DOUDOU_BLESS=1` writes what is found now; look at the difference before you commit it.
+//! `DOUDOU_BLESS=1` updates the golden files. Review the diff before committing.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 #[path = "../cases/options.rs"]
@@ -27,7 +27,7 @@ fn names() -> Vec<String> {
     names
 }
 
-/// A folder that is gone when the test ends.
+/// A temporary folder that is removed when dropped.
 struct Scratch(PathBuf);
 
 impl Scratch {
@@ -43,13 +43,13 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // A folder that stays behind in the temporary one hurts nobody.
+        // A leftover temporary folder is harmless.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-/// The document of a case as JSON and as YAML, where there is one, and its findings, each with who
-/// tells of it.
+/// Runs the generator on a case. Returns the JSON and YAML documents, if any, and the diagnostics
+/// with their reporters.
 fn run(name: &str) -> ([Option<String>; 2], String) {
     let out = Scratch::new(name);
     let result =
@@ -102,7 +102,7 @@ fn newer(name: &str) -> Option<String> {
     std::fs::read_to_string(out.0.join(format!("{name}_svc.openapi.json"))).ok()
 }
 
-/// Compares with the blessed text, or blesses. `Some` says what differs.
+/// Compares with the golden file, or updates it when blessing. Returns the difference, if any.
 fn compare(file: &Path, found: Option<&str>) -> Option<String> {
     let expected = std::fs::read_to_string(file).ok();
     if expected.as_deref() == found {
@@ -133,7 +133,7 @@ fn documents_and_findings_are_as_blessed() {
     for name in names() {
         let (documents, findings) = run(&name);
         let dir = cases().join(&name);
-        // What is wrong leaves no document behind to be checked by others.
+        // Invalid cases keep no document, so that the validators do not check it.
         let [json, yaml] = documents.map(|document| document.filter(|_| !name.starts_with("bad_")));
         let findings = Some(findings).filter(|findings| !findings.is_empty());
         let newer = Some(&*name).filter(|name| IN_BOTH_VERSIONS.contains(name)).and_then(newer);
@@ -331,7 +331,7 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
     std::fs::copy(&generated, &kept).unwrap();
     run().unwrap();
 
-    // A service that is wrong lacks methods that it will have again.
+    // An invalid method must not be reported as removed.
     write("async fn get_x(&self, x: Nowhere) -> Result<u16>;");
     let error = run().unwrap_err().to_string();
     assert!(error.contains("Nowhere") && !error.contains("was removed"), "{error}");
@@ -352,7 +352,7 @@ fn a_mock_implements_the_trait_only_when_it_has_every_method() {
         );
         std::fs::write(home.0.join("svc.rs"), text).unwrap();
         let builder = doudou_build::configure().root(&home.0).out_dir(&out.0).mock(true);
-        // What is wrong is in the generated text as well.
+        // Errors also appear in the generated code.
         let _ = builder.try_compile("svc.rs");
         std::fs::read_to_string(out.0.join("svc.rs")).unwrap()
     };

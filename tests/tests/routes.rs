@@ -1,4 +1,4 @@
-//! The routes that go-doudou makes of names of methods, for the same names in snake case.
+//! Snake-case method names yield the same routes as their equivalents in go-doudou.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 use std::fmt::Write as _;
@@ -7,11 +7,11 @@ use std::path::Path;
 use doudou_build::{Error, RouteStyle};
 use serde_json::Value;
 
-/// The name in Go, the same name in Rust, the verb, the path, and the path with one segment per
-/// method.
+/// Go name, Rust name, HTTP method, path with `RouteStyle::Words` and path with
+/// `RouteStyle::Method`.
 ///
-/// Only the last one is not always that of go-doudou: `/usersvc/select_books`, `/usersvc/_user` and
-/// `/usersvc/` come from underscores that stand beside capitals in Go, and from an empty name.
+/// Only the last column can differ from go-doudou, which produces `/usersvc/select_books` and
+/// `/usersvc/_user` for Go names with underscores, and `/usersvc/` for an empty name.
 const VECTORS: &[(&str, &str, &str, &str, &str)] = &[
     ("GetBooks", "get_books", "get", "/books", "/usersvc/books"),
     ("PageUsers", "page_users", "post", "/page/users", "/usersvc/pageusers"),
@@ -54,8 +54,8 @@ fn document(style: RouteStyle, names: &[&str]) -> Result<Value, Error> {
     result.map(|_| serde_json::from_slice(&document).unwrap())
 }
 
-/// The verb, the path and the operation of each route that the document of a service with these
-/// methods lists.
+/// Generates a service with these methods. Returns the HTTP method, path and operation of each
+/// documented route.
 fn routes(style: RouteStyle, names: &[&str]) -> Vec<[String; 3]> {
     let document = document(style, names).unwrap_or_else(|error| panic!("{error}"));
     let mut routes = Vec::new();
@@ -70,7 +70,7 @@ fn routes(style: RouteStyle, names: &[&str]) -> Vec<[String; 3]> {
 
 #[test]
 fn the_names_of_methods_lead_where_they_lead_in_go_doudou() {
-    // Two names of one route can't stand in one service, so each has a service of its own.
+    // Names with the same route would conflict, so each gets its own service.
     for (go, name, verb, words, method) in VECTORS {
         for (style, path) in [(RouteStyle::Words, words), (RouteStyle::Method, method)] {
             let expected = [(*verb).to_owned(), (*path).to_owned(), (*name).to_owned()];

@@ -1,6 +1,6 @@
-//! Nodes of services in a real etcd.
+//! Service registration and discovery against a real etcd.
 //!
-//! The certificates here and their keys are for tests alone.
+//! The certificates and keys in this folder are for tests only.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod process;
@@ -30,7 +30,7 @@ fn etcd(address: &impl ToString) -> Etcd {
     Etcd::new([address.to_string()]).unwrap().with_lease(LEASE)
 }
 
-/// The ports of the endpoints; `None` as long as nothing is known.
+/// Returns the ports of the endpoints, or `None` while the endpoints are unknown.
 fn ports(endpoints: &Endpoints) -> Option<BTreeSet<u16>> {
     let Endpoints::Known(endpoints) = endpoints else { return None };
     let port = |it: &Endpoint| it.base_url.rsplit_once(':')?.1.parse().ok();

@@ -104,7 +104,7 @@ async fn a_request_that_is_never_answered_is_logged_too() {
         _ = client.send("GET", "/wait", &[], "") => panic!("nobody lets it end"),
         waits = state.waiting.acquire() => waits.unwrap().forget(),
     }
-    // It cuts its connections off.
+    // Dropping the server aborts its connections.
     drop(server);
     let event = &log.wait_for(ACCESS, 1).await[0];
     assert_eq!((&event["operation"], &event["aborted"]), (&"wait".into(), &true.into()));

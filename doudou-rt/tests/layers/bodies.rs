@@ -1,4 +1,4 @@
-//! The log of bodies.
+//! Logging of request and response bodies.
 
 use doudou_rt::Config;
 use serde_json::Value;
@@ -9,8 +9,7 @@ use crate::service::{Running, config};
 
 const BODIES: &str = "doudou_rt::bodies";
 
-/// What is logged of the request and of the response, in this order, when a body is sent to a
-/// service that sends it back.
+/// Sends a body to an echo service and returns the log output for the request and the response.
 async fn logged(content_type: &str, body: &str) -> (Value, Value) {
     let log = Log::collect(Level::DEBUG);
     let server = Running::start(Config { log_bodies: 1.0, ..config() }).await;

@@ -1,4 +1,4 @@
-//! What a handler calls is part of its own request.
+//! Propagation of the request context to outgoing calls.
 
 use std::iter::once;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::service::{Running, config};
 
-/// Answers with what another service says about the call.
+/// A service that calls another and returns its response.
 #[derive(Clone)]
 struct Relay(Client);
 
@@ -66,7 +66,7 @@ async fn a_call_takes_along_the_id_and_the_trace_of_the_request_that_makes_it() 
     }
     assert_eq!(client.get("/relay/own", &headers).await.json()["request_id"], "own");
 
-    // A task isn't the handler, and the next request isn't the last one.
+    // Neither a spawned task nor the next request inherits the context.
     let seen = client.get("/relay/spawned", &headers).await.json();
     assert_ne!(seen["request_id"], "r-1");
     let answer = client.get("/relay/awaited", &[]).await;

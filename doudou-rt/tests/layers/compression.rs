@@ -41,7 +41,7 @@ async fn a_text_is_compressed_as_the_client_likes_it() {
         assert_eq!(answer.header("vary"), Some("accept-encoding"));
         assert!(answer.body.len() < 500 && answer.header("x-request-id").is_some());
 
-        // What the one layer packs, the other one unpacks.
+        // The decompression layer accepts the output of the compression layer.
         let packed = [("content-encoding", encoding)];
         let back = client.request("POST", "/echo", &packed, answer.body).await;
         assert_eq!((back.status, back.header("x-encoding")), (200, None));
@@ -84,7 +84,7 @@ async fn a_bomb_is_a_413() {
     assert!(answer.is_problem(413), "{answer:?}");
     assert!(answer.json()["detail"].as_str().unwrap().contains("1048576 bytes"), "{answer:?}");
 
-    // The rest of the bomb ended the connection.
+    // The unread rest of the decompression bomb closed the previous connection.
     let mut client = server.client().await;
     let most = vec![b'x'; LIMIT as usize];
     let answer = client.request("POST", "/echo", &headers, gzip(&most)).await;
@@ -100,7 +100,7 @@ async fn what_came_is_held_to_its_own_limit() {
     let answer = client.request("POST", "/echo", &headers, gzip(&noise)).await;
     assert!(answer.is_problem(413), "{answer:?}");
     assert!(answer.json()["detail"].as_str().unwrap().contains("100 bytes"), "{answer:?}");
-    // Packed it is below the limit.
+    // The compressed size is below the limit.
     let answer = client.request("POST", "/echo", &headers, gzip(&[b'x'; 5000])).await;
     assert_eq!((answer.status, answer.body.len()), (200, 5000));
 }

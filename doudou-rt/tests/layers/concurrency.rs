@@ -36,7 +36,7 @@ async fn a_request_counts_until_its_response_has_ended() {
     assert!(other.get("/show/x", &[]).await.is_problem(503));
     state.go_on.add_permits(2);
     response.into_body().collect().await.unwrap();
-    // The next request on the connection comes after the end of the last response.
+    // A request on the same connection starts only after the previous response has ended.
     assert_eq!(one.get("/show/x", &[]).await.status, 200);
     assert_eq!(other.get("/show/x", &[]).await.status, 200);
 }

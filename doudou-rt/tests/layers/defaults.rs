@@ -1,4 +1,4 @@
-//! What is done with every request can be switched off.
+//! The default layers can be disabled.
 
 use doudou_rt::layer::Defaults;
 use doudou_rt::{Config, Server};
@@ -8,7 +8,7 @@ use tracing::Level;
 use crate::log::Log;
 use crate::service::{Running, Shown, config};
 
-/// Everything that can be switched on by settings.
+/// Returns settings that enable every optional layer.
 fn all() -> Config {
     Config {
         access_log: true,

@@ -1,4 +1,4 @@
-//! The ids of requests, and the traces that they belong to.
+//! Request ids and trace ids.
 
 use std::iter::once;
 
@@ -99,7 +99,7 @@ async fn a_service_knows_the_trace_if_it_is_valid() {
     }
 }
 
-/// Answers with the ids among the headers of the request, and with nothing else to see.
+/// A service that responds with the `x-request-id` header it receives.
 #[derive(Clone)]
 struct Blind;
 

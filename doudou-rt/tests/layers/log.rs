@@ -1,4 +1,4 @@
-//! What is logged on the thread of a test, where its server runs too.
+//! Captures the log of the test's thread, which also runs the server.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -22,7 +22,7 @@ impl io::Write for Lines {
     }
 }
 
-/// Collects what is logged while it lives.
+/// Collects log events until dropped.
 pub(crate) struct Log {
     lines: Lines,
     _guard: DefaultGuard,
@@ -52,7 +52,8 @@ impl Log {
         events.filter(|event| event["target"] == target).collect()
     }
 
-    /// Waits until a target has so many events; the server logs after the client has read.
+    /// Waits for `count` events of a target. The server may log after the client has read the
+    /// response.
     pub(crate) async fn wait_for(&self, target: &str, count: usize) -> Vec<Value> {
         for _ in 0..2000 {
             let events = self.of(target);

@@ -1,4 +1,4 @@
-//! What stands between the connections and a service, over real sockets.
+//! Middleware tests over real sockets.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod access_log;

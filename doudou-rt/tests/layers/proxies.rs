@@ -1,4 +1,4 @@
-//! Where requests come from, behind proxies.
+//! Client addresses behind proxies.
 
 use doudou_rt::Config;
 use serde_json::json;
@@ -67,7 +67,7 @@ async fn the_management_without_a_password_is_only_for_clients_on_this_machine()
         let answer = client.get(page, &[(name, value)]).await;
         assert!(answer.is_problem(403), "{name}: {value}: {answer:?}");
     }
-    // One of them is the client's own invention.
+    // The headers disagree, so the client forged one of them.
     let both = [("x-forwarded-for", "1.2.3.4"), ("forwarded", "for=127.0.0.1")];
     assert!(client.get(page, &both).await.is_problem(403));
 }

@@ -7,7 +7,7 @@ use doudou_rt::{Config, Server};
 
 use crate::service::{Running, Shown, config};
 
-/// Two at once, and then one an hour: no test is as slow as that.
+/// Allows a burst of two requests, then one per hour, so the quota never refills during a test.
 fn two() -> Rate {
     Rate::new(1, Duration::from_secs(3600)).burst(2)
 }

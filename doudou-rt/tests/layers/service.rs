@@ -1,4 +1,4 @@
-//! The service under test, its start, and a client.
+//! The service under test, with a server and a client for it.
 
 use std::iter::once;
 use std::sync::Arc;
@@ -22,19 +22,19 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// How long a test waits for what must happen; far longer than it takes.
+/// Generous deadline for conditions that must become true.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A service that shows what it gets.
+/// A service that reports the requests it receives.
 #[derive(Clone, Default)]
 pub(crate) struct Shown(Arc<State>);
 
 pub(crate) struct State {
-    /// Handlers that were dropped before their end.
+    /// Number of handlers dropped before completion.
     pub(crate) dropped: AtomicUsize,
-    /// Handlers that have begun to wait.
+    /// Gains a permit whenever a handler starts waiting.
     pub(crate) waiting: Semaphore,
-    /// Lets one handler each come to its end.
+    /// Each permit lets one waiting handler finish.
     pub(crate) go_on: Semaphore,
 }
 
@@ -105,7 +105,7 @@ impl Service for Shown {
 }
 
 impl Shown {
-    /// Three bytes, and three more when the test says so.
+    /// Streams three bytes, then three more once the test releases the handler.
     fn stream(self) -> Response {
         let (sender, receiver) = mpsc::channel(1);
         tokio::spawn(async move {
@@ -137,7 +137,7 @@ impl Drop for CountDrop<'_> {
     }
 }
 
-/// What the service knows of the request.
+/// Responds with the request as the service sees it.
 fn show(route: &'static Route, request: Request<Body>) -> Response {
     let (mut parts, _) = request.into_parts();
     let context = Context::new(route, &mut parts, ());
@@ -179,7 +179,7 @@ async fn echo(request: Request<Body>) -> Response {
     }
 }
 
-/// A text of some size, of the type in the path with `-` for `/`.
+/// Responds with a long text. The path names its content type, with `-` for `/`.
 fn text(path: &str) -> Response {
     let mut path = path.split('/').skip(2);
     let content_type = path.next().unwrap().replacen('-', "/", 1);
@@ -299,7 +299,7 @@ impl Answer {
         serde_json::from_slice(&self.body).unwrap()
     }
 
-    /// Whether it is a refusal as all of them are: problem details, and the id of the request.
+    /// Whether the response has this status, problem details and the request id.
     pub(crate) fn is_problem(&self, status: u16) -> bool {
         self.status == status
             && self.header("content-type") == Some("application/problem+json")

@@ -36,7 +36,7 @@ async fn the_annotation_of_a_route_wins_over_the_default() {
         let answer = server.client().await.get(&format!("/api{path}"), &[]).await;
         assert!(answer.is_problem(504), "{path}: {answer:?}");
     }
-    // An hour is more than a millisecond, and zero no limit.
+    // A route's own timeout of one hour overrides the default. Zero disables the timeout.
     for (default, path) in [(Duration::from_millis(1), "/relax"), (Duration::ZERO, "/wait")] {
         let service = Shown::default();
         let state = service.state();
@@ -67,7 +67,7 @@ async fn a_body_may_take_longer_than_its_head() {
     assert_eq!(body.to_bytes(), "abcdef");
 }
 
-/// A service with a wrong annotation.
+/// A service with an invalid annotation.
 #[derive(Clone)]
 struct Wrong;
 

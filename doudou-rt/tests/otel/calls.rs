@@ -1,4 +1,4 @@
-//! What a handler calls is part of its span.
+//! Outgoing calls belong to the span of their handler.
 
 use std::iter::once;
 

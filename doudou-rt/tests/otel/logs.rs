@@ -1,4 +1,4 @@
-//! What is logged names the trace, also one that began here.
+//! Log events carry the trace id, even if the trace starts in this service.
 
 use doudou_rt::{Config, Server, layer};
 use tracing::Level;

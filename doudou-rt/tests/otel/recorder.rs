@@ -1,4 +1,4 @@
-//! What is exported, in memory.
+//! An in-memory span exporter.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use opentelemetry_sdk::trace::{
 };
 use tokio::time::sleep;
 
-/// A tracer, and the spans of it that have ended.
+/// A tracer and its finished spans.
 pub(crate) struct Recorder {
     exporter: InMemorySpanExporter,
-    // The spans are forgotten when it is dropped.
+    // Dropping the provider discards the recorded spans.
     provider: SdkTracerProvider,
 }
 
@@ -36,7 +36,7 @@ impl Recorder {
         self.exporter.get_finished_spans().unwrap()
     }
 
-    /// Waits until so many spans have ended, which they do after the client has read.
+    /// Waits for `count` finished spans. A span may end after the client has read the response.
     pub(crate) async fn wait_for(&self, count: usize) -> Vec<SpanData> {
         for _ in 0..2000 {
             let spans = self.spans();
@@ -49,7 +49,7 @@ impl Recorder {
         panic!("{count} spans were expected: {:#?}", self.spans());
     }
 
-    /// Waits for a span, and forgets it.
+    /// Waits for the next span and removes it from the recorder.
     pub(crate) async fn next(&self) -> SpanData {
         let mut spans = self.wait_for(1).await;
         self.exporter.reset();

@@ -1,4 +1,4 @@
-//! The span of a request: its place in a trace, its name, and what it says.
+//! Request spans: parent, name and attributes.
 
 use std::time::Duration;
 
@@ -152,7 +152,7 @@ async fn what_is_no_route_or_no_method_makes_no_name_of_its_own() {
     let span = recorder.next().await;
     assert_eq!((&*span.name, attribute(&span, "http.route")), ("GET", None));
     assert_eq!(attribute(&span, "http.response.status_code").unwrap(), "404");
-    // The client's fault isn't the server's.
+    // A client error does not mark the server span as failed.
     assert_eq!(error(&span), None);
 
     client.request("BREW", "/nowhere", &[], "").await;
@@ -164,7 +164,8 @@ async fn what_is_no_route_or_no_method_makes_no_name_of_its_own() {
 
 #[tokio::test]
 async fn a_failure_of_the_server_is_the_status_of_the_span() {
-    // `tracing` asks the thread that logs something first whether it is wanted, for all threads.
+    // `tracing` caches callsite interest globally, using the first thread that reaches the
+    // callsite.
     let _log = Log::collect(Level::INFO);
     let recorder = Recorder::default();
     let server = start(&recorder).await;
@@ -214,7 +215,7 @@ async fn a_span_ends_with_the_body_of_its_response() {
     assert_eq!(error(&span), None);
     assert_eq!(attribute(&span, "http.response.status_code").unwrap(), "200");
 
-    // A body that nobody asks for isn't one that was cut off.
+    // A response that has no body must not count as aborted.
     for (method, path, status) in [("HEAD", "/nowhere", "404"), ("DELETE", "/nothing", "204")] {
         client.request(method, path, &[], "").await;
         let span = recorder.next().await;
@@ -230,7 +231,7 @@ async fn a_response_that_is_cut_off_is_an_error() {
     let mut client = server.client().await;
     let response = client.send("GET", "/stream", &[], "").await;
     assert!(recorder.spans().is_empty());
-    // The connection ends with the server.
+    // Dropping the server closes the connection.
     drop(server);
     drop(response);
     let span = recorder.next().await;

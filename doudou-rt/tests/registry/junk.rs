@@ -38,7 +38,7 @@ async fn send(to: SocketAddr, datagrams: impl Iterator<Item = Vec<u8>>) {
 /// Sends bytes on a stream, and waits until the node closes it without an answer.
 async fn is_closed_after(to: SocketAddr, bytes: &[u8]) -> bool {
     let mut stream = TcpStream::connect(to).await.unwrap();
-    // It may be closed already.
+    // The node may have closed the stream already.
     let _ = stream.write_all(bytes).await;
     let mut answer = Vec::new();
     let end = timeout(PATIENCE, stream.read_to_end(&mut answer)).await;

@@ -54,7 +54,7 @@ pub(crate) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
         mem_probe_interval: Some(Duration::from_millis(300)),
         mem_probe_timeout: Some(Duration::from_millis(150)),
         mem_sync_interval: Duration::from_secs(2),
-        // A slow holder must not lose its name.
+        // A slow node must not lose its name to a duplicate.
         mem_reclaim_timeout: PATIENCE,
         mem_drain: Duration::from_millis(300),
         ..Config::default()

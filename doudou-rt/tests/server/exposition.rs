@@ -1,4 +1,4 @@
-//! A strict reader of Prometheus's text format 0.0.4: what it takes, every scraper takes.
+//! A strict parser of the Prometheus text format 0.0.4.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ pub(crate) struct Exposition {
 }
 
 impl Exposition {
-    /// Panics at the first thing that isn't as the format wants it, or as a histogram must be.
+    /// Parses a scrape. Panics on a format violation or an inconsistent histogram.
     pub(crate) fn parse(text: &str) -> Self {
         assert!(text.ends_with('\n'), "the last line has an end");
         let mut exposition = Self { series: BTreeMap::new() };
@@ -64,7 +64,7 @@ impl Exposition {
         assert!(self.series.insert(series, value).is_none(), "twice: {line}");
     }
 
-    /// The buckets of every series rise to the one without a bound, which is the count.
+    /// Asserts that the buckets are cumulative and that the `+Inf` bucket equals the count.
     fn check_histogram(&self, name: &str) {
         let (bucket, count) = (format!("{name}_bucket"), format!("{name}_count"));
         let counts = self.series.iter().filter(|((found, _), _)| *found == count);
@@ -85,19 +85,19 @@ impl Exposition {
         }
     }
 
-    /// The value of a series, which must be there.
+    /// Returns the value of a series. Panics if it is missing.
     pub(crate) fn value(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         let labels = labels.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let series = (name.to_owned(), labels);
         *self.series.get(&series).unwrap_or_else(|| panic!("there is no {series:?}"))
     }
 
-    /// The sum of the series of a name.
+    /// Sums all series of a metric.
     pub(crate) fn sum(&self, name: &str) -> f64 {
         self.series.iter().filter(|((found, _), _)| found == name).map(|(_, value)| value).sum()
     }
 
-    /// The values that a label has in the series of a name.
+    /// Returns the distinct values of a label across the series of a metric.
     pub(crate) fn values_of(&self, name: &str, label: &str) -> BTreeSet<&str> {
         let series = self.series.keys().filter(|(found, _)| found == name);
         series.filter_map(|(_, labels)| labels.get(label).map(String::as_str)).collect()
@@ -110,7 +110,7 @@ fn is_name(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | ':'))
 }
 
-/// A value up to its closing quote, and what comes after that.
+/// Parses a label value up to its closing quote. Returns the value and the remaining text.
 fn quoted(text: &str) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.char_indices();

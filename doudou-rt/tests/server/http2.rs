@@ -1,4 +1,4 @@
-//! A client of HTTP/2 that sends frames as a test wants them (RFC 9113).
+//! An HTTP/2 client that sends raw frames (RFC 9113).
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -17,7 +17,7 @@ pub(crate) const CONTINUATION: u8 = 9;
 
 /// The flag of the last frame of a stream.
 pub(crate) const END_STREAM: u8 = 1;
-/// The flag of the last frame of a head.
+/// Marks the last frame of a header block.
 pub(crate) const END_HEADERS: u8 = 4;
 
 pub(crate) struct Frames {
@@ -33,7 +33,7 @@ pub(crate) struct Frame {
 }
 
 impl Frames {
-    /// Connects, and says that streams have room for `window` bytes.
+    /// Connects with an initial stream window of `window` bytes.
     pub(crate) async fn connect(address: &str, window: u32) -> Self {
         let stream = timeout(PATIENCE, TcpStream::connect(address)).await.unwrap().unwrap();
         let mut frames = Self { stream, buffer: Vec::new() };
@@ -69,7 +69,7 @@ impl Frames {
                 }
             }
             let read = timeout(PATIENCE, self.stream.read_buf(&mut self.buffer)).await;
-            // A reset is an end too.
+            // Treat a reset as a closed connection.
             let count = read.expect("the server neither answers nor closes").unwrap_or(0);
             if count == 0 {
                 return None;
@@ -88,7 +88,7 @@ impl Frames {
     }
 }
 
-/// A head as HPACK has it (RFC 7541): `GET path` of `http://x`.
+/// Encodes the headers of `GET http://x{path}` with HPACK (RFC 7541).
 pub(crate) fn head(path: &str) -> Vec<u8> {
     let mut head = vec![0x82, 0x86, 0x41, 1, b'x', 0x04];
     head.push(u8::try_from(path.len()).ok().filter(|it| *it < 127).unwrap());
@@ -96,7 +96,7 @@ pub(crate) fn head(path: &str) -> Vec<u8> {
     head
 }
 
-/// A header whose name is a letter, as HPACK has it.
+/// Encodes a header with a one-letter name and a value of `length` bytes with HPACK.
 pub(crate) fn header(name: u8, length: usize) -> Vec<u8> {
     let mut header = vec![0x00, 1, name, 0x7f];
     let mut rest = length - 127;

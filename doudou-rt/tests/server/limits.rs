@@ -1,4 +1,4 @@
-//! Limits of a connection and of their number, and what the protocols ask for.
+//! Per-connection limits, the connection limit and protocol requirements.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::service::{Echo, Running, config};
 use crate::wire::{PATIENCE, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
-/// The status 431 as a literal of HPACK: an indexed name and three digits.
+/// The digits of status 431 in an HPACK literal with an indexed name.
 const STATUS_431: &[u8] = b"431";
 
 #[tokio::test]
@@ -43,10 +43,10 @@ async fn a_head_of_http2_has_the_same_limit() {
     assert!(frames.send(HEADERS, END_HEADERS | END_STREAM, 1, &large).await);
     let answer = frames.until(HEADERS).await.unwrap();
     let is_431 = answer.payload.windows(3).any(|bytes| bytes == STATUS_431)
-        // Digits may be in Huffman's code: 4 and 3 have six bits, 1 has five.
+        // The digits may be Huffman-coded: 4 and 3 take six bits, 1 takes five.
         || answer.payload.starts_with(&[0x48, 0x83]) || answer.payload.starts_with(&[0x48, 0x82]);
     assert!(is_431, "{answer:?}");
-    // The connection and its other streams live.
+    // The connection and its other streams stay open.
     assert!(frames.get(3, "/ping").await);
     let answer = frames.until(HEADERS).await.unwrap();
     assert_eq!((answer.stream, answer.payload[0]), (3, 0x88), "200 is the index 8 of HPACK");
@@ -85,7 +85,7 @@ async fn a_client_of_http2_that_makes_no_room_for_its_response_is_cut_off() {
     let read = async {
         while let Some(frame) = frames.frame().await {
             assert_ne!(frame.kind, DATA);
-            // The connection itself is as alive as can be.
+            // Pings keep the connection itself active.
             frames.send(PING, 0, 0, &[0; 8]).await;
             sleep(SHORT / 10).await;
         }
@@ -205,7 +205,7 @@ async fn a_client_that_expects_100_is_told_to_go_on() {
     assert_eq!(wire.answer().await.unwrap().status, 100);
     wire.send("hello").await;
     assert_eq!(wire.answer().await.unwrap().text(), "hello");
-    // A body that nobody reads isn't asked for.
+    // The server sends no `100 Continue` for a body that it will not read.
     wire.request("POST", "/nowhere", length).await;
     assert_eq!(wire.answer().await.unwrap().status, 404);
 }
@@ -259,7 +259,7 @@ async fn a_connection_is_kept_as_its_client_wishes() {
 #[tokio::test]
 async fn a_client_that_leaves_cancels_its_request_only_if_that_is_wished() {
     for cancel in [false, true] {
-        // The end waits for the handler, unless the client's leave has cancelled it.
+        // Shutdown waits for the handler, unless the client's disconnect cancelled it.
         let grace_timeout = if cancel { PATIENCE / 2 } else { SHORT };
         let server = Server::new(Echo)
             .config(Config { grace_timeout, ..config() })

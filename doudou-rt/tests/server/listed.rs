@@ -1,4 +1,4 @@
-//! Services that are lists of routes.
+//! Test services defined by a list of routes.
 
 use std::iter::once;
 
@@ -6,7 +6,7 @@ use doudou_rt::codec::{Rejection, RouteError, canonical};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Route, Service};
 
-/// Whether a path fits a template: a segment in braces is any word.
+/// Whether a path matches a template. A segment in braces is a wildcard.
 fn fits(template: &str, path: &str) -> bool {
     let (template, path): (Vec<_>, Vec<_>) =
         (template.split('/').collect(), path.split('/').collect());
@@ -23,7 +23,7 @@ pub(crate) fn find(routes: &[Route], method: &Method, path: &str) -> Option<usiz
     position(method.as_str()).or_else(or_get)
 }
 
-/// Says which service and route answers, and what the request's URI is.
+/// Responds with the service name, the matched route and the request URI.
 pub(crate) fn answer(name: &str, routes: &[Route], request: &Request<Body>) -> Response {
     match find(routes, request.method(), request.uri().path()) {
         Some(index) => {
@@ -81,6 +81,6 @@ listed!(Posts:
     ("of", "PUT", "/users/{id}/posts"),
 );
 listed!(Hub: ("root", "GET", "/"), ("rename", "PATCH", "/users"));
-// What these have is taken by `Users`, or takes from it.
+// The routes of these services conflict with those of `Users`.
 listed!(Twins: ("read", "GET", "/users/{name}"), ("peek", "HEAD", "/users"), ("other", "GET", "/twins"));
 listed!(Me: ("me", "GET", "/users/me"));

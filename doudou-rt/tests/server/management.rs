@@ -1,4 +1,4 @@
-//! The pages of the management: who may see them, what they say, and what nobody may see.
+//! Management pages: access control, content and redaction of secrets.
 
 use std::io::Read;
 use std::iter::once;
@@ -17,7 +17,7 @@ use crate::listed::{Posts, Users};
 use crate::service::{Echo, OPENAPI, Running, config, is_problem};
 use crate::wire::{Answer, Wire};
 
-/// Every place below `/go-doudou/` that a password opens.
+/// Paths under `/go-doudou/` that require the password.
 const CLOSED: [&str; 14] = [
     "",
     "style.css",
@@ -35,7 +35,7 @@ const CLOSED: [&str; 14] = [
     "prometheus",
 ];
 
-/// Those that are open to everybody.
+/// Paths that require no password.
 const OPEN: [&str; 3] = ["/go-doudou", "/go-doudou/health/live", "/go-doudou/health/ready"];
 
 fn managed() -> Config {
@@ -68,7 +68,7 @@ async fn every_page_asks_for_the_user_and_the_password() {
         for wrong in ["admin:wrong", "wrong:hunter2", ":", ""] {
             let answer = ask(&mut wire, "GET", &path, &basic(wrong)).await;
             assert!(is_problem(&answer, 401), "{path} {wrong} {answer:?}");
-            // Another realm than that of any service.
+            // The realm must differ from that of any service.
             let challenge = answer.header("www-authenticate").unwrap();
             assert!(challenge.starts_with("Basic realm=\"doudou management\""), "{challenge}");
         }
@@ -81,8 +81,8 @@ async fn every_page_asks_for_the_user_and_the_password() {
     assert_eq!(wire.get("/ping").await.text(), "pong");
 }
 
-/// A challenge for `/go-doudou` would be one for `/ping` too: a browser sends the password to all
-/// that is in the folder of what asked for it.
+/// A browser sends credentials to every path in the directory of the URL that challenged it. A
+/// challenge at `/go-doudou` would therefore leak the password to `/ping`.
 #[tokio::test]
 async fn the_bare_prefix_leads_to_the_first_page_and_asks_for_nothing() {
     for (root, prefix) in [("", ""), ("/api", "/api")] {
@@ -112,7 +112,7 @@ async fn this_machine_needs_no_password_when_none_is_set() {
     {
         assert!(is_problem(&wire.get(&format!("/go-doudou/{nothing}")).await, 404), "{nothing}");
     }
-    // Whoever comes through a proxy, or by a name that somebody else owns, isn't this machine.
+    // A request through a proxy or with a foreign host name does not count as local.
     for header in ["X-Forwarded-For: 10.0.0.1\r\n", "Forwarded: for=10.0.0.1\r\n"] {
         let answer = ask(&mut wire, "GET", "/go-doudou/config", header).await;
         assert!(is_problem(&answer, 403), "{header}");
@@ -121,7 +121,7 @@ async fn this_machine_needs_no_password_when_none_is_set() {
     assert!(is_problem(&wire.answer().await.unwrap(), 403));
 }
 
-/// There is nothing that a forged request could do.
+/// The pages are read-only, so cross-site request forgery has no effect.
 #[tokio::test]
 async fn nothing_can_be_changed_for_only_reading_is_allowed() {
     let server = Running::start(managed()).await;
@@ -159,7 +159,7 @@ async fn every_answer_is_protected_against_misuse() {
                 assert!(policy.contains(part), "{path} {policy}");
             }
             assert!(!policy.contains("script-src 'unsafe"), "{path} {policy}");
-            // What is the same for everybody may be kept: the files of the program.
+            // Only static assets may be cached.
             let is_file =
                 answer.status == 200 && (path.ends_with(".css") || path.ends_with("-ui.js"));
             let expected = if is_file { "private, max-age=3600" } else { "no-store" };
@@ -260,7 +260,7 @@ async fn the_settings_are_shown_without_their_secrets() {
     assert!(page.text().contains("not shown"), "{page:?}");
 }
 
-/// A service whose names are what they shouldn't be.
+/// A service whose names need escaping.
 #[derive(Clone)]
 struct Guarded;
 
@@ -368,7 +368,7 @@ async fn the_documentation_page_loads_only_from_the_server() {
         let expected = if source.ends_with(".css") { "text/css" } else { "text/javascript" };
         assert!(asset.header("content-type").unwrap().starts_with(expected), "{source}");
         if asset.header("content-encoding") == Some("gzip") {
-            // The decoder checks the length and the checksum of what was cut from the archive.
+            // The decoder verifies the length and checksum of the asset taken from the archive.
             let mut text = String::new();
             flate2::read::GzDecoder::new(&*asset.body).read_to_string(&mut text).unwrap();
             assert!(text.contains("swagger-ui"), "{source}");
@@ -441,7 +441,7 @@ async fn everybody_may_ask_for_the_health_and_hears_no_details() {
 #[tokio::test]
 async fn a_server_that_stops_is_not_ready() {
     let mut server = Running::start(managed()).await;
-    // Idle connections stay open for a while after the signal, and new ones aren't taken.
+    // After the signal, idle connections stay open briefly but new ones are not accepted.
     let mut wires = Vec::new();
     for _ in 0..20 {
         let mut wire = Wire::connect(&server.address).await;
@@ -459,7 +459,7 @@ async fn a_server_that_stops_is_not_ready() {
     panic!("it was ready to the end");
 }
 
-/// As many requests of every kind, at once, as are counted afterwards.
+/// Sends concurrent requests of every kind and compares their number with the metrics.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_metrics_count_every_request_exactly_once() {
     let config = Config { metrics_buckets: vec![0.5, 100.0], ..managed() };
@@ -504,7 +504,7 @@ async fn the_metrics_count_every_request_exactly_once() {
     for (status, expected) in [("200", 300.0), ("404", 100.0), ("405", 100.0), ("500", 100.0)] {
         assert_eq!(metrics.value("response_status", &[("status", status)]), expected, "{status}");
     }
-    // However many methods and paths are tried.
+    // Label values stay bounded, however many methods and paths clients try.
     let methods = metrics.values_of("http_requests_total", "method");
     assert_eq!(methods.into_iter().collect::<Vec<_>>(), ["GET", "POST", "any"]);
     let bounds = metrics.values_of("http_response_time_seconds_bucket", "le");
@@ -530,7 +530,7 @@ async fn the_metrics_tell_what_runs_and_what_it_uses() {
     if cfg!(target_os = "linux") {
         let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
         let start = metrics.value("process_start_time_seconds", &[]);
-        // The tests of a file don't run for a day.
+        // The test process started less than a day ago.
         assert!(start > now - 86_400.0 && start < now + 60.0, "{start} {now}");
         let resident = metrics.value("process_resident_memory_bytes", &[]);
         let taken = metrics.value("process_virtual_memory_bytes", &[]);

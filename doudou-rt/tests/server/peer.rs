@@ -1,4 +1,4 @@
-//! Where a request came from, for services that ask.
+//! The peer address, for services that request it.
 
 use std::iter::once;
 

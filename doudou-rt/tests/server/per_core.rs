@@ -1,4 +1,4 @@
-//! A runtime per core: the same answers, limits and end.
+//! One runtime per core: responses, limits and shutdown match the default mode.
 #![cfg(unix)]
 
 use std::collections::BTreeSet;
@@ -62,7 +62,7 @@ async fn connections_are_spread_over_the_cores() {
     }
     assert!(threads.iter().all(|name| name.starts_with("doudou-core-")), "{threads:?}");
     let cores = std::thread::available_parallelism().unwrap().get();
-    // Where the system doesn't spread them, they race.
+    // Only Linux balances connections across listeners. Elsewhere the threads race to accept.
     if cfg!(target_os = "linux") {
         assert!(threads.len() > cores.min(8) / 2, "{threads:?} of {cores}");
     }
@@ -78,7 +78,7 @@ async fn pipelined_requests_are_answered_in_order_by_a_core() {
         assert_eq!(wire.answer().await.unwrap().text(), "late");
         assert_eq!(wire.answer().await.unwrap().text(), "pong");
     }
-    // A large answer isn't lost when it is copied.
+    // A large response arrives in full.
     assert_eq!(wire.get("/large").await.body.len(), 32 << 20);
 }
 
@@ -168,7 +168,7 @@ async fn all_cores_together_have_one_limit_of_connections() {
     let server = start(Config { max_connections: 4, ..config() }).await;
     let cores = std::thread::available_parallelism().unwrap().get();
     let mut wires = Vec::new();
-    // So many that every core is sure to have got one.
+    // Open enough connections to reach every core.
     for _ in 0..4 + 10 * cores {
         let mut wire = Wire::connect(&server.address).await;
         wire.request("GET", "/slow/60000", "").await;
@@ -197,7 +197,7 @@ async fn the_management_is_beside_the_cores() {
     assert!(metrics.text().contains("/ping"), "{}", metrics.text());
     server.stop();
     server.handle.stopping().await;
-    // It answers as long as the service does.
+    // The management endpoints stay available until the service has stopped.
     assert_eq!(operator.get("/go-doudou/health/ready").await.status, 503);
     assert_eq!(wire.release().await.text(), "late");
     timeout(PATIENCE, server.end()).await.unwrap();

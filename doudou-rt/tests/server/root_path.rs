@@ -90,7 +90,7 @@ async fn the_management_is_below_the_root_and_tells_it() {
         assert_ne!(expected, document);
         assert_eq!((answer.status, answer.text()), (200, &*expected), "{path}");
     }
-    // What the page loads is relative to it.
+    // The page loads its assets by relative URLs.
     let page = wire.get("/api/go-doudou/doc").await;
     assert_eq!(page.text().matches("=\"doc/").count(), 4, "{page:?}");
     assert_eq!(wire.get("/api/go-doudou/doc/start.js").await.status, 200);

@@ -1,4 +1,4 @@
-//! The service under test, and its start.
+//! The service under test and a server for it.
 
 use std::iter::once;
 use std::time::Duration;
@@ -109,7 +109,7 @@ impl Running {
         (&mut self.task).await.unwrap().unwrap();
     }
 
-    /// Waits for the end, and says what was wrong with it.
+    /// Waits for the server to stop and returns its error.
     pub(crate) async fn failure(mut self) -> ServeError {
         (&mut self.task).await.unwrap().unwrap_err()
     }

@@ -9,8 +9,8 @@ use tokio::time::timeout;
 use crate::service::{Echo, Running, config};
 use crate::wire::{PATIENCE, Wire};
 
-/// Eight connections send 1,000 requests; the server is stopped in the middle. Every request
-/// that was sent is answered, and after the answer that says `Connection: close` there is none.
+/// Stops the server while eight connections send 1,000 requests. Every request gets a response, and
+/// no response follows one with `Connection: close`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_request_is_lost_when_the_server_stops() {
     const CONNECTIONS: usize = 8;
@@ -72,7 +72,7 @@ async fn a_request_just_after_the_signal_is_answered() {
 
 #[tokio::test]
 async fn connections_that_wait_in_the_backlog_are_served() {
-    // One thread: nothing is accepted between the connect and the stop.
+    // The runtime is single-threaded, so the server cannot accept between `connect` and `stop`.
     let mut server = Running::start(config()).await;
     let stream = std::net::TcpStream::connect(&server.address).unwrap();
     server.stop();
@@ -161,7 +161,7 @@ async fn for_the_shutdown_delay_the_server_is_not_ready_but_answers() {
     assert!(!server.handle.is_ready());
     let mut late = Wire::connect(&server.address).await;
     assert_eq!(late.get("/go-doudou/health/ready").await.status, 503);
-    // Clients are sent elsewhere, each with its answer.
+    // Clients still get a response, with `Connection: close` so that they reconnect elsewhere.
     let answer = early.get("/ping").await;
     assert_eq!((answer.text(), answer.header("connection")), ("pong", Some("close")));
     assert!(early.ends().await && late.ends().await);
@@ -219,7 +219,7 @@ async fn what_is_to_be_closed_is_closed_in_order_after_the_last_answer() {
     tokio::time::sleep(Duration::from_millis(200)).await;
     record("answered")();
     assert_eq!(wire.release().await.text(), "late");
-    // A hook that panics doesn't keep the others from running, but is a wrong end.
+    // A panicking hook does not stop the other hooks, but the shutdown reports an error.
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::NotClosed), "{failure}");
     assert_eq!(*events.lock().unwrap(), ["answered", "first", "second"]);

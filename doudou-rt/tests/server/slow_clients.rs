@@ -14,7 +14,7 @@ async fn a_head_that_drips_in_is_cut_off() {
     let server = Running::start(Config { read_timeout: LONG, ..config() }).await;
     let mut wire = Wire::connect(&server.address).await;
     assert_eq!(wire.get("/ping").await.status, 200);
-    // A byte now and then doesn't buy more time.
+    // Trickling bytes does not extend the timeout.
     let drip = async {
         loop {
             if tokio::io::AsyncWriteExt::write_all(&mut wire.stream, b"G").await.is_err() {
@@ -79,7 +79,7 @@ async fn a_client_that_does_not_read_its_response_is_cut_off() {
     wire.request("GET", "/large", "").await;
     // The next connection is accepted only after the first one was dropped.
     assert_eq!(Wire::connect(&server.address).await.get("/ping").await.status, 200);
-    // What was on its way arrives; the rest never will.
+    // Only the bytes already in flight arrive.
     assert!(wire.answer().await.is_none());
 }
 

@@ -1,4 +1,4 @@
-//! A client that writes and reads bytes, to be as slow and as rude as a test wants.
+//! A raw HTTP/1 client for slow and malformed requests.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// How long a test waits for what must happen; far longer than it takes.
+/// Generous deadline for conditions that must become true.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Wire {
@@ -72,7 +72,7 @@ impl Wire {
         self.answer().await.unwrap()
     }
 
-    /// Reads an answer; `None` when the connection ended instead.
+    /// Reads a response. Returns `None` if the connection closed instead.
     pub(crate) async fn answer(&mut self) -> Option<Answer> {
         let end = loop {
             if let Some(at) = self.buffer.windows(4).position(|bytes| bytes == b"\r\n\r\n") {
@@ -98,7 +98,7 @@ impl Wire {
 
     async fn read(&mut self) -> Option<()> {
         let read = timeout(PATIENCE, self.stream.read_buf(&mut self.buffer)).await;
-        // A reset is an end too.
+        // Treat a reset as a closed connection.
         let count = read.expect("the server neither answers nor closes").unwrap_or(0);
         (count > 0).then_some(())
     }

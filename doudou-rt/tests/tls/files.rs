@@ -1,4 +1,4 @@
-//! Files of a certificate and its key that a test may change.
+//! Certificate and key files that a test can replace.
 
 use std::fs;
 
@@ -14,14 +14,14 @@ impl Files {
         files
     }
 
-    /// Settings of a test that name the files, which are read when the server is bound.
+    /// Returns settings that point to the files. The server reads them when it binds.
     pub(crate) fn config(&self) -> Config {
         let file = |name: &str| self.0.path().join(name);
         let (tls_cert, tls_key) = (file("cert.pem"), file("key.pem"));
         Config { tls_cert, tls_key, ..crate::service::config() }
     }
 
-    /// Makes them those of a name.
+    /// Overwrites the files with the test certificate and key called `name`.
     pub(crate) fn copy(&self, name: &str) {
         let (cert, key) = match name {
             "first" => (include_str!("first.cert.pem"), include_str!("first.key.pem")),

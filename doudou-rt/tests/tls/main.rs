@@ -1,6 +1,6 @@
-//! The server over TLS, and what becomes of wrong certificates.
+//! The server over TLS, including invalid certificates.
 //!
-//! The certificates here are for tests alone: their authority's key was thrown away.
+//! The certificates in this folder are for tests only. The CA's key was discarded.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod files;
@@ -32,7 +32,7 @@ use crate::wire_tls::{certificate, connect, is_of};
 
 const SHORT: Duration = Duration::from_millis(200);
 
-/// Settings of a test with a certificate that stays.
+/// Returns settings with a fixed certificate.
 fn config() -> Config {
     let file = |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tls").join(name);
     let (tls_cert, tls_key) = (file("first.cert.pem"), file("first.key.pem"));
@@ -97,7 +97,7 @@ async fn a_client_that_speaks_plain_http_is_sent_away_and_others_are_served() {
 #[tokio::test]
 async fn a_handshake_that_takes_too_long_is_cut_off() {
     let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
-    // The head of a record with a ClientHello that is said to be 512 bytes long.
+    // The start of a ClientHello record that declares a length of 512 bytes.
     for hello in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
         let mut stream = TcpStream::connect(&server.address).await.unwrap();
         let start = Instant::now();
@@ -109,7 +109,7 @@ async fn a_handshake_that_takes_too_long_is_cut_off() {
                     read = stream.read(&mut end) => if !matches!(read, Ok(1..)) { return },
                     () = sleep(SHORT / 10) => {}
                 }
-                // A byte now and then buys no time.
+                // Trickling bytes does not extend the timeout.
                 if !hello.is_empty() && stream.write_all(b"x").await.is_err() {
                     return;
                 }
@@ -138,7 +138,7 @@ async fn an_idle_connection_over_tls_is_closed() {
     let mut stream = connect(&server.address, &[]).await.unwrap();
     stream.write_all(b"GET /ping HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let mut answer = String::new();
-    // An end without TLS's own would be an error.
+    // The read would fail if the server closed without `close_notify`.
     timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
     assert!(answer.ends_with("pong"), "{answer}");
 }
@@ -190,7 +190,7 @@ async fn what_is_being_answered_over_tls_when_the_server_stops_is_answered() {
             tokio::spawn(async move { sender.send_request(request).await })
         };
         sleep(Duration::from_millis(100)).await;
-        // One that is in the middle of its handshake doesn't hold up the end.
+        // An unfinished handshake does not delay the shutdown.
         let silent = TcpStream::connect(&server.address).await.unwrap();
         server.stop();
         let response = timeout(PATIENCE, response).await.unwrap().unwrap().unwrap();
@@ -228,7 +228,7 @@ async fn a_new_certificate_is_taken_and_a_broken_one_is_not() {
     files.copy("second");
     server.handle.reload_tls().unwrap();
     assert!(is_of(&certificate(&connect(&server.address, &[]).await.unwrap()), "second"));
-    // A connection keeps what it was made with.
+    // An existing connection keeps its original certificate.
     assert_eq!(server.address, old.get_ref().0.peer_addr().unwrap().to_string());
 }
 

@@ -1,4 +1,4 @@
-//! A client of TLS that knows the tests' authority.
+//! A TLS client that trusts the test CA.
 
 use std::io;
 use std::sync::Arc;
@@ -30,12 +30,12 @@ pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<Tls
     timeout(PATIENCE, TlsConnector::from(Arc::new(config)).connect(name, stream)).await.unwrap()
 }
 
-/// The certificate that the server showed.
+/// Returns the certificate that the server presented.
 pub(crate) fn certificate(stream: &TlsStream<TcpStream>) -> Vec<u8> {
     stream.get_ref().1.peer_certificates().unwrap()[0].to_vec()
 }
 
-/// Whether a certificate is that of a name.
+/// Whether `certificate` is the test certificate called `name`.
 pub(crate) fn is_of(certificate: &[u8], name: &str) -> bool {
     let pem = match name {
         "first" => include_str!("first.cert.pem"),

@@ -1,4 +1,4 @@
-//! Serves the shop, the service of every feature, as any service is served.
+//! Serves the shop, a test service that uses every feature.
 
 use doudou_rt::{ServeError, Server};
 use doudou_tests::cases::kitchen_sink::api::ShopServer;

@@ -1,5 +1,5 @@
-//! What the client sends is what the method is given, and what the method answers is what the
-//! client returns: values of every type, in every place.
+//! Values of every type, in every parameter location, survive a round trip between client and
+//! server.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Debug;
@@ -16,13 +16,14 @@ use uuid::Uuid;
 use super::Running;
 use super::random::{Dice, Random};
 
-/// How often each method is called.
+/// Number of calls per method.
 const ROUNDS: u64 = 40;
 
-/// Answers what it is given.
+/// A service that returns its arguments.
 struct Echo;
 
-/// Methods that take what they answer, and the others.
+/// Implements a trait for `Echo`. The listed methods return their argument; other methods follow
+/// the list.
 macro_rules! echo {
     ($trait:path { $($method:ident: $type:ty),* $(,)? } $($rest:tt)*) => {
         impl $trait for Echo {
@@ -34,7 +35,8 @@ macro_rules! echo {
     };
 }
 
-/// Calls methods with random values, which they answer, and others by hand.
+/// Defines a test that calls the listed echo methods with random values. An optional block makes
+/// further calls.
 macro_rules! calls {
     ($test:ident, $case:ident, $server:ident, $client:ident { $($method:ident),* $(,)? }
      $(|$called:ident, $dice:ident| $more:block)?) => {
@@ -312,7 +314,7 @@ calls! { what_is_warned_of_survives, warned, WarnedServer, WarnedClient {} |clie
     assert_same(client.get_user(seed).await, warned::svc::User::random(&mut Dice::new(seed)));
 }}
 
-/// Answers of types of one name, errors included.
+/// A service whose response and error types share names.
 struct Twins;
 
 impl twins::svc::Twins for Twins {
@@ -366,7 +368,7 @@ async fn types_and_errors_of_one_name_are_told_apart() {
     assert!(gone > 0 && there > 0);
 }
 
-/// Answers with headers that follow from the request.
+/// A service that derives its response headers from the request.
 struct Replies;
 
 impl replies::svc::Replies for Replies {

@@ -1,4 +1,4 @@
-//! Errors come back as what they were, with the statuses and members that the document gives.
+//! Errors reach the client unchanged, with the documented statuses and members.
 
 use doudou_rt::client::ClientError;
 use doudou_tests::cases::results::api::{OPENAPI, ResultsClient, ResultsServer};

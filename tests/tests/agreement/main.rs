@@ -1,5 +1,4 @@
-//! Server, client, document and serde agree: what one writes the others read, under the names
-//! that the document gives.
+//! The server, the client, the OpenAPI document and serde agree on the wire format.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 #[path = "../documents/mod.rs"]
@@ -21,7 +20,7 @@ use doudou_rt::config::RootPath;
 use doudou_rt::{Config, Server, Service};
 use tokio::sync::oneshot;
 
-/// A server in this process that ends with the test.
+/// An in-process server that stops when dropped.
 struct Running {
     address: SocketAddr,
     _stop: oneshot::Sender<()>,
@@ -32,7 +31,7 @@ impl Running {
         Self::below(RootPath::default(), service).await
     }
 
-    /// Starts it below a root path.
+    /// Starts the server under a root path.
     async fn below(root: RootPath, service: impl Service) -> Self {
         let config = Config {
             host: "127.0.0.1".into(),
@@ -53,7 +52,7 @@ impl Running {
         format!("http://{}", self.address)
     }
 
-    /// A request without a client's help.
+    /// Builds a request without the generated client.
     fn raw(&self, method: &str, path: &str) -> reqwest::RequestBuilder {
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         client.request(method.parse().unwrap(), format!("{}{path}", self.url()))

@@ -1,4 +1,4 @@
-//! Mocks answer what the document says, before a line of a service is written.
+//! Mocks return responses that match the document, without a service implementation.
 
 use doudou_rt::{Route, Service, Upload};
 use doudou_tests::cases::{
@@ -13,7 +13,7 @@ use super::Running;
 use super::documents::{Direction, Document};
 use super::random::{Dice, Random};
 
-/// Holds an answer against the schema that the document gives for its operation.
+/// Validates a response against the documented schema of its operation.
 #[track_caller]
 fn assert_fits<S: Service>(_: &S, name: &str, answer: &impl Serialize) {
     let description = S::descriptions().next().unwrap();
@@ -29,7 +29,7 @@ fn assert_fits<S: Service>(_: &S, name: &str, answer: &impl Serialize) {
     assert!(found.is_empty(), "{name}: {found:#?}\n{answer:#}");
 }
 
-/// Serves a mock, calls methods with the client, and holds the answers against the document.
+/// Serves a mock, calls it with the client and validates the responses against the document.
 macro_rules! check {
     ($case:ident, $mock:ident, $server:ident, $client:ident $(as $door:expr, $secret:literal)?:
      $($method:ident($($value:expr),*)),* $(,)?) => {
@@ -164,7 +164,7 @@ async fn what_serde_never_reads_is_not_made_and_what_it_never_writes_is_not_answ
     let server = names::api::NamesServer::new(names::api::NamesMock::new().unwrap());
     let running = Running::start(server.clone()).await;
     let mock = names::api::NamesMock::new().unwrap();
-    // The fake data as it is before serde reads it.
+    // The raw fake data, before conversion to the response type.
     let data = doudou_rt::mock::Mock::new(names::api::OPENAPI, 0).unwrap();
     let sent: Value = data.answer("post_names").unwrap().get();
     assert!(sent["passWord"].is_string() && sent.get("madeAt").is_none(), "{sent}");

@@ -1,4 +1,4 @@
-//! Each parameter is read from where the client writes it, and what is missing is named.
+//! Client and server agree on parameter locations, and errors name the missing parameter.
 
 use doudou_rt::Result;
 use doudou_tests::cases::places::api::{PlacesClient, PlacesServer};
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Running;
 use super::random::{Dice, Random};
 
-/// Tells what it saw.
+/// A service that returns the parameters it received.
 struct Mirror;
 
 fn seen(what: impl std::fmt::Debug) -> Result<Seen> {
@@ -112,7 +112,7 @@ async fn any_value_survives_in_any_place() {
     let mut dice = Dice::new(11);
     let dice = &mut dice;
     for _ in 0..100 {
-        // Headers have no other characters, and none around them.
+        // Use only characters that are valid in a header value, and no surrounding whitespace.
         let header = |dice: &mut Dice| dice.text("aZ09-;=\"%/", 1, 9);
         let (id, dry_run, tags) = (u64::random(dice), bool::random(dice), Vec::random(dice));
         let (tenant, trace) = (header(dice), dice.one_in(2).then(|| header(dice)));

@@ -1,4 +1,4 @@
-//! Paths and verbs lead where the trait says, and the document lists every one of them.
+//! Requests are routed as the trait declares, and the document lists every route.
 
 use doudou_rt::{Description, Result, Service, http};
 use doudou_tests::cases;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Running;
 use super::random::{Dice, Random};
 
-/// Answers the name of the method that was called.
+/// A service that returns the name of the called method.
 struct Names;
 
 macro_rules! answer_names {
@@ -71,7 +71,8 @@ async fn a_path_without_that_verb_says_which_it_has() {
         ("OPTIONS", "/users", 204, "GET, HEAD, POST, PUT, DELETE, PATCH, OPTIONS"),
         ("POST", "/users/7", 405, "GET, HEAD, OPTIONS"),
         ("GET", "/page/users", 405, "POST, OPTIONS"),
-        // The fixed word beats the parameter, also where only the parameter has the verb.
+        // A literal segment wins over a parameter, even if only the parameter's route has this
+        // method.
         ("GET", "/alive", 405, "HEAD, OPTIONS"),
         ("HEAD", "/alive", 204, ""),
         ("HEAD", "/users", 200, ""),
@@ -149,7 +150,7 @@ fn the_document_lists_every_route_and_no_other() {
         for (number, route) in routes.iter().enumerate() {
             let operation = &paths[route.path][route.method.to_lowercase()];
             assert_eq!(operation["operationId"], route.name, "{name}");
-            // A parameter is any word; this one stands in none of the paths.
+            // Fill each parameter with a value that matches no literal segment.
             let concrete = route.path.replace('{', "word-").replace('}', "");
             let method: http::Method = route.method.parse().unwrap();
             assert_eq!(T::route(&method, &concrete), Some(number), "{name}: {concrete}");
@@ -161,7 +162,7 @@ fn the_document_lists_every_route_and_no_other() {
     check(|| cases::minimal::api::PingerServer::new(Unused));
 }
 
-/// Stands in where only the description of a service counts.
+/// A placeholder implementation for tests that need only the service description.
 struct Unused;
 
 #[allow(deprecated)]

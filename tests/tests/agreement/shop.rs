@@ -1,5 +1,4 @@
-//! Every method of the shop: what the client is called with reaches the service, and what the
-//! service returns reaches the caller, errors included.
+//! For every shop method, arguments reach the service and results and errors reach the caller.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -24,7 +23,7 @@ use super::random::{Dice, Random};
 
 const ROUNDS: u64 = 40;
 
-/// Notes what it is given, and returns what follows from a seed.
+/// A service that records its arguments and derives its results from a seed.
 struct Mirror(std::sync::Arc<Mutex<Noted>>);
 
 #[derive(Default)]
@@ -81,7 +80,7 @@ impl Random for Created {
     }
 }
 
-/// What is compared of a download.
+/// The compared parts of a download: file name, content type and content.
 type Downloaded = (Option<String>, String, Bytes);
 
 fn downloaded(dice: &mut Dice) -> Downloaded {
@@ -198,7 +197,7 @@ impl Shop for Mirror {
     }
 }
 
-/// What is compared of uploads.
+/// Returns the file name, content type and content of each upload.
 async fn uploaded(uploads: &[Upload]) -> Vec<(Option<String>, Option<String>, Bytes)> {
     let mut seen = Vec::new();
     for upload in uploads {
@@ -212,22 +211,22 @@ async fn uploaded(uploads: &[Upload]) -> Vec<(Option<String>, Option<String>, By
 
 fn upload(dice: &mut Dice) -> Upload {
     let name = dice.pick(&["a.png", "a \"b\".png", "grüße; 中.png", "100%.png"]);
-    // The larger ones go through a file.
+    // The larger uploads are spooled to a temporary file.
     let size = dice.pick(&[0, 1, 70_000, 300_000]);
     Upload::new(name, "image/png", vec![dice.below(256) as u8; size])
 }
 
-/// The server with the mirror, and what it notes.
+/// A served `Mirror` with its clients.
 struct Mirrored {
     client: ShopClient,
-    /// One who doesn't say who it is.
+    /// A client without credentials.
     stranger: ShopClient,
     noted: std::sync::Arc<Mutex<Noted>>,
     _server: Option<Running>,
 }
 
 impl Mirrored {
-    /// One that is called over a connection, and one that is called in memory.
+    /// Returns two setups: one over a socket and one in memory.
     async fn both() -> [Self; 2] {
         let (service, noted) = Self::service();
         let server = Running::start(service).await;
@@ -263,7 +262,7 @@ impl Mirrored {
     }
 }
 
-/// The outcome of a call, compared by what is on the wire where it is an error.
+/// Asserts the result of a call. Errors are compared by their wire format.
 #[track_caller]
 fn assert_outcome<T: Debug + PartialEq, E: ProblemType + Debug + Fails>(
     found: std::result::Result<T, ClientError<E>>,
@@ -277,7 +276,7 @@ fn assert_outcome<T: Debug + PartialEq, E: ProblemType + Debug + Fails>(
             assert_eq!(found.to_problem(), expected.to_problem());
             return false;
         }
-        // The runtime's own error says no more than its problem.
+        // The runtime's error type carries only its problem details.
         (Err(ClientError::Problem(found)), Err(expected)) => {
             assert_eq!(found, expected.to_problem());
             assert_eq!(found.code(), None);
@@ -288,7 +287,7 @@ fn assert_outcome<T: Debug + PartialEq, E: ProblemType + Debug + Fails>(
     true
 }
 
-/// Calls a method once for each seed, with arguments that are made before, and compares.
+/// Calls a method once per seed with prepared arguments, and checks the arguments and the result.
 macro_rules! mirrored {
     ($mirrored:ident, $seed:ident, $method:ident($($argument:expr),*), $given:expr, $value:expr) => {{
         $mirrored.set($seed);

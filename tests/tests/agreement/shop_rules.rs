@@ -1,4 +1,4 @@
-//! What keeps a request from a method of the shop: who calls, what the rules say, how large it is.
+//! Checks that run before a shop method: authentication, validation and size limits.
 
 use doudou_rt::client::ClientError;
 use doudou_rt::client::reqwest::RequestBuilder;
@@ -19,7 +19,7 @@ async fn start() -> (Running, ShopClient) {
     (server, client)
 }
 
-/// A refusal, which is a problem as the document has it.
+/// Asserts that a request is rejected with `status` and the documented problem details.
 async fn refused(request: RequestBuilder, status: u16) -> (HeaderMap, Value) {
     let answer = request.send().await.unwrap();
     assert_eq!(answer.status(), status, "{:?}", answer.text().await);
@@ -81,7 +81,7 @@ async fn roles_keep_out_who_has_none_of_them() {
     assert_eq!(problem["detail"], "the caller has none of the required roles");
 }
 
-/// Nobody is asked who calls after a body was read.
+/// Authentication and authorization run before the parameters and the body are parsed.
 #[tokio::test]
 async fn who_may_not_call_learns_nothing_of_the_request() {
     let (server, _) = start().await;
@@ -179,7 +179,7 @@ async fn all_that_breaks_a_rule_is_told_at_once_by_its_name_on_the_wire() {
     let error = &problem["errors"][0];
     assert_eq!([&error["parameter"], &error["in"], &error["rule"]], ["name", "form", "length"]);
 
-    // A client is refused as well; it doesn't check itself.
+    // The client does not validate arguments, so the server rejects its call too.
     let error = client.watch(101).await.map(drop).unwrap_err();
     assert_eq!(error.status().unwrap(), 400);
 }

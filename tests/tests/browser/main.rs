@@ -1,6 +1,6 @@
-//! The pages of the management in a browser: Chromium, with no way to any other host.
+//! The management pages in Chromium, with all other hosts blocked.
 
-// What a test needs and doesn't get is a failed test.
+// A failed setup step fails the test.
 #![allow(clippy::unwrap_used)]
 
 mod open;

@@ -1,11 +1,11 @@
-//! The tool that opens pages.
+//! Runs the browser tool, `tests/tools/browser/open`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
 
-/// Opens a page, and gives what the browser saw.
+/// Opens a page and returns the tool's JSON report.
 pub(crate) fn open(url: &str, options: &[&str]) -> Value {
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/browser/open");
     let output = Command::new(&tool)
@@ -25,15 +25,15 @@ pub(crate) fn open(url: &str, options: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-/// Where a screenshot of this name goes.
+/// Returns the path for a screenshot.
 pub(crate) fn screenshot(name: &str) -> PathBuf {
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    // An old one would prove nothing.
+    // A file from an earlier run must not satisfy the test.
     let _ = std::fs::remove_file(&file);
     file
 }
 
-/// Otherwise the tests of the pages couldn't fail.
+/// The page tests rely on the tool to detect these problems.
 #[test]
 fn the_browser_notices_errors_and_other_hosts() {
     let page = "data:text/html,<title>faulty</title><img src=\"http://elsewhere.invalid/x.png\"><script>nothing()</script>";

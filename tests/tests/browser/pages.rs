@@ -1,4 +1,4 @@
-//! Every page that a service alone has.
+//! The management pages of a standalone service.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::open::{open, screenshot};
 use crate::process::{self, Example};
 
-/// What the page of the documentation must be.
+/// Asserts that the documentation page rendered correctly.
 fn check(seen: &Value, screenshot: &Path) {
     let document: Value = serde_json::from_str(OPENAPI).unwrap();
     assert_eq!(seen["status"], 200, "{seen}");
@@ -57,14 +57,14 @@ fn the_documentation_asks_for_the_user_and_the_password() {
     check(&open(&url, &[user.as_slice(), &options].concat()), &image);
 }
 
-/// A server of this process, until it is dropped.
+/// An in-process server that stops when dropped.
 struct Served {
     _runtime: tokio::runtime::Runtime,
     address: String,
 }
 
 impl Served {
-    /// Serves with a password on the management: that of the shop's staff.
+    /// Starts a server whose management pages use the same password as the shop's staff.
     fn start<S: Service>(service: impl Future<Output = S>, config: Config) -> Self {
         let config = Config {
             host: "127.0.0.1".to_owned(),
@@ -150,7 +150,7 @@ fn every_place_on_the_first_page_can_be_opened() {
         ("health/ready", "stock"),
     ] {
         let link = format!("main a[href=\"{place}\"]");
-        // A browser saves what it can't show; it may always show the link.
+        // The browser would download YAML instead of showing it, so check only the link.
         if place.ends_with(".yaml") {
             let seen = server.open("/go-doudou/", &["--read", &link]);
             assert_eq!(seen["read"], json!(["OpenAPI"]), "{seen}");
@@ -164,7 +164,7 @@ fn every_place_on_the_first_page_can_be_opened() {
     }
 }
 
-/// What opens an operation of the page, fills in its parameters in their order, and sends it.
+/// Returns the browser steps that expand an operation, fill in its parameters and send the request.
 fn try_out<'a>(operation: &'a str, parameters: &[&'a str]) -> Vec<String> {
     let mut steps = vec![
         "--click".to_owned(),
@@ -188,7 +188,7 @@ fn texts(steps: &[String]) -> Vec<&str> {
     steps.iter().map(String::as_str).collect()
 }
 
-/// The status and the body of the answers that were read.
+/// Returns the status and body of each response read from the page.
 fn answers(seen: &Value) -> Vec<(&str, &str)> {
     let read: Vec<&str> =
         seen["read"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
@@ -217,8 +217,8 @@ fn an_operation_is_tried_out_on_the_page() {
     assert_eq!(seen["foreign_requests"], json!([]), "{seen}");
 }
 
-/// The shop's staff has the same user and password as the management. Were the browser to send
-/// them, the first try would succeed.
+/// The shop's staff and the management pages share credentials. If the browser sent them to the
+/// service, the first attempt would succeed.
 #[test]
 fn the_password_of_the_management_is_not_sent_to_the_service() {
     let server = Served::start(shop(), Config::default());
@@ -237,7 +237,7 @@ fn the_password_of_the_management_is_not_sent_to_the_service() {
     assert_eq!(answers[0].0, "401", "{seen}");
     assert_eq!(answers[1].0, "200", "{seen}");
     assert!(answers[1].1.contains("ada"), "{seen}");
-    // The browser itself tells of the 401, and of nothing else.
+    // The only console error is the browser's own report of the 401.
     let errors = seen["console_errors"].as_array().unwrap();
     assert_eq!(errors.len(), 1, "{seen}");
     assert!(errors[0].as_str().unwrap().contains("401"), "{seen}");

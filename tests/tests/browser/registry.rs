@@ -1,4 +1,4 @@
-//! The registry of a cluster, while nodes join, die and leave.
+//! The registry page while nodes join, crash and leave.
 
 use std::path::Path;
 use std::thread::{self, JoinHandle};
@@ -25,7 +25,7 @@ fn node_on(port: &str, name: &str, seed: &str) -> Example {
         ("GDD_MEM_NAME", name),
         ("GDD_MEM_SEED", seed),
         ("GDD_MEM_CLUSTER", "browsed"),
-        // A suspect is one for long enough to be seen, and the dead are listed to the end.
+        // Keep suspects visible long enough, and keep dead nodes listed until the test ends.
         ("GDD_MEM_SUSPICION_MULT", "6"),
         ("GDD_MEM_DEAD_TIMEOUT", "120s"),
     ])
@@ -35,7 +35,7 @@ fn registry(node: &Example) -> Value {
     Wire::connect(&node.address).get("/go-doudou/registry.json").json()
 }
 
-/// Waits until the page has come as far as this screenshot.
+/// Waits until the browser has written this screenshot.
 fn reached(page: &JoinHandle<Value>, image: &Path) {
     let start = Instant::now();
     while !image.exists() {
@@ -90,7 +90,7 @@ fn nodes_that_join_die_and_leave_are_seen_without_loading_the_page_anew() {
     assert_eq!((live, still_live), ("live", "live"), "{seen}");
     assert!(title.starts_with("Usersvc"), "{seen}");
     assert_eq!((second_state.trim(), third_state.trim()), ("dead", "left"), "{seen}");
-    // The newest first.
+    // Events are listed newest first.
     let place = |event: &str| events.find(event).unwrap_or_else(|| panic!("{event}: {seen}"));
     let order = ["node-c left", "node-b died", "node-b suspected", "node-b joined"].map(place);
     assert!(order.is_sorted(), "{seen}");
@@ -130,7 +130,7 @@ fn a_page_says_when_its_node_is_gone_and_goes_on_when_it_is_back() {
     assert_eq!(seen["documents"], json!([["/go-doudou/registry", 200]]), "{seen}");
     assert!(seen["read"][1].as_str().unwrap().starts_with("not live since "), "{seen}");
     assert_eq!((&seen["read"][0], &seen["read"][2]), (&json!("live"), &json!("live")), "{seen}");
-    // The browser itself tells of what it couldn't fetch.
+    // The browser logs each failed fetch as a console error.
     for error in seen["console_errors"].as_array().unwrap() {
         let error = error.as_str().unwrap();
         assert!(error.starts_with("Failed to load resource: net::ERR_"), "{seen}");
@@ -138,7 +138,7 @@ fn a_page_says_when_its_node_is_gone_and_goes_on_when_it_is_back() {
     assert_eq!(seen["foreign_requests"], json!([]), "{seen}");
 }
 
-/// A node of this process that tells of itself what a reader may unfold.
+/// Starts an in-process node with metadata that the page shows in an expandable section.
 fn talkative(name: &str, seeds: &[String]) -> (tokio::runtime::Runtime, String) {
     let config = Config {
         host: "127.0.0.1".to_owned(),

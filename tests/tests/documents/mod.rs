@@ -1,4 +1,4 @@
-//! The schemas of a document, as a validator of JSON Schema takes them.
+//! Validates values against the schemas of an OpenAPI document.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -7,8 +7,8 @@ use std::rc::Rc;
 use jsonschema::{Draft, Validator};
 use serde_json::{Map, Value, json};
 
-/// Which way a value goes: `writeOnly` properties are never in answers, `readOnly` ones never in
-/// requests.
+/// The direction of a value. Responses omit `writeOnly` properties, and requests omit `readOnly`
+/// ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Direction {
     #[allow(dead_code, reason = "some tests look at answers alone")]
@@ -27,10 +27,10 @@ impl Document {
         Self { root: serde_json::from_str(text).unwrap(), validators: RefCell::default() }
     }
 
-    /// What checks values against the schema at this pointer of the document.
+    /// Returns a validator for the schema at `pointer`.
     ///
-    /// An answer has no members beside those of its schema, although the schema allows them so
-    /// that a newer server can add some.
+    /// It rejects undeclared members in responses. The schema itself allows them, so that a newer
+    /// server can add members.
     pub(crate) fn validator(&self, pointer: &str, way: Direction) -> Rc<Validator> {
         let key = (pointer.to_owned(), way);
         if let Some(known) = self.validators.borrow().get(&key) {
@@ -50,7 +50,7 @@ impl Document {
         self.root["openapi"].as_str().unwrap().starts_with("3.0")
     }
 
-    /// Everything in which a value differs from the schema at this pointer of the document.
+    /// Returns all validation errors of a value against the schema at `pointer`.
     pub(crate) fn differences(&self, pointer: &str, value: &Value, way: Direction) -> Vec<String> {
         let validator = self.validator(pointer, way);
         let errors = validator.iter_errors(value);
@@ -62,13 +62,13 @@ fn validator(schema: &Value) -> Validator {
     let mut options = jsonschema::options()
         .with_draft(Draft::Draft202012)
         .should_validate_formats(true)
-        // A format that nobody knows proves nothing.
+        // An unknown format would go unchecked, so treat it as an error.
         .should_ignore_unknown_formats(false)
         .with_format("byte", |text| text.parse::<doudou_rt::Base64>().is_ok())
         .with_format("date-time-local", |text| text.parse::<chrono::NaiveDateTime>().is_ok())
         .with_format("time-local", |text| text.parse::<chrono::NaiveTime>().is_ok())
         .with_format("decimal", |text| text.parse::<rust_decimal::Decimal>().is_ok());
-    // Their bounds stand beside them.
+    // Numeric formats need no check, because the schemas state their bounds.
     for bits in [8, 16, 32, 64] {
         options = options.with_format(format!("int{bits}"), |_| false);
         options = options.with_format(format!("uint{bits}"), |_| false);
@@ -79,20 +79,20 @@ fn validator(schema: &Value) -> Validator {
     options.build(schema).unwrap()
 }
 
-/// From a document's words into those of JSON Schema 2020-12.
+/// Translates OpenAPI schemas to JSON Schema 2020-12.
 struct Translation<'d> {
     document: &'d Document,
     way: Direction,
 }
 
 impl Translation<'_> {
-    /// `whole`: all that is said of a value.
+    /// Translates a schema. `whole` is true if it is the complete description of a value.
     fn schema(&self, schema: &Value, whole: bool) -> Value {
         let Some(words) = schema.as_object() else { return schema.clone() };
         if let Some(reference) = words.get("$ref")
             && self.document.is_3_0()
         {
-            // Nothing counts beside it.
+            // OpenAPI 3.0 ignores the siblings of `$ref`.
             return self.closed(json!({ "$ref": reference }), whole);
         }
         let mut found = Map::new();
@@ -112,7 +112,7 @@ impl Translation<'_> {
             found.insert(word.clone(), said);
         }
         if words.get("contentEncoding") == Some(&json!("base64")) {
-            // To JSON Schema it is a remark.
+            // JSON Schema treats `contentEncoding` as an annotation and does not check it.
             found.insert("format".to_owned(), json!("byte"));
         }
         if words.get("nullable") == Some(&json!(true)) {
@@ -152,7 +152,7 @@ impl Translation<'_> {
         property[word] == true
     }
 
-    /// Allows no members that nothing is said of, where something is said.
+    /// Forbids undeclared members in a response schema that has properties or combines schemas.
     fn closed(&self, mut schema: Value, whole: bool) -> Value {
         let mut seen = &schema;
         while let Some(reference) = seen["$ref"].as_str() {

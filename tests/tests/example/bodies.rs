@@ -1,4 +1,4 @@
-//! What the body of a request can get wrong.
+//! Invalid request bodies.
 
 use crate::process::Example;
 use crate::wire::Wire;
@@ -136,7 +136,7 @@ fn a_body_over_the_limit_is_a_413_however_it_is_sent() {
         let problem = wire.answer().unwrap().problem(413);
         assert_eq!(problem["detail"], "the body is larger than the limit of 65536 bytes");
     };
-    // A length that is too large is refused before the body comes.
+    // An excessive `Content-Length` is rejected before the body arrives.
     let mut wire = Wire::connect(&example.address);
     wire.send(format!("{head}Content-Length: {}\r\n\r\n", limit + 1));
     too_large(wire);
@@ -146,7 +146,7 @@ fn a_body_over_the_limit_is_a_413_however_it_is_sent() {
     let mut wire = Wire::connect(&example.address);
     wire.send(chunked(limit + 1));
     too_large(wire);
-    // No end is in sight here.
+    // This chunked body never completes.
     let mut wire = Wire::connect(&example.address);
     wire.send(format!("{head}Transfer-Encoding: chunked\r\n\r\nffffffff\r\n{}", body(limit + 1)));
     too_large(wire);
@@ -179,14 +179,14 @@ fn a_client_is_asked_to_continue_only_if_its_body_is_wanted() {
 fn a_body_that_breaks_off_is_a_400_and_adds_nothing() {
     let example = Example::start();
     let head = "POST /user HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n";
-    // What has come by then is a whole user.
+    // The truncated body is by itself a valid user.
     let user = r#"{"name":"Hedy","dept":"sales"}"#;
     for rest in [
         format!("Content-Length: 100\r\n\r\n{user}"),
         format!("Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{user}\r\n", user.len()),
         format!("Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{user}", user.len() + 1),
     ] {
-        // Some wait for the answer, and some are gone.
+        // Try both a client that waits for the response and one that disconnects.
         let mut wire = Wire::connect(&example.address);
         wire.send(format!("{head}{rest}"));
         wire.finish();

@@ -1,4 +1,4 @@
-//! The calls that succeed, by the generated client and by others.
+//! Successful calls from the generated client and from other clients.
 
 use doudou_rt::client::{Client, ClientError, reqwest};
 use example_svc::svc::{
@@ -16,7 +16,7 @@ fn hedy() -> NewUser {
     NewUser { name: "Hedy & Ä/?%😀".to_owned(), email, dept: Dept::Support }
 }
 
-/// Calls every operation, and comes to know every error that the service declares.
+/// Calls every operation and triggers every error that the service declares.
 async fn call_everything(client: UsersvcClient) {
     let added = client.post_user(hedy()).await.unwrap();
     assert_eq!((added.id, &added.name, &added.email), (6, &hedy().name, &hedy().email));
@@ -134,7 +134,7 @@ fn every_operation_answers_plain_bytes_on_one_connection() {
 
     let deleted = wire.ask("DELETE /user?id=6", "", "");
     assert_eq!((deleted.status, &*deleted.text), (204, ""));
-    // RFC 9110 §8.6: an answer without a body has no length either.
+    // RFC 9110 §8.6: a 204 response has no `Content-Length`.
     assert_eq!((deleted.header("content-length"), deleted.header("content-type")), (None, None));
 }
 
@@ -152,7 +152,7 @@ fn head_has_the_headers_of_get_and_no_body() {
             assert_eq!(head.header(name), get.header(name), "{path}");
         }
     }
-    // The connection is still in step: nothing came after a head.
+    // The connection is still usable, so no body followed the headers.
     assert_eq!(wire.get("/user?id=1").text, ADA);
 }
 

@@ -1,4 +1,4 @@
-//! The end: what signals do.
+//! Shutdown on signals.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use crate::process::{Example, PATIENCE, home};
 use crate::wire::{Wire, request};
 
-/// The head of a request whose body never comes: it is being answered for `GDD_READ_TIMEOUT`.
+/// A request whose body never completes. It stays in flight for `GDD_READ_TIMEOUT`.
 const ENDLESS: &str = "POST /user HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
 
 #[test]
 fn sigterm_and_sigint_end_it_with_0() {
     for name in ["TERM", "INT"] {
         let mut example = Example::start();
-        // A client that keeps its connection doesn't hold the end up.
+        // An idle connection does not block the shutdown.
         let mut idle = Wire::connect(&example.address);
         assert_eq!(idle.get("/user?id=1").status, 200);
         example.signal(name);
@@ -35,7 +35,7 @@ fn what_is_being_answered_when_the_signal_comes_is_answered() {
     let bytes = request("POST /user", "application/json", user.as_bytes());
     let (first, rest) = bytes.split_at(bytes.len() - 1);
     wire.send(first);
-    // The server has begun with it when a later request has its answer.
+    // A response to a later request shows that the server has started on the first one.
     assert_eq!(Wire::connect(&example.address).get("/user?id=1").status, 200);
     example.signal("TERM");
     example.wait_for_log("stopped listening");
@@ -92,7 +92,7 @@ fn before_it_stops_it_says_that_it_is_not_ready_and_goes_on_for_the_delay() {
     example.wait_for_log("not ready any more");
     let mut late = Wire::connect(&example.address);
     assert_eq!((ready(&mut early), ready(&mut late)), (503, 503));
-    // Their answers have closed these connections; others are still accepted.
+    // These connections closed after their responses. New ones are still accepted.
     assert!(early.ends() && late.ends());
     assert_eq!(Wire::connect(&example.address).get("/user?id=1").status, 200);
 }
@@ -125,8 +125,8 @@ fn the_service_manager_is_told_of_the_start_and_the_end() {
     assert_eq!(example.exit_code(), Some(0));
 }
 
-/// Eight clients ask without a pause, and the signal comes after 1,000 answers, in the middle of
-/// it. A client that is told to close its connection connects anew, until it is refused.
+/// Eight clients send requests continuously, and the signal arrives after 1,000 responses. After
+/// `Connection: close`, a client reconnects until the connection is refused.
 #[test]
 fn no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
     const CLIENTS: usize = 8;
@@ -136,12 +136,12 @@ fn no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
     let answered = AtomicUsize::new(0);
     let signalled = AtomicBool::new(false);
 
-    // Gives the number of connections that were closed after an answer that said so.
+    // Returns the number of connections that ended with `Connection: close`.
     let client = |number: usize| {
         let mut closed = 0;
         'connections: while let Ok(mut wire) = Wire::try_connect(&example.address) {
-            // From here on the system has accepted the connection for the server. Only one that
-            // came after the signal may be dropped instead of refused.
+            // The OS has now accepted the connection. The server may drop it only if it was opened
+            // after the signal.
             let promised = !signalled.load(Ordering::SeqCst);
             for turn in 0.. {
                 assert!(start.elapsed() < PATIENCE, "the server doesn't stop");

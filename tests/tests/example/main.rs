@@ -1,6 +1,6 @@
-//! The example as a program: started, called in every way, abused and stopped.
+//! Process tests of the example: startup, valid and invalid requests, and shutdown.
 
-// What a test needs and doesn't get is a failed test.
+// A failed setup step fails the test.
 #![allow(clippy::unwrap_used)]
 
 mod bodies;

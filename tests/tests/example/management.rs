@@ -1,4 +1,4 @@
-//! `/go-doudou/`: for those who operate the service.
+//! The management pages under `/go-doudou/`.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +38,7 @@ fn the_document_is_there_as_yaml_too() {
     assert!(answer.text.contains("\n  /users/{id}/dept:\n    put:\n"), "{}", answer.text);
 }
 
-/// Kubernetes asks from another address and knows no password.
+/// Kubernetes probes come from another address and carry no password.
 #[test]
 fn probes_need_no_password_and_settings_say_where_they_come_from() {
     let variables = [

@@ -1,5 +1,4 @@
-//! The example as a process: built once, started in an empty folder on a free port, and ended
-//! whatever happens.
+//! Builds the example once and runs it in an empty folder on a free port. It is killed on drop.
 
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
@@ -9,48 +8,48 @@ use std::sync::OnceLock;
 pub(crate) use doudou_tests::program::PATIENCE;
 use doudou_tests::program::{self, Program};
 
-/// The example, running.
+/// A running example process.
 #[derive(Debug)]
 pub(crate) struct Example {
     program: Program,
-    /// Where it listens: `127.0.0.1:40123`. Empty until it does.
+    /// Listen address, such as `127.0.0.1:40123`. Empty until the server has started.
     pub(crate) address: String,
 }
 
 impl Example {
-    /// Starts it with the management enabled and waits until it has started.
+    /// Starts the example with the management pages enabled and waits until it serves.
     pub(crate) fn start() -> Self {
         Self::start_with(&[])
     }
 
-    /// As [`start`](Self::start), with these variables beside or instead of the usual ones.
+    /// Like [`start`](Self::start), with variables that extend or override the defaults.
     pub(crate) fn start_with(variables: &[(&str, &str)]) -> Self {
         Self::spawn(home(), variables).started()
     }
 
-    /// Waits until it has started.
+    /// Waits until the example serves.
     pub(crate) fn started(mut self) -> Self {
         self.address = self.wait_for_address().replace("localhost", "127.0.0.1");
         self
     }
 
-    /// Starts it in a folder that is its own, and waits for nothing. It sees the usual variables
-    /// and these, and no others.
+    /// Starts the example in `home` without waiting. Its environment contains only the default
+    /// variables and `variables`.
     pub(crate) fn spawn(home: PathBuf, variables: &[(&str, &str)]) -> Self {
         Self::spawn_as(Command::new(program(Part::Service)), Stdio::null(), home, variables)
     }
 
-    /// Starts the program that calls it for some seconds, with these variables and no others.
+    /// Runs the example's client for `seconds` seconds, with only these variables.
     pub(crate) fn spawn_caller(seconds: u32, variables: &[(&str, &str)]) -> Self {
         let mut command = Command::new(program(Part::Caller));
         command.arg(seconds.to_string());
         Self::spawn_as(command, Stdio::null(), home(), variables)
     }
 
-    /// Starts it with a socket handed over as a service manager does, and waits for nothing.
+    /// Starts the example with socket activation, without waiting.
     #[cfg(unix)]
     pub(crate) fn spawn_on(socket: std::net::TcpListener, variables: &[(&str, &str)]) -> Self {
-        // The shell becomes the program, and so the number of its process is the program's.
+        // `exec` keeps the process id, so `$$` is the program's id.
         let script = "exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec \"$0\"";
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", script]).arg(program(Part::Service));
@@ -70,7 +69,7 @@ impl Example {
         Self { program, address: String::new() }
     }
 
-    /// The address of one of its pages.
+    /// Returns the URL for a path.
     pub(crate) fn url(&self, path: &str) -> String {
         format!("http://{}{path}", self.address)
     }
@@ -99,7 +98,7 @@ pub(crate) fn home() -> PathBuf {
 #[derive(Clone, Copy)]
 enum Part {
     Service,
-    /// What calls it wherever its cluster says that it is.
+    /// The client that discovers the service through the cluster.
     Caller,
 }
 

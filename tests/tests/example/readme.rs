@@ -1,24 +1,24 @@
-//! What a README shows of the example is what a reader sees: its `curl` lines are run, in their
-//! order, and their answers compared.
+//! Runs the `curl` commands of a README against the example and compares the output with the
+//! README.
 
 use std::path::Path;
 use std::process::Command;
 
 use crate::process::{Example, home};
 
-/// Where a README says that the example listens.
+/// The example's address in the READMEs.
 const ADDRESS: &str = "localhost:6060";
 
-/// The times that are written into a new database. All others are of the moment.
+/// Contains the timestamps of the seed data. All other timestamps vary between runs.
 const SCHEMA: &str = include_str!("../../../example-svc/src/schema.sql");
 
-/// A command of a README and what it shows below it.
+/// A README command and its expected output.
 #[derive(Debug, PartialEq)]
 struct Step {
-    /// The number of its line, from 1.
+    /// Line number, starting at 1.
     line: usize,
     command: String,
-    /// `None` in a block of commands alone.
+    /// Expected output, or `None` if the block shows only commands.
     answer: Option<String>,
 }
 
@@ -36,7 +36,7 @@ impl Step {
 /// `sh` blocks. A `\` at the end of a line continues a command.
 fn steps(readme: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
-    // The language of the block that a line is in.
+    // The language of the current code block.
     let mut block = None;
     let mut continued = false;
     for (number, line) in (1..).zip(readme.lines()) {
@@ -67,7 +67,7 @@ fn steps(readme: &str) -> Vec<Step> {
     steps
 }
 
-/// Replaces the times that aren't in the schema.
+/// Masks the timestamps that do not come from the seed data.
 fn without_times(text: &str) -> String {
     const TIME: &str = "0000-00-00T00:00:00Z";
     let is_time = |time: &str| {
@@ -93,7 +93,7 @@ fn without_times(text: &str) -> String {
     replaced
 }
 
-/// Whether a text is as it is shown; `…` stands for anything.
+/// Whether `text` matches `shown`, in which `…` is a wildcard.
 fn is_as_shown(text: &str, shown: &str) -> bool {
     let Some((start, shown)) = shown.split_once('…') else { return text == shown };
     let Some(mut rest) = text.strip_prefix(start) else { return false };
@@ -106,7 +106,7 @@ fn is_as_shown(text: &str, shown: &str) -> bool {
     rest.ends_with(end)
 }
 
-/// Runs a command of a README against the example, and gives what it writes.
+/// Runs a README command against the example and returns its output.
 fn run(step: &Step, example: &Example) -> String {
     let Step { line, command, .. } = step;
     assert!(command.contains(ADDRESS), "line {line}: `{command}` doesn't call {ADDRESS}");
@@ -126,7 +126,7 @@ fn run(step: &Step, example: &Example) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs the `curl` lines of a README against a new instance, and gives their number.
+/// Runs the `curl` commands of a README against a new instance and returns their count.
 fn check(readme: &Path) -> usize {
     let text = std::fs::read_to_string(readme).unwrap();
     let steps = steps(&text);
@@ -135,7 +135,7 @@ fn check(readme: &Path) -> usize {
     let written = lines.filter(|line| line.starts_with("curl ")).count();
     assert!(calls >= written, "a `curl` of {} isn't in a block of commands", readme.display());
 
-    // The address as the README has it, all interfaces, and the port that is free.
+    // Listen on all interfaces as in the README, but on a free port.
     let example = Example::start_with(&[("GDD_HOST", "")]);
     for step in &steps {
         let found = if step.is_curl() {
@@ -147,7 +147,7 @@ fn check(readme: &Path) -> usize {
             continue;
         };
         let Some(shown) = &step.answer else { continue };
-        // The log goes on after what is shown of it.
+        // The README shows only the start of the log.
         let shown = shown.trim_end().to_owned() + if step.is_curl() { "" } else { "…" };
         let [found, shown] = [found.trim_end(), &shown].map(without_times);
         let (readme, line, command) = (readme.display(), step.line, &step.command);

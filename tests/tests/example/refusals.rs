@@ -1,4 +1,4 @@
-//! What the address, the method or the parameters of a request can get wrong.
+//! Requests with an invalid path, method or parameter.
 
 use serde_json::json;
 
@@ -158,7 +158,7 @@ fn what_isnt_http_is_refused_and_nobody_else_notices() {
     }
 }
 
-/// What follows could be smuggled past whoever believes the other length (RFC 9112 §6.1).
+/// A later request could be smuggled past a proxy that uses the other length (RFC 9112 §6.1).
 #[test]
 fn a_request_with_two_lengths_is_the_last_of_its_connection() {
     let example = Example::start();

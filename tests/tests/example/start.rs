@@ -1,4 +1,4 @@
-//! The start: what it shows, and what it says when it can't.
+//! Startup output and startup errors.
 
 use std::net::TcpListener;
 
@@ -7,7 +7,7 @@ use example_svc::usersvc::ROUTES;
 use crate::process::{Example, home};
 use crate::wire::Wire;
 
-/// What a program that can't start says: its errors.
+/// Expects startup to fail and returns the error output.
 fn refusal(variables: &[(&str, &str)]) -> String {
     let mut example = Example::spawn(home(), variables);
     assert_eq!(example.exit_code(), Some(1), "{variables:?}");
@@ -16,13 +16,13 @@ fn refusal(variables: &[(&str, &str)]) -> String {
     errors
 }
 
-/// The cells of the rows that a table has below its head.
+/// Returns the cells of the table in the log, without the header row.
 fn rows(log: &str) -> Vec<Vec<&str>> {
     let rows = log.lines().filter(|line| line.starts_with('|')).skip(1);
     rows.map(|line| line.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// The routes of the management.
+/// The management routes.
 const PAGES: [(&str, &str); 10] = [
     ("GetOverview", "/go-doudou/"),
     ("GetDoc", "/go-doudou/doc"),
@@ -139,7 +139,7 @@ fn a_restart_finds_the_users_where_they_were_left() {
 fn a_taken_port_ends_the_program_with_1_and_a_line_that_says_what_to_do() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port().to_string();
-    // A backtrace isn't what people should have to read, even where they are switched on.
+    // A startup error prints no backtrace, even if backtraces are enabled.
     let errors = refusal(&[("GDD_PORT", &port), ("RUST_BACKTRACE", "1")]);
     assert_eq!(errors.lines().count(), 1, "{errors}");
     assert!(errors.contains(&format!("couldn't listen on 127.0.0.1, port {port}; ")), "{errors}");
@@ -175,7 +175,7 @@ fn a_variable_that_nobody_knows_is_warned_of_with_the_one_that_was_meant() {
     let no_effect = "GDD_MEM_SEED has no effect: with GDD_MODE=mono there is no cluster";
     assert_eq!(log.matches(" has no effect").count(), 1, "{log}");
     assert!(log.contains(no_effect), "{log}");
-    // The profile has its say.
+    // The settings of the `prod` profile apply.
     assert!(log.contains(" started in ") && !log.contains('█'), "{log}");
 }
 
@@ -235,7 +235,7 @@ fn a_log_file_that_cant_be_opened_is_an_error_that_names_the_variable() {
 fn a_socket_of_the_service_manager_is_served_instead_of_the_port() {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = socket.local_addr().unwrap().to_string();
-    // A client may come before the service does.
+    // A client may connect before the service starts.
     let mut early = Wire::connect(&address);
     let example = Example::spawn_on(socket, &[("GDD_PORT", "1")]).started();
     assert_eq!(example.address, address);

@@ -1,4 +1,4 @@
-//! A client that writes and reads bytes, to be as rude as a test wants.
+//! A raw HTTP/1 client that can send malformed requests.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use crate::process::PATIENCE;
 
-/// A connection.
+/// A raw connection.
 #[derive(Debug)]
 pub(crate) struct Wire {
     stream: TcpStream,
     buffer: Vec<u8>,
 }
 
-/// An answer.
+/// A parsed response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -35,7 +35,7 @@ impl Answer {
         serde_json::from_str(&self.text).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// The problem details of an error, which every error must have.
+    /// Asserts the status and returns the problem details.
     pub(crate) fn problem(&self, status: u16) -> Value {
         assert_eq!(self.status, status, "{self:?}");
         assert_eq!(self.header("content-type"), Some("application/problem+json"), "{self:?}");
@@ -70,7 +70,7 @@ impl Wire {
         self.answer().expect("there is an answer")
     }
 
-    /// Sends a request and reads its answer; `None` when the connection ended instead.
+    /// Sends a request and reads the response. Returns `None` if the connection closed.
     pub(crate) fn try_ask(&mut self, request: &[u8]) -> Option<Answer> {
         self.stream.write_all(request).ok()?;
         self.answer()
@@ -84,7 +84,7 @@ impl Wire {
         self.ask(line, "application/json", body)
     }
 
-    /// Reads an answer; `None` when the connection ended before its first byte.
+    /// Reads a response. Returns `None` if the connection closed before its first byte.
     pub(crate) fn answer(&mut self) -> Option<Answer> {
         let mut answer = self.head()?;
         let length = answer.header("content-length").map_or(0, |length| length.parse().unwrap());
@@ -96,7 +96,7 @@ impl Wire {
         Some(answer)
     }
 
-    /// Reads the head of an answer, as a request with the method HEAD asks for.
+    /// Reads only the status line and headers, as needed after a HEAD request.
     pub(crate) fn head(&mut self) -> Option<Answer> {
         let end = loop {
             if let Some(at) = self.buffer.windows(4).position(|bytes| bytes == b"\r\n\r\n") {
@@ -111,7 +111,7 @@ impl Wire {
         Some(Answer { status: head[9..12].parse().unwrap(), head, text: String::new() })
     }
 
-    /// Sends nothing more, but still reads.
+    /// Shuts down the write half of the connection.
     pub(crate) fn finish(&self) {
         self.stream.shutdown(Shutdown::Write).unwrap();
     }
@@ -131,13 +131,13 @@ impl Wire {
             Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {
                 panic!("the server neither answers nor closes")
             }
-            // A reset is an end too.
+            // Treat a reset as a closed connection.
             Err(_) => false,
         }
     }
 }
 
-/// The bytes of a request. A content type and a length are only there if they say something.
+/// Serializes a request. Omits `Content-Type` and `Content-Length` when they are not needed.
 pub(crate) fn request(line: &str, content_type: &str, body: &[u8]) -> Vec<u8> {
     let mut bytes = format!("{line} HTTP/1.1\r\nHost: localhost\r\n");
     if !content_type.is_empty() {

@@ -1,4 +1,4 @@
-//! Bodies that are larger than they may be, or than they look.
+//! Oversized bodies and decompression bombs.
 
 use std::io::Write;
 use std::thread;
@@ -10,8 +10,8 @@ use crate::wire::{Wire, request};
 
 const GIB: usize = 1 << 30;
 
-/// Sends a head and then a GiB of pieces, for as long as the server takes it, and reads the
-/// answer meanwhile.
+/// Sends `head`, then repeats `piece` up to 1 GiB or until the server closes. Reads the response
+/// concurrently.
 fn send_a_gib(target: &Target, head: &str, piece: &[u8]) {
     let mut wire = Wire::connect(&target.address);
     wire.send(head).unwrap();
@@ -19,7 +19,7 @@ fn send_a_gib(target: &Target, head: &str, piece: &[u8]) {
     thread::scope(|scope| {
         scope.spawn(move || {
             let mut sent = 0;
-            // The server closes when it has waited for long enough.
+            // The server eventually closes the connection.
             while sent < GIB && writing.write_all(piece).is_ok() {
                 sent += piece.len();
             }
@@ -43,7 +43,7 @@ fn a_gib_where_a_mib_is_allowed_is_a_413_and_takes_no_memory() {
         "--b\r\nContent-Disposition: form-data; name=\"cover\"; filename=\"a\"\r\n\r\n".to_owned();
     let part = format!("{:x}\r\n{part}\r\n", part.len());
 
-    // What a body that is allowed takes is no growth.
+    // Send a valid body first, so that its memory is part of the baseline.
     let mut wire = Wire::connect(&target.address);
     let allowed = request("POST /import", "application/octet-stream", &zeros);
     assert_eq!(wire.ask(allowed).unwrap().text, zeros.len().to_string());
@@ -56,7 +56,8 @@ fn a_gib_where_a_mib_is_allowed_is_a_413_and_takes_no_memory() {
     assert!(Wire::connect(&target.address).ping());
 }
 
-/// A GiB of zeros as a MiB of gzip. The sum at its end is wrong, which nobody should live to see.
+/// Returns 1 GiB of zeros as about 1 MiB of gzip. The checksum is wrong, but the server must stop
+/// before it gets there.
 fn bomb() -> Vec<u8> {
     let mut compress = Compress::new(Compression::best(), false);
     let mut block = |input: &[u8], flush| {
@@ -65,7 +66,7 @@ fn bomb() -> Vec<u8> {
         assert_eq!(compress.total_in() % (1 << 20), 0);
         output
     };
-    // A full flush makes a block that depends on none before it.
+    // A full flush makes the block independent, so it can be repeated.
     let zeros = block(&vec![0; 1 << 20], FlushCompress::Full);
     let end = block(&[], FlushCompress::Finish);
     let head = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];

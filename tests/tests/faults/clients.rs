@@ -1,4 +1,4 @@
-//! Clients that are slow, or leave half of the connection.
+//! Slow clients and half-closed connections.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ fn heads_that_come_byte_by_byte_are_cut_off_and_others_are_answered() {
     let head = format!("GET /ping HTTP/1.1\r\nHost: x\r\nX-Slow: {}", "x".repeat(100_000));
     let start = Instant::now();
     for byte in head.bytes() {
-        // A byte is taken until the reset comes back.
+        // Writes succeed until the server's reset arrives.
         slow.retain_mut(|wire| wire.send([byte]).is_ok());
         assert!(other.ping());
         if slow.is_empty() {
@@ -41,7 +41,7 @@ fn bodies_that_come_byte_by_byte_are_a_408_and_the_end_of_their_connection() {
         wire.stream.set_read_timeout(Some(Duration::from_millis(20))).unwrap();
         let piece: &[u8] = if framing.starts_with('C') { b"x" } else { b"1\r\nx\r\n" };
         let start = Instant::now();
-        // It must be read while it is sent: the answer doesn't wait for the body.
+        // Poll while sending, because the response arrives before the body is complete.
         while wire.stream.peek(&mut [0]).is_err() {
             assert!(start.elapsed() < PATIENCE, "the body may take any time");
             wire.send(piece).unwrap();
@@ -72,7 +72,7 @@ fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() 
     }
     target.wait_for_files(files);
     assert!(other.ping());
-    // Nothing was kept of what the system didn't take.
+    // The server must not queue data beyond the socket buffers.
     target.assert_flat(memory, 16 * MIB);
     drop(slow);
 }
@@ -83,7 +83,7 @@ fn a_client_that_takes_an_endless_answer_slowly_keeps_it() {
     let mut wire = Wire::connect(&target.address);
     wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     assert_eq!(wire.head().unwrap().status, 200);
-    // Longer than the timeout, and less than the system's buffers hold.
+    // Read for longer than the timeout, in steps smaller than the socket buffers.
     for _ in 0..70 {
         sleep(Duration::from_millis(100));
         let mut taken = 0;

@@ -1,4 +1,4 @@
-//! The end under load: whoever has been accepted is answered.
+//! Shutdown under load: every accepted connection gets its responses.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
@@ -10,18 +10,18 @@ use crate::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame,
 use crate::process::{PATIENCE, Target};
 use crate::wire::{PING, Wire, request};
 
-/// What a client of the test's own knows when the server has ended.
+/// State shared by the test's clients.
 #[derive(Default)]
 struct Known {
     pings: AtomicU64,
     others: AtomicU64,
-    /// Connections that the server closed after an answer that said so.
+    /// Number of connections whose closing the server announced.
     told: AtomicU64,
     signalled: AtomicBool,
 }
 
 impl Known {
-    /// Sends SIGTERM in the middle of it.
+    /// Sends SIGTERM after 2,000 pings.
     fn signal_in_the_middle(&self, target: &Target) {
         let start = Instant::now();
         while self.pings.load(Ordering::SeqCst) < 2_000 {
@@ -33,12 +33,12 @@ impl Known {
     }
 }
 
-/// Asks without a pause on one connection after the other, until none is accepted.
+/// Sends requests continuously and reconnects until the connection is refused.
 fn ask(address: &str, number: usize, known: &Known) {
     let start = Instant::now();
     'connections: loop {
-        // A connection of before the signal must be answered. One of after it may be refused, or
-        // be reset: the system accepts connections for as long as the server listens.
+        // A connection opened before the signal must get a response. A later one may be refused or
+        // reset, because the OS accepts connections until the listener closes.
         let promised = !known.signalled.load(Ordering::SeqCst);
         let Ok(mut wire) = Wire::try_connect(address) else { return };
         for turn in 0.. {
@@ -63,9 +63,8 @@ fn ask(address: &str, number: usize, known: &Known) {
     }
 }
 
-/// wrk knows what it was answered, not what it was promised: it counts a connection that is
-/// refused as it counts one that breaks off. So its answers are held against those that the
-/// server has made. None may be missing.
+/// wrk does not distinguish refused connections from aborted ones. The test therefore compares the
+/// number of responses that wrk received with the number that the server sent.
 #[test]
 fn sigterm_under_load_loses_no_request() {
     const CLIENTS: usize = 16;
@@ -100,7 +99,7 @@ fn sigterm_under_load_loses_no_request() {
     assert!(known.others.load(Ordering::SeqCst) > 0);
 }
 
-/// The pings that a server which has ended well says it has answered.
+/// Returns the ping count that the server prints after a clean shutdown.
 fn answered(target: &Target) -> u64 {
     let log = target.log();
     assert!(log.contains("stopped\n") && !log.contains("cut off"), "{log}");
@@ -108,7 +107,7 @@ fn answered(target: &Target) -> u64 {
     pings.trim().parse().unwrap()
 }
 
-/// Keeps ten streams open on one connection after the other, until none is accepted.
+/// Keeps ten HTTP/2 streams open and reconnects until the connection is refused.
 fn ask_by_frames(address: &str, known: &Known) {
     const AT_ONCE: usize = 10;
     const REFUSED_STREAM: u32 = 7;
@@ -122,7 +121,7 @@ fn ask_by_frames(address: &str, known: &Known) {
         while lives {
             assert!(start.elapsed() < PATIENCE, "the server doesn't end");
             while goes_up_to.is_none() && open.len() < AT_ONCE {
-                // What can't be written is found out by reading.
+                // A failed write shows up in the next read.
                 let _ = frames.send(&get(next, "/ping"));
                 open.insert(next);
                 next += 2;
@@ -171,8 +170,8 @@ fn sigterm_under_load_loses_no_stream() {
     assert!(known.told.load(Ordering::SeqCst) >= CLIENTS as u64);
 }
 
-/// The race that is left: a request may be on its way when an idle connection is closed. Half a
-/// second after the signal there is time for it.
+/// A request may be in transit when an idle connection closes. The server therefore still accepts
+/// one for half a second after the signal.
 #[test]
 fn an_idle_connection_may_still_ask_once_after_the_signal() {
     let mut target = Target::start(&[]);

@@ -1,4 +1,4 @@
-//! No more files can be opened.
+//! File descriptor exhaustion.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ fn a_server_without_free_files_goes_on_says_so_and_recovers() {
         wire.send(PING).unwrap();
     }
     target.wait_for_log("couldn't accept a connection: Too many open files");
-    // Who is in goes on.
+    // Existing connections keep working.
     for _ in 0..100 {
         assert!(first.ping());
         sleep(Duration::from_millis(20));
@@ -26,7 +26,7 @@ fn a_server_without_free_files_goes_on_says_so_and_recovers() {
     assert!(said < 10 * (1 + start.elapsed().as_secs()), "it is said {said} times");
     assert!(target.is_running());
 
-    // Each that leaves makes room for the next one.
+    // Each closed connection frees a descriptor for the next one.
     for mut wire in wires {
         assert_eq!(wire.answer().unwrap().text, "pong");
     }

@@ -1,4 +1,4 @@
-//! Frames of HTTP/2 (RFC 9113), written by hand.
+//! Raw HTTP/2 frames (RFC 9113).
 
 use std::io::{ErrorKind, Read, Result, Write};
 use std::net::TcpStream;
@@ -14,7 +14,7 @@ pub(crate) const GOAWAY: u8 = 7;
 pub(crate) const WINDOW_UPDATE: u8 = 8;
 pub(crate) const CONTINUATION: u8 = 9;
 
-/// The flag of an answer to a ping.
+/// Marks a ping acknowledgement.
 pub(crate) const ACK: u8 = 1;
 
 const END_STREAM: u8 = 1;
@@ -26,7 +26,7 @@ pub(crate) struct Frames {
     pub(crate) stream: TcpStream,
 }
 
-/// A frame that came.
+/// A received frame.
 #[derive(Debug)]
 pub(crate) struct Frame {
     pub(crate) kind: u8,
@@ -36,12 +36,12 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
-    /// Whether it is the last of an answer.
+    /// Whether this is the last frame of a response.
     pub(crate) fn is_end(&self) -> bool {
         [DATA, HEADERS].contains(&self.kind) && self.flags & END_STREAM != 0
     }
 
-    /// The number that the payload begins with: a stream, or the code of an error.
+    /// Returns the first four bytes of the payload: a stream id or an error code.
     pub(crate) fn number(&self) -> u32 {
         u32::from_be_bytes(*self.payload.first_chunk().unwrap())
     }
@@ -76,7 +76,7 @@ impl Frames {
         self.stream.write_all(bytes)
     }
 
-    /// Reads a frame; `None` at the end.
+    /// Reads a frame. Returns `None` if the connection closed.
     pub(crate) fn frame(&mut self) -> Option<Frame> {
         let mut head = [0; 9];
         self.read(&mut head)?;
@@ -94,7 +94,7 @@ impl Frames {
         read.ok()
     }
 
-    /// Reads until so many streams have ended well.
+    /// Reads until `count` streams have completed normally.
     pub(crate) fn wait_for_ends(&mut self, mut count: usize) {
         while count > 0 {
             let frame = self.frame().expect("the streams end before the connection");
@@ -104,7 +104,7 @@ impl Frames {
     }
 }
 
-/// A frame.
+/// Encodes a frame.
 pub(crate) fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
     let mut bytes = vec![length[1], length[2], length[3], kind, flags];
@@ -118,12 +118,12 @@ pub(crate) fn get(stream: u32, path: &str) -> Vec<u8> {
     frame(HEADERS, END_STREAM | END_HEADERS, stream, &fields(0x82, path))
 }
 
-/// The head of a request whose body is still to come.
+/// Encodes the headers of a POST request and leaves the stream open for the body.
 pub(crate) fn post(stream: u32, path: &str) -> Vec<u8> {
     frame(HEADERS, END_HEADERS, stream, &fields(0x83, path))
 }
 
-/// The beginning of a request's head, whose rest is to come in other frames.
+/// Encodes an incomplete header block, to be followed by `CONTINUATION` frames.
 pub(crate) fn beginning(stream: u32, path: &str) -> Vec<u8> {
     frame(HEADERS, END_STREAM, stream, &fields(0x82, path))
 }

@@ -1,4 +1,4 @@
-//! Heads that are too large, and what comes after a good request.
+//! Oversized request heads, and trailing bytes after a valid request.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -6,10 +6,10 @@ use std::time::Duration;
 use crate::process::{MIB, PATIENCE, Target};
 use crate::wire::{PING, Wire};
 
-/// Sends pieces until 100 MiB are sent or the answer is there, and gives its status.
+/// Repeats `piece` up to 100 MiB or until the response arrives, and returns the status.
 ///
-/// What is sent for a while after the answer must be taken too: it would be answered with a reset,
-/// and a reset makes some systems throw the answer away.
+/// The server must keep reading for a while after it responds. Otherwise it would send a reset,
+/// which makes some systems discard the response.
 fn status(target: &Target, start: &str, piece: &[u8]) -> u16 {
     let mut wire = Wire::connect(&target.address);
     wire.send(start).unwrap();

@@ -1,4 +1,4 @@
-//! What only HTTP/2 can be attacked with.
+//! Attacks specific to HTTP/2.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -11,7 +11,7 @@ use crate::frames::{
 use crate::process::{MIB, PATIENCE, Target};
 use crate::wire::Wire;
 
-/// Sends pieces until so many bytes are sent or the server takes no more for two seconds.
+/// Repeats `piece` until `bytes` bytes are sent or a write blocks for two seconds.
 fn flood(stream: &mut TcpStream, piece: &[u8], bytes: usize) {
     stream.set_write_timeout(Some(Duration::from_secs(2))).unwrap();
     let mut sent = 0;
@@ -20,13 +20,13 @@ fn flood(stream: &mut TcpStream, piece: &[u8], bytes: usize) {
     }
 }
 
-/// Reads and throws away what comes, until the end.
+/// Discards incoming data until the connection closes.
 fn drain(mut stream: TcpStream) {
     let mut bytes = [0; 64 * 1024];
     while stream.read(&mut bytes).is_ok_and(|count| count > 0) {}
 }
 
-/// The number of requests that are being answered.
+/// Returns the number of requests in flight.
 fn active(wire: &mut Wire) -> u64 {
     let answer = wire.ask("GET /active HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     answer.text.trim_end_matches(" active").parse().unwrap()
@@ -46,7 +46,7 @@ fn streams_that_are_opened_and_reset_at_once_leave_nothing_behind() {
             for stream in 0..20_000 {
                 let id = 1 + 2 * stream;
                 let attack = [get(id, "/slow/60000"), reset(id)].concat();
-                // The server may have had enough.
+                // The server may have closed the connection.
                 if frames.send(&attack).is_err() {
                     break;
                 }
@@ -139,7 +139,7 @@ fn a_client_that_opens_no_window_is_dropped() {
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let before = target.forget_peak();
-    // One with nothing to write to, and one with a window that is soon used up.
+    // Try a zero flow-control window and one that is soon exhausted.
     for window in [0, 20_000] {
         for path in ["/endless", "/ping"] {
             let mut frames =

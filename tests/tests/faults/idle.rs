@@ -1,4 +1,4 @@
-//! Connections that ask for nothing.
+//! Idle connections.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
@@ -8,10 +8,10 @@ use crate::wire::Wire;
 
 const CONNECTIONS: u64 = 10_000;
 
-/// What a process opens besides connections.
+/// Allowance for file descriptors other than connections.
 const OTHER_FILES: u64 = 100;
 
-/// The most memory that an idle connection may take in a program that isn't optimised, in bytes.
+/// Maximum memory per idle connection in a debug build, in bytes.
 const MOST: u64 = 24 * 1024;
 
 #[test]

@@ -63,7 +63,7 @@ fn a_secret_is_hidden_wherever_it_comes_from_and_wherever_it_is_quoted() {
             assert_eq!(curl(&["-H", header, "-d", body], &url), status);
         }
     }
-    // The server does not search these bodies.
+    // The server does not scan these bodies for secrets.
     let late = format!(r#"{}{{"password":"s3cret"}}"#, " ".repeat(5000));
     for arguments in [["-F", "password=s3cret"], ["-d", &late]] {
         curl(&arguments, &format!("http://{}/repeat/problem/x", target.address));

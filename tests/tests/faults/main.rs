@@ -1,7 +1,7 @@
-//! A server under attack and in trouble: what it answers, what it closes, and that its memory
-//! stays where it was. What it does is told by `/proc`.
+//! A server under attack or short of resources: responses, closed connections and bounded memory.
+//! Resource use is read from `/proc`.
 #![cfg(target_os = "linux")]
-// What a test needs and doesn't get is a failed test.
+// A failed setup step fails the test.
 #![allow(clippy::unwrap_used)]
 
 mod bodies;

@@ -1,4 +1,4 @@
-//! The metrics count what was asked: no request is missing, and none is there twice.
+//! The metrics count every request exactly once.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -48,7 +48,8 @@ fn the_metrics_count_every_request_once_whatever_becomes_of_it() {
                     ask(b"GET /staff HTTP/1.1\r\nHost: x\r\n\r\n", 401);
                     ask(&small, 200);
                     ask(&large, 413);
-                    // One whose body breaks off, and one that nobody waits for.
+                    // One request has a truncated body. The other's client disconnects before the
+                    // response.
                     Wire::connect(&target.address).send(cut).unwrap();
                     Wire::connect(&target.address).send(PING).unwrap();
                 }
@@ -73,7 +74,7 @@ fn the_metrics_count_every_request_once_whatever_becomes_of_it() {
     ];
     let mut wire = Wire::connect(&target.address);
     let start = Instant::now();
-    // Nobody has waited for the answers of those who left.
+    // Requests from disconnected clients may not be counted yet.
     while expected.iter().any(|(path, expected)| count(&mut wire, path) < *expected) {
         if start.elapsed() > PATIENCE {
             break;

@@ -41,7 +41,7 @@ fn a_panic_within_a_body_cuts_its_connection_and_no_other() {
     for _ in 0..100 {
         let mut wire = Wire::connect(&target.address);
         wire.send("GET /panic-late HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-        // The end of the answer never comes.
+        // The response body is never completed.
         let mut bytes = 0;
         loop {
             match wire.read() {

@@ -1,4 +1,4 @@
-//! The server under attack as a process, and what the system knows about it.
+//! The server process under test and its resource use.
 
 use std::fs;
 use std::io::Write;
@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use doudou_tests::program::{self, Program};
 pub(crate) use doudou_tests::program::{PATIENCE, say};
 
-/// A number of KiB.
+/// One MiB, in KiB.
 pub(crate) const MIB: u64 = 1024;
 
-/// The server, running. It is ended whatever happens.
+/// A running server that is killed when dropped.
 #[derive(Debug)]
 pub(crate) struct Target {
     program: Program,
@@ -20,12 +20,12 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// Starts it with these variables, and waits until it has started.
+    /// Starts the server with these variables and waits until it serves.
     pub(crate) fn start(variables: &[(&str, &str)]) -> Self {
         Self::start_with_files(None, variables)
     }
 
-    /// Starts it with a limit of open files, if one is given.
+    /// Starts the server with an optional open-file limit.
     pub(crate) fn start_with_files(files: Option<u64>, variables: &[(&str, &str)]) -> Self {
         let mut program = Self::spawn(files, variables);
         let address = program.wait_for_address();
@@ -49,24 +49,24 @@ impl Target {
         )
     }
 
-    /// The memory that it has now, in KiB.
+    /// Returns the current memory use, in KiB.
     pub(crate) fn memory(&self) -> u64 {
         self.status("VmRSS:")
     }
 
-    /// The most memory that it has had since [`forget_peak`](Self::forget_peak), in KiB.
+    /// Returns the peak memory use since [`forget_peak`](Self::forget_peak), in KiB.
     pub(crate) fn peak(&self) -> u64 {
         self.status("VmHWM:")
     }
 
-    /// Makes the memory of now the most that it has had, and gives it.
+    /// Resets the peak to the current memory use and returns that value.
     pub(crate) fn forget_peak(&self) -> u64 {
         let path = format!("/proc/{}/clear_refs", self.id());
         fs::OpenOptions::new().write(true).open(path).unwrap().write_all(b"5").unwrap();
         self.memory()
     }
 
-    /// Asserts that the memory has never been that much above `before`, in KiB.
+    /// Asserts that the peak memory use stayed within `bound` KiB of `before`.
     #[track_caller]
     pub(crate) fn assert_flat(&self, before: u64, bound: u64) {
         let peak = self.peak();
@@ -79,12 +79,12 @@ impl Target {
         line.trim().trim_end_matches(" kB").parse().unwrap()
     }
 
-    /// The number of its open files, connections among them.
+    /// Returns the number of open file descriptors, including sockets.
     pub(crate) fn files(&self) -> usize {
         fs::read_dir(format!("/proc/{}/fd", self.id())).unwrap().count()
     }
 
-    /// Waits until it has no more open files than that.
+    /// Waits until no more than `most` file descriptors are open.
     #[track_caller]
     pub(crate) fn wait_for_files(&self, most: usize) {
         let start = Instant::now();
@@ -109,7 +109,7 @@ impl DerefMut for Target {
     }
 }
 
-/// A program that may open so many files.
+/// Returns a command that runs `program` with an optional open-file limit.
 pub(crate) fn limited(files: Option<u64>, program: &str) -> Command {
     let Some(files) = files else { return Command::new(program) };
     let mut command = Command::new("sh");
@@ -117,7 +117,7 @@ pub(crate) fn limited(files: Option<u64>, program: &str) -> Command {
     command
 }
 
-/// The most files that a process may be allowed to open.
+/// Returns the hard limit on open files.
 pub(crate) fn most_files() -> u64 {
     let output = Command::new("sh").args(["-c", "ulimit -H -n"]).output().unwrap();
     String::from_utf8(output.stdout).unwrap().trim().parse().unwrap_or(u64::MAX)

@@ -1,21 +1,21 @@
-//! Requests whose end two readers may see in different places (RFC 9112, sections 2, 5, 6, 7 and
-//! 11.2): a second request that hides in the first one must never be answered.
+//! Request smuggling through ambiguous framing (RFC 9112, sections 2, 5, 6, 7 and 11.2). The server
+//! must never respond to a request hidden inside another.
 
 use crate::process::Target;
 use crate::wire::Wire;
 
-/// What hides behind the end of a request.
+/// The smuggled request.
 const HIDDEN: &str = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n";
 
 const POST: &str = "POST /length HTTP/1.1\r\nHost: x\r\n";
 const GET: &str = "GET /ping HTTP/1.1\r\nHost: x\r\n";
 
-/// The statuses of all answers on a connection that gets these bytes, and whether the server has
-/// closed it before the client did.
+/// Sends `bytes` on a new connection. Returns all response statuses and whether the server closed
+/// first.
 fn answers(target: &Target, bytes: &[u8]) -> (Vec<u16>, bool) {
     let mut wire = Wire::connect(&target.address);
     wire.send(bytes).unwrap();
-    // One more request tells a connection that lives from one that doesn't, which may not take it.
+    // Probe whether the connection is still open. If it is closed, the write may fail.
     let _ = wire.send("GET /active HTTP/1.1\r\nHost: x\r\n\r\n");
     wire.finish();
     let (mut statuses, mut lives) = (Vec::new(), false);
@@ -29,8 +29,7 @@ fn answers(target: &Target, bytes: &[u8]) -> (Vec<u16>, bool) {
     (statuses, !lives)
 }
 
-/// Asserts that a request has one answer with one of these statuses, and is the last of its
-/// connection.
+/// Asserts a single response with one of `statuses`, after which the connection closes.
 #[track_caller]
 fn assert_last(target: &Target, statuses: &[u16], bytes: &[u8]) {
     let (found, closed) = answers(target, bytes);
@@ -39,7 +38,7 @@ fn assert_last(target: &Target, statuses: &[u16], bytes: &[u8]) {
     assert!(closed, "the connection lives after {shown:?}");
 }
 
-/// Asserts that requests have these answers and that their connection goes on.
+/// Asserts the response statuses and that the connection stays open.
 #[track_caller]
 fn assert_goes_on(target: &Target, statuses: &[u16], bytes: &[u8]) {
     let found = answers(target, bytes);
@@ -58,7 +57,7 @@ fn a_request_with_a_length_and_chunks_is_the_last_of_its_connection() {
     ] {
         assert_last(&target, &[200, 400], format!("{POST}{framing}{chunks}").as_bytes());
     }
-    // The other way round: the length ends before the chunks do.
+    // The opposite case: `Content-Length` is shorter than the chunked body.
     let framing = "Content-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n";
     let chunk = format!("{:x}\r\n{HIDDEN}\r\n0\r\n\r\n", HIDDEN.len());
     assert_last(&target, &[200, 400], format!("{POST}{framing}{chunk}").as_bytes());
@@ -182,7 +181,7 @@ fn extensions_of_chunks_have_an_end() {
 fn a_header_that_isnt_clearly_one_is_refused() {
     let target = Target::start(&[]);
     for header in [
-        // Folded (section 5.2), and white space where there can be none (5.1, 2.2).
+        // Line folding (section 5.2) and forbidden whitespace (5.1, 2.2).
         "X: a\r\n b",
         "Transfer-Encoding:\r\n chunked",
         "Content-Length: 5\r\n 0",
@@ -193,7 +192,7 @@ fn a_header_that_isnt_clearly_one_is_refused() {
         "Content Length: 5",
         "no colon",
         ": 5",
-        // Characters that other readers may take for an end (5.5).
+        // Characters that other parsers may treat as terminators (5.5).
         "X: a\0b",
         "X\0: a",
         "X: a\rb",
@@ -206,7 +205,7 @@ fn a_header_that_isnt_clearly_one_is_refused() {
         let bytes = format!("{POST}{header}\r\n\r\n{HIDDEN}");
         assert_last(&target, &[400], bytes.as_bytes());
     }
-    // The first header after the start line (2.2).
+    // Whitespace between the start line and the first header (2.2).
     let bytes = format!("GET /ping HTTP/1.1\r\n Host: x\r\nHost: x\r\n\r\n{HIDDEN}");
     assert_last(&target, &[400], bytes.as_bytes());
 }
@@ -239,7 +238,7 @@ fn a_start_line_that_isnt_clearly_one_is_refused() {
 #[test]
 fn lines_may_end_without_a_carriage_return_and_mean_the_same() {
     let target = Target::start(&[]);
-    // Section 2.2 allows it. What would be dangerous is to see another end than others do.
+    // Section 2.2 allows a bare LF. It is safe as long as parsers agree where the request ends.
     assert_goes_on(&target, &[200], b"GET /ping HTTP/1.1\nHost: x\n\n");
     assert_goes_on(&target, &[200], b"POST /length HTTP/1.1\nHost: x\nContent-Length: 5\n\nhello");
 }
@@ -276,7 +275,7 @@ fn the_body_of_a_refused_request_is_no_request() {
 #[test]
 fn a_tunnel_or_another_protocol_isnt_begun() {
     let target = Target::start(&[]);
-    // What follows is no tunnel's but the next request.
+    // No tunnel is opened, so the following bytes are parsed as the next request.
     assert_goes_on(&target, &[404], b"CONNECT x:443 HTTP/1.1\r\nHost: x:443\r\n\r\n");
     let upgrade = format!(
         "{GET}Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n\r\n"
@@ -287,7 +286,7 @@ fn a_tunnel_or_another_protocol_isnt_begun() {
 #[test]
 fn a_request_names_one_host() {
     let target = Target::start(&[]);
-    // Section 3.2.
+    // Section 3.2 requires exactly one `Host` header.
     for hosts in ["", "Host: x\r\nHost: x\r\n", "Host: x\r\nHost: y\r\n"] {
         let bytes = format!("GET /ping HTTP/1.1\r\n{hosts}\r\n{HIDDEN}");
         assert_last(&target, &[400], bytes.as_bytes());

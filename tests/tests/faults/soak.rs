@@ -1,4 +1,4 @@
-//! All kinds of clients at once, for a while: memory and files stay where they are.
+//! A soak test with mixed clients: memory and file descriptors must not leak.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -7,19 +7,19 @@ use crate::frames::{Frames, get, reset};
 use crate::process::{MIB, Target, say};
 use crate::wire::{PING, Wire, request};
 
-/// How long it takes, in seconds, unless `DOUDOU_SOAK` says otherwise.
+/// Default duration in seconds. `DOUDOU_SOAK` overrides it.
 const SECONDS: u64 = 6;
 
-/// How much the memory may grow after the first third of the time, in KiB, however long it takes:
-/// what the system's allocator keeps comes and goes.
+/// Allowed memory growth after the first third of the run, in KiB. It covers allocator fluctuation
+/// and does not depend on the duration.
 const GROWTH: u64 = 12 * MIB;
 
-/// How much larger the most memory of the last third may be than that of the second, in KiB.
+/// Allowed increase of peak memory from the second third of the run to the last, in KiB.
 const DRIFT: u64 = 4 * MIB;
 
 const CLIENTS: usize = 4;
 
-/// One of each kind of request. Kinds take turns, so that every moment is like every other.
+/// Sends one request of each kind, which keeps the load uniform over time.
 fn round(target: &Target, wire: &mut Wire) {
     let address = &target.address;
     let status = |wire: &mut Wire, bytes: &[u8], status: u16| {
@@ -39,7 +39,7 @@ fn round(target: &Target, wire: &mut Wire) {
     status(wire, &pictures(), 200);
     status(wire, b"GET /goods/7/pictures/pic HTTP/1.1\r\nHost: x\r\n\r\n", 200);
 
-    // Those that leave: with nothing said, in the middle of a body, or of an answer.
+    // Clients that disconnect before sending, during the request body or during the response.
     drop(Wire::connect(address));
     let mut cut = Wire::connect(address);
     cut.send(&request("POST /import", "text/plain", &[0; 1000])[..500]).unwrap();
@@ -61,7 +61,7 @@ fn round(target: &Target, wire: &mut Wire) {
     frames.wait_for_ends(10);
 }
 
-/// A form with a picture that goes through a file.
+/// Returns a form with a picture large enough to be spooled to a file.
 fn pictures() -> Vec<u8> {
     let part = |head: &str, body: &[u8]| {
         let head = format!("--b\r\nContent-Disposition: form-data; {head}\r\n\r\n");
@@ -102,7 +102,7 @@ fn memory_and_files_stay_where_they_are_however_long_it_is_used() {
             .collect();
         let thirds = [1, 2, 3].map(|third| {
             thread::sleep((whole * third / 3).saturating_sub(start.elapsed()));
-            // Of the first third only what is left of it counts.
+            // For the first third, use the final memory instead of the peak.
             let peak = target.peak();
             let now = target.forget_peak();
             if third == 1 { now } else { peak }

@@ -1,4 +1,4 @@
-//! A client that writes and reads bytes, to be as rude as a test wants.
+//! A raw HTTP/1 client that can send malformed requests.
 
 use std::io::{ErrorKind, Read, Result, Write};
 use std::net::{Shutdown, TcpStream};
@@ -8,14 +8,14 @@ use crate::process::PATIENCE;
 /// A request for `GET /ping`.
 pub(crate) const PING: &str = "GET /ping HTTP/1.1\r\nHost: x\r\n\r\n";
 
-/// A connection.
+/// A raw connection.
 #[derive(Debug)]
 pub(crate) struct Wire {
     pub(crate) stream: TcpStream,
     buffer: Vec<u8>,
 }
 
-/// An answer.
+/// A parsed response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -51,12 +51,12 @@ impl Wire {
         Ok(Self { stream, buffer: Vec::new() })
     }
 
-    /// Sends bytes; an error when the server takes no more.
+    /// Sends bytes. Fails if the server no longer accepts data.
     pub(crate) fn send(&mut self, bytes: impl AsRef<[u8]>) -> Result<()> {
         self.stream.write_all(bytes.as_ref())
     }
 
-    /// Sends a request and reads its answer; `None` when the connection ended instead.
+    /// Sends a request and reads the response. Returns `None` if the connection closed.
     pub(crate) fn ask(&mut self, request: impl AsRef<[u8]>) -> Option<Answer> {
         self.send(request).ok()?;
         self.answer()
@@ -67,7 +67,7 @@ impl Wire {
         self.ask(PING).is_some_and(|answer| answer.status == 200 && answer.text == "pong")
     }
 
-    /// Reads an answer; `None` when the connection ended before its first byte.
+    /// Reads a response. Returns `None` if the connection closed before its first byte.
     pub(crate) fn answer(&mut self) -> Option<Answer> {
         let mut answer = self.head()?;
         let length = answer.header("content-length").map_or(0, |length| length.parse().unwrap());
@@ -93,7 +93,7 @@ impl Wire {
         Some(Answer { status: head[9..12].parse().unwrap(), head, text: String::new() })
     }
 
-    /// Sends nothing more, but still reads.
+    /// Shuts down the write half of the connection.
     pub(crate) fn finish(&self) {
         // The server may have closed the connection.
         let _ = self.stream.shutdown(Shutdown::Write);
@@ -104,7 +104,7 @@ impl Wire {
         self.read() == 0 && self.buffer.is_empty()
     }
 
-    /// Reads some bytes, and gives their number; 0 at the end, which a reset is too.
+    /// Reads some bytes and returns their count, or 0 after a close or reset.
     pub(crate) fn read(&mut self) -> usize {
         let mut bytes = [0; 16 * 1024];
         match self.stream.read(&mut bytes) {
@@ -120,7 +120,7 @@ impl Wire {
     }
 }
 
-/// The bytes of a request with a body. The caller is known to the shop.
+/// Serializes a request with a body and valid shop credentials.
 pub(crate) fn request(line: &str, content_type: &str, body: &[u8]) -> Vec<u8> {
     let head = format!(
         "{line} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer secret\r\n\

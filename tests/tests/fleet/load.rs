@@ -20,7 +20,7 @@ const CALLERS: usize = 16;
 /// Callers that each send the next request as soon as the last one completes.
 pub(crate) struct Load {
     runtime: Runtime,
-    /// Kept until the end.
+    /// Keeps the client in the cluster while the load runs.
     membership: Option<Membership>,
     callers: Vec<JoinHandle<Vec<Call>>>,
     over: Arc<AtomicBool>,

@@ -1,4 +1,4 @@
-//! The nodes.
+//! Starts and controls the node processes.
 
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,6 +1,6 @@
-//! Decisions that follow from bytes, so that a fuzzer can change one of them.
+//! Derives decisions from input bytes, so that a fuzzer can mutate them individually.
 
-/// Bytes that are taken from the front. Behind the last one every decision is the first choice.
+/// The remaining input. Once it is exhausted, every decision takes the first option.
 pub(crate) struct Choices<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Choices<'a> {
@@ -14,7 +14,7 @@ impl<'a> Choices<'a> {
         *first
     }
 
-    /// A number that is smaller than `below`, which is at least 1.
+    /// Returns a number in `0..below`. `below` must be at least 1.
     pub(crate) fn below(&mut self, below: usize) -> usize {
         let mut number = usize::from(self.byte());
         if below > 256 {
@@ -27,12 +27,12 @@ impl<'a> Choices<'a> {
         values[self.below(values.len())]
     }
 
-    /// True once in so many times.
+    /// Returns true for about one in `times` inputs.
     pub(crate) fn rarely(&mut self, times: usize) -> bool {
         self.below(times) + 1 == times
     }
 
-    /// The next bytes, as many as there are at most.
+    /// Takes up to `count` bytes.
     pub(crate) fn bytes(&mut self, count: usize) -> &'a [u8] {
         let (taken, rest) = self.0.split_at(count.min(self.0.len()));
         self.0 = rest;

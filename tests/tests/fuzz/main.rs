@@ -1,4 +1,4 @@
-//! What the fuzz targets do, for a bounded number of inputs that are the same in every run.
+//! Runs the fuzz targets on a fixed set of seeded inputs.
 //!
 //! `tests/fuzz` gives the same two functions to libFuzzer.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]

@@ -1,5 +1,4 @@
-//! Requests that nobody would send: a generated server never panics, never hangs, and answers each
-//! of them with something that its document has.
+//! Fuzzes generated servers. They must never panic or hang, and every response must be documented.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -14,23 +13,23 @@ use serde_json::Value;
 use crate::choices::Choices;
 use crate::values::{Values, escaped};
 
-/// Far longer than any answer takes, also in an unoptimised build on a busy machine.
+/// Hang detection limit, long enough for a debug build on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Each case by its number; its mock serves it.
+/// Defines the fuzz entry point for the listed cases, each served by its mock.
 macro_rules! services {
     ($($number:literal $case:ident $server:ident $mock:ident $($door:ident)?)*) => {
-        /// The cases that are asked.
+        /// Names of the fuzzed cases.
         pub(crate) const NAMES: &[&str] = &[$(stringify!($case)),*];
 
-        /// Sends a request that follows from the bytes to the case that the first of them names.
-        /// Answers the status, or nothing where the bytes are no request.
+        /// Sends a request derived from `bytes` to the case that the first byte selects. Returns
+        /// the status, or `None` if the bytes yield no request.
         pub(crate) fn run(bytes: &[u8]) -> Option<u16> {
             let mut choices = Choices(bytes);
             match choices.below(NAMES.len()) {
                 $($number => {
                     use cases::$case::api::{$mock, $server};
-                    // They are made once: a run is to cost little.
+                    // Build the server and the document once, to keep each run cheap.
                     static SERVER: LazyLock<($server<$mock $(, $door)?>, Value)> = LazyLock::new(|| {
                         let server = $server::new($mock::new().unwrap() $(, $door)?);
                         let document = document(&server);
@@ -81,12 +80,12 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
             .block_on(async { tokio::time::timeout(PATIENCE, answer).await })
             .unwrap_or_else(|_| panic!("no answer to {shown}"))
     });
-    // A mock has no errors of its own, and no other answer is the server's fault.
+    // A mock never fails, so a 5xx status is a bug.
     assert!((200..500).contains(&status), "{status} to {shown}: {answer:?}");
     match S::route(&method, &path).map(|number| &routes[number]) {
         Some(route) => {
             let operation = &document["paths"][route.path][route.method.to_lowercase()];
-            // A hidden one isn't in the document.
+            // Hidden routes are not in the document.
             let Some(documented) = operation["responses"].as_object() else { return Some(status) };
             let known = documented.contains_key(&status.to_string())
                 || status >= 400 && documented.contains_key("default");
@@ -97,7 +96,7 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
     Some(status)
 }
 
-/// A request that the document describes, or nearly so.
+/// Builds a request that is valid or nearly valid according to the document.
 fn request(document: &Value, route: Route, choices: &mut Choices<'_>) -> Option<Request<Body>> {
     let operation = &document["paths"][route.path][route.method.to_lowercase()];
     let mut values = Values { document, choices };

@@ -1,5 +1,4 @@
-//! Sources that nobody would write: the generator never panics, never hangs, and whatever it writes
-//! is Rust.
+//! Fuzzes the generator. It must never panic or hang, and its output must parse as Rust.
 
 #[path = "../../cases/options.rs"]
 mod options;
@@ -12,10 +11,10 @@ use doudou_build::Error;
 
 use crate::choices::Choices;
 
-/// Far longer than any source takes, also in an unoptimised build on a busy machine.
+/// Hang detection limit, long enough for a debug build on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Words that mean something in a service.
+/// Tokens of the service language, used in mutations.
 const WORDS: &[&str] = &[
     "async",
     "fn",
@@ -79,8 +78,8 @@ const WORDS: &[&str] = &[
     "\0",
 ];
 
-/// Compiles a source that follows from the bytes: they are the source, or what is changed in that of
-/// a golden case. Answers whether it was still a service.
+/// Runs the generator on `bytes`, used either as the source or as mutations of a golden case.
+/// Returns whether the source was accepted.
 pub(crate) fn run(bytes: &[u8]) -> bool {
     let mut choices = Choices(bytes);
     let cases = Path::new(crate::CASES);
@@ -101,7 +100,8 @@ pub(crate) fn run(bytes: &[u8]) -> bool {
     let result = builder.try_compile("svc.rs");
     assert!(started.elapsed() < PATIENCE, "{:?} for\n{shown}", started.elapsed());
     match &result {
-        // What the builder of `snake_case` says about a type that is now named otherwise.
+        // The builder options of the `snake_case` case name a type that a mutation may have
+        // renamed.
         Err(Error::NoSuchType { .. }) => return false,
         Err(error) => assert!(!error.to_string().is_empty()),
         Ok(_) => {}
@@ -141,7 +141,7 @@ fn mutate(text: &str, choices: &mut Choices<'_>) -> String {
             }
             _ => tokens.truncate(at.max(1)),
         }
-        // The chance of another change is the same behind each of them.
+        // After each mutation, apply another with a probability of 1/3.
         if !choices.rarely(3) {
             break;
         }
@@ -149,7 +149,7 @@ fn mutate(text: &str, choices: &mut Choices<'_>) -> String {
     tokens.concat()
 }
 
-/// A folder that is gone when the run ends.
+/// A temporary folder that is removed when dropped.
 struct Scratch(std::path::PathBuf);
 
 impl Scratch {
@@ -164,7 +164,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // A folder that stays behind in the temporary one hurts nobody.
+        // A leftover temporary folder is harmless.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }

@@ -1,16 +1,16 @@
-//! Values that a schema describes, or nearly so.
+//! Generates values that are valid or nearly valid for a schema.
 
 use serde_json::{Map, Value, json};
 
 use crate::choices::Choices;
 
-/// Makes values by a document.
+/// A value generator for the schemas of one document.
 pub(crate) struct Values<'d, 'c, 'b> {
     pub(crate) document: &'d Value,
     pub(crate) choices: &'c mut Choices<'b>,
 }
 
-/// How deep a value is at most.
+/// Maximum nesting depth.
 const DEPTH: usize = 12;
 
 const TEXTS: &[&str] = &[
@@ -60,7 +60,7 @@ const NUMBERS: &[&str] = &[
 ];
 
 impl Values<'_, '_, '_> {
-    /// The body of a request, in the form of its media type.
+    /// Generates a request body encoded for the media type `kind`.
     pub(crate) fn body(&mut self, kind: &str, schema: &Value) -> Vec<u8> {
         if kind.ends_with("json") {
             return self.value(schema, DEPTH).to_string().into_bytes();
@@ -91,7 +91,7 @@ impl Values<'_, '_, '_> {
         pairs.join("&").into_bytes()
     }
 
-    /// A value as it is written outside of JSON; a list is several texts.
+    /// Generates a value as plain text. A list yields one string per element.
     pub(crate) fn texts(&mut self, schema: &Value) -> Vec<String> {
         match self.value(schema, 2) {
             Value::Array(values) => values.iter().map(text_of).collect(),
@@ -161,7 +161,7 @@ impl Values<'_, '_, '_> {
         Value::Object(object)
     }
 
-    /// What all of the schemas describe together, as far as they are objects.
+    /// Generates a value for each schema and merges those that are objects.
     fn merged(&mut self, parts: &[Value], depth: usize) -> Value {
         let mut values = parts.iter().map(|part| self.value(part, depth)).collect::<Vec<_>>();
         let last = values.pop().unwrap_or_default();
@@ -218,7 +218,7 @@ fn text_of(value: &Value) -> String {
     }
 }
 
-/// Percent-encodes all that means something in a URI or a form.
+/// Percent-encodes the characters that are reserved in a URI or a form.
 pub(crate) fn escaped(text: &str) -> String {
     let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._~".contains(byte);
     let escape =

@@ -1,4 +1,4 @@
-//! Numbers that only seem to be random.
+//! A seeded pseudorandom number generator.
 
 /// `SplitMix64` (Steele, Lea, Flood 2014): the same numbers in every run.
 pub(crate) struct Numbers(pub(crate) u64);

@@ -1,10 +1,10 @@
-//! Values of the types of the golden cases.
+//! Random values for the types of the golden cases.
 
 use doudou_tests::cases::*;
 
 use super::{Dice, Random};
 
-/// A field's value, where it is any, or made for the field.
+/// Generates a field with its custom generator, or with `Random` if it has none.
 macro_rules! field {
     ($dice:ident) => {
         Random::random($dice)
@@ -18,7 +18,7 @@ fn field_by<T>(dice: &mut Dice, make: impl FnOnce(&mut Dice) -> T) -> T {
     make(dice)
 }
 
-/// Structs with their fields.
+/// Implements `Random` for structs.
 macro_rules! structs {
     ($($type:ty $([$param:ident])? { $($field:tt $(: $value:expr)?),* $(,)? })*) => {$(
         #[allow(deprecated, unused_variables)]
@@ -30,7 +30,7 @@ macro_rules! structs {
     )*};
 }
 
-/// Enums with their variants, and their fields. The first variant doesn't contain itself.
+/// Implements `Random` for enums. The first variant must not be recursive.
 macro_rules! enums {
     ($($type:ty { $($variant:ident $(($($field:tt $(: $value:expr)?),*))?),* $(,)? })*) => {$(
         impl Random for $type {
@@ -54,7 +54,7 @@ fn text(least: usize, most: usize) -> impl FnOnce(&mut Dice) -> String {
     move |dice| dice.text("aé中💡 \"", least, most)
 }
 
-// What has rules is made by them.
+// Fields with validation rules get values that satisfy them.
 structs! {
     constraints::svc::All {
         name: |_| "Ada 中".to_owned(),
@@ -118,7 +118,7 @@ structs! {
     enums::svc::All {
         external, optional_external, only_objects, internal, optional_internal, adjacent, closed,
         untagged,
-        // To serde `null` is the outer one.
+        // serde reads `null` as the outer `None`.
         optional_untagged: |dice| {
             Option::random(dice).filter(|value| *value != enums::svc::Untagged::Nothing)
         },
@@ -213,7 +213,7 @@ structs! {
 
     types::svc::All {
         option, option_of_struct, option_of_enum,
-        // To serde `null` is the outer one.
+        // serde reads `null` as the outer `None`.
         option_of_option: |dice| Option::random(dice).map(Some),
         option_of_value: |dice| Option::random(dice).filter(|value| *value != serde_json::Value::Null),
         list, array, map, numbered, boxed, tree, id, any, big, level, old, empty, foreign,
@@ -227,7 +227,7 @@ structs! {
     yaml::svc::Odd { y, turned, one, item, braces }
 }
 
-/// Keys beside those that are declared.
+/// Generates a map whose keys do not collide with declared fields.
 fn names_of<T: Random, M: FromIterator<(String, T)>>(dice: &mut Dice) -> M {
     (0..dice.below(3)).map(|n| (format!("key {n}"), T::random(dice))).collect()
 }
@@ -285,7 +285,7 @@ impl<A: Random, B: Random> Random for generics::svc::Either<A, B> {
 impl Random for modules::svc::Public {
     fn random(dice: &mut Dice) -> Self {
         let up = modules::svc::Open::random(dice);
-        // Its type has no name outside of its module.
+        // The field's type cannot be named outside its module.
         serde_json::from_value(serde_json::json!({ "inside": { "up": up } })).unwrap()
     }
 }
@@ -302,7 +302,7 @@ impl Random for serde_names::svc::Meters {
     }
 }
 
-/// Structs of `names`, which differ in their names alone.
+/// Implements `Random` for the structs of the `names` case, which differ only by name.
 macro_rules! named {
     ($($fields:ident $variants:ident,)*) => {
         structs! { $(names::svc::$fields { one, two_words, with_2_digits })* }

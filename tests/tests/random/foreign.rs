@@ -1,4 +1,4 @@
-//! Values of types that other crates declare.
+//! Random values for third-party types.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::num::{NonZeroI8, NonZeroU32, NonZeroU64};
@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::{Dice, Random};
 
-/// Types that are made of others.
+/// Implements `Random` for types constructed from other random values.
 macro_rules! made {
     ($($type:ty: |$dice:ident| $value:expr;)*) => {$(
         impl Random for $type {
@@ -25,7 +25,7 @@ macro_rules! made {
     )*};
 }
 
-/// A day of the years that RFC 3339 can write.
+/// Range of day numbers whose years RFC 3339 can represent.
 const DAYS: usize = 3_652_058;
 
 made! {
@@ -43,7 +43,7 @@ made! {
     DateTime<FixedOffset>: |dice| {
         let minutes = dice.pick(&[0, 60, -90, 839]);
         let time = DateTime::<Utc>::from_timestamp(dice.below(1 << 40) as i64, 0).unwrap();
-        // A year of five digits is none in RFC 3339.
+        // RFC 3339 does not allow five-digit years.
         time.min("9999-01-01T00:00:00Z".parse().unwrap())
             .with_timezone(&FixedOffset::east_opt(minutes * 60).unwrap())
     };

@@ -1,4 +1,4 @@
-//! Values of every type, made of numbers that only seem to be random.
+//! Seeded pseudorandom values of every type.
 
 mod cases;
 mod foreign;
@@ -13,18 +13,18 @@ mod numbers;
 
 use numbers::Numbers;
 
-/// A type of which any value can be made.
+/// A type that can generate random values.
 pub(crate) trait Random: Sized {
     fn random(dice: &mut Dice) -> Self;
 }
 
-/// Decisions that are the same in every run.
+/// A seeded source of random decisions.
 pub(crate) struct Dice {
     numbers: Numbers,
     depth: usize,
 }
 
-/// How deep a value is at most, but for the parts that it can't do without.
+/// Nesting depth beyond which only required parts are generated.
 const DEPTH: usize = 6;
 
 impl Dice {
@@ -32,12 +32,12 @@ impl Dice {
         Self { numbers: Numbers(seed), depth: 0 }
     }
 
-    /// A number that is smaller than `below`, which is at least 1.
+    /// Returns a number in `0..below`. `below` must be at least 1.
     pub(crate) fn below(&mut self, below: usize) -> usize {
         self.numbers.next(below)
     }
 
-    /// True once in so many times.
+    /// Returns true with a probability of one in `times`.
     pub(crate) fn one_in(&mut self, times: usize) -> bool {
         self.below(times) == 0
     }
@@ -46,12 +46,12 @@ impl Dice {
         values[self.below(values.len())].clone()
     }
 
-    /// One of so many; the first where it is deep already.
+    /// Returns an index in `0..count`, or 0 at the depth limit.
     fn choice(&mut self, count: usize) -> usize {
         if self.depth > DEPTH { 0 } else { self.below(count) }
     }
 
-    /// So many values, fewer where it is deep.
+    /// Generates a collection, with fewer elements when deeply nested.
     pub(crate) fn several<T: Random, C: FromIterator<T>>(&mut self) -> C {
         let count = if self.depth > DEPTH { 0 } else { self.below(4) };
         self.count_of(count)
@@ -68,7 +68,7 @@ impl Dice {
         made
     }
 
-    /// Characters out of these, which are there at least once.
+    /// Returns `least..=most` characters drawn from `characters`, which must not be empty.
     pub(crate) fn text(&mut self, characters: &str, least: usize, most: usize) -> String {
         let characters: Vec<char> = characters.chars().collect();
         let count = least + self.below(most - least + 1);
@@ -76,7 +76,7 @@ impl Dice {
     }
 }
 
-/// The bounds of a type are as likely as all else.
+/// Implements `Random` for integers, with a bias towards boundary values.
 macro_rules! integers {
     ($($type:ident)*) => {$(
         impl Random for $type {

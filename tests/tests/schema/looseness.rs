@@ -1,4 +1,4 @@
-//! Where serde reads more than a schema can say, or less, and nothing can be done about it.
+//! Known, unavoidable differences between the values that serde and the schemas accept.
 
 use serde_json::Value;
 
@@ -6,43 +6,43 @@ use crate::documents::Document;
 use crate::mutations::{Mutated, Place};
 use crate::types::{Described, Refusal};
 
-/// Serde keeps what it reads for a tagged enum, for one without tags and for flattened fields until
-/// it knows what they are; then no reader stands between. It takes an array for a struct there.
+/// serde buffers the input of tagged enums, untagged enums and flattened fields, which bypasses the
+/// runtime's deserializer. In buffered input it accepts an array for a struct.
 const ARRAY_IN_A_BUFFER: &str = "an array for a struct in a buffer";
 
-/// For the same reason `1.0` is no integer there.
+/// In buffered input, serde rejects `1.0` as an integer.
 const FLOAT_IN_A_BUFFER: &str = "a number with a point for an integer in a buffer";
 
-/// A rule of garde that is a function of the service, compares two fields, or goes by Unicode: the schema has it in
-/// words.
+/// A garde rule that calls a custom function, compares two fields or depends on Unicode appears
+/// only in the schema's description.
 const RULE_IN_WORDS: &str = "a rule in words";
 
-/// Nor is a number refused there that an `f32` is too small for.
+/// In buffered input, serde accepts a number that overflows an `f32`.
 const INFINITE_IN_A_BUFFER: &str = "a number that is infinite as an `f32` in a buffer";
 
-/// garde checks the parts of a type only where that type is checked itself, and says so.
+/// garde validates a nested value only if the enclosing type is validated and opts in.
 const UNCHECKED_WHOLE: &str = "a rule of a part whose whole is never checked";
 
-/// And a tag may be the number of its variant there.
+/// In buffered input, serde accepts a variant's index as its tag.
 const NUMBER_FOR_A_TAG: &str = "a number for a tag in a buffer";
 
-/// OpenAPI 3.0 has no schema for keys; the description says what they are.
+/// OpenAPI 3.0 has no schema for map keys, so they appear only in the description.
 const KEYS_IN_3_0: &str = "keys in OpenAPI 3.0";
 
-/// Integers of 128 bits are read digit by digit, never from a float. A time that is a number is
-/// described by hand in this case, without bounds.
+/// 128-bit integers are never parsed from a float. The numeric timestamp in the `external` case has
+/// a hand-written schema without bounds.
 const TOO_LARGE: &str = "a number that is larger than it seems";
 
-/// Other names by which something is read are told in words: whoever writes has one name.
+/// Aliases appear only in the description, because a sender needs just one name.
 const ALIAS: &str = "an alias";
 
-/// What a type is made from may be no such type: its own `TryFrom` says so.
+/// A type's `TryFrom` conversion may reject a value that matches the source type's schema.
 const TRY_FROM: &str = "a conversion that fails";
 
-/// chrono and url read spaces around what they read.
+/// chrono and url accept surrounding spaces.
 const SPACES: &str = "spaces around a value";
 
-/// An example of an excuse: what stands at a place of a type.
+/// An example of a known difference: a JSON value at a pointer within a type.
 pub(crate) struct Example {
     pub(crate) excuse: &'static str,
     pub(crate) case: &'static str,
@@ -53,7 +53,7 @@ pub(crate) struct Example {
 
 macro_rules! examples {
     ($($excuse:ident: $case:ident $schema:ident $pointer:literal $json:literal,)*) => {
-        /// Every excuse, with an example.
+        /// At least one example of every known difference.
         pub(crate) const EXAMPLES: &[Example] = &[$(Example {
             excuse: $excuse,
             case: stringify!($case),
@@ -79,7 +79,7 @@ examples! {
     UNCHECKED_WHOLE: kitchen_sink PriceChange "/new/amount" "-1",
 }
 
-/// The fields whose rules are told in words.
+/// Fields whose rules appear only in the description.
 const IN_WORDS: &[&str] = &["alphanumeric", "even", "name_again"];
 
 /// The aliases of each case.
@@ -90,17 +90,17 @@ const ALIASES: &[(&str, &[&str])] = &[
     ("serde_names", &["eins", "label", "one", "title"]),
 ];
 
-/// What holds the amounts of `Money` without checking them.
+/// Types that contain `Money` without validating it.
 const UNCHECKED: &[&str] = &["Good", "PageGood", "PriceChange", "ShopEvent"];
 
 fn is_map(name: &str) -> bool {
     ["byUuid", "byNumber", "byChar", "numbered"].contains(&name)
 }
 
-/// The structs whose flattened fields stand among the others in the schema too.
+/// Structs whose schemas inline their flattened fields.
 const FLATTENED: &[(&str, &str)] = &[("flatten", "All"), ("kitchen_sink", "Good")];
 
-/// Why a value is read that the schema refuses, or the other way round.
+/// Returns the known difference that explains why serde and the schema disagree on a value.
 pub(crate) fn excuse(
     described: &Described,
     document: &Document,
@@ -157,14 +157,14 @@ pub(crate) fn excuse(
     }
 }
 
-/// Whether serde keeps what stands at this place, or around it, before it knows what it is.
+/// Whether serde buffers the value at `pointer` or one of its ancestors.
 fn is_buffered(described: &Described, document: &Document, pointer: &str) -> bool {
     let mut schema = &document.root["components"]["schemas"][described.schema];
     let mut name = described.schema;
     let mut keys = pointer.split('/').skip(1);
     loop {
         let inside = ["/$ref", "/allOf/0/$ref", "/anyOf/0/$ref"];
-        // A reference, alone or beside `null`.
+        // Follow a plain or nullable reference.
         let alone = |word: &str| schema[word].as_array().is_none_or(|parts| parts.len() == 1);
         let nullable = |parts: &Value| parts[1]["type"] == "null" || !parts[1]["enum"].is_null();
         if alone("allOf")

@@ -1,8 +1,7 @@
-//! The document says what serde does: every value that is written fits its schema, and a value is
-//! read if and only if it fits.
+//! The schemas agree with serde: every serialized value is valid, and a value deserializes if and
+//! only if it is valid.
 //!
-//! Values are random and the same in every run. Where serde is looser than any schema can say,
-//! `looseness.rs` says so.
+//! Values are random but seeded. `looseness.rs` lists the known exceptions.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 #[path = "../documents/mod.rs"]
@@ -61,7 +60,7 @@ fn what_fits_the_schema_is_read_and_nothing_else() {
     let (mut read, mut refused, mut wrong) = (0, 0, BTreeMap::new());
     for_every_type(|described, documents, dice| {
         let words = Words::of(&documents[0].root);
-        // So that each place of a large type is changed now and then.
+        // Larger types get more rounds, so that mutations reach every part.
         let some: Value = serde_json::from_str(&(described.write)(dice)).unwrap();
         let rounds = 80 + 5 * mutations::pointers(&some).len().min(100);
         for number in 0..rounds {
@@ -103,7 +102,7 @@ fn every_excuse_is_needed() {
         let described =
             all.iter().find(|one| (one.case, one.schema) == (example.case, example.schema));
         let (described, document) = (described.unwrap(), &documents(example.case)[0]);
-        // The rest of the value decides as well, as the fields of a variant do.
+        // The outcome also depends on the rest of the value, such as the fields of a variant.
         let is_needed = (0..50).any(|seed| {
             let value = serde_json::from_str(&(described.write)(&mut Dice::new(seed))).unwrap();
             let value = as_a_request(document, described, value);
@@ -119,7 +118,7 @@ fn every_excuse_is_needed() {
     }
 }
 
-/// What was written, without what is never read and with what is never written.
+/// Turns a serialized value into a request by removing read-only and adding write-only properties.
 fn as_a_request(document: &Document, described: &Described, mut value: Value) -> Value {
     let schema = document.root.pointer(&described.pointer()).unwrap();
     for (name, property) in schema["properties"].as_object().into_iter().flatten() {
@@ -130,7 +129,7 @@ fn as_a_request(document: &Document, described: &Described, mut value: Value) ->
             value[name] = "written".into();
         }
     }
-    // A tree of JSON holds 64 bits, as most readers of JSON do.
+    // `Value` holds integers of at most 64 bits, like most JSON parsers.
     if described.case == "types" && value["big"].is_f64() {
         value["big"] = 1.into();
     }
@@ -152,7 +151,7 @@ fn every_type_of_the_documents_is_tried() {
     assert!(forgotten.is_empty(), "{forgotten:?}");
 }
 
-/// The schemas of a document but for those of errors and of variants, which are parts of others.
+/// Returns the schema names of a document, except those of errors and enum variants.
 fn declared(document: &Document) -> BTreeSet<String> {
     let all = document.root["components"]["schemas"].as_object().unwrap();
     let variants: BTreeSet<&str> = all
@@ -163,6 +162,6 @@ fn declared(document: &Document) -> BTreeSet<String> {
     let problem = "#/components/schemas/Problem";
     let is_error = |name: &str| name == "Problem" || all[name]["allOf"][0]["$ref"] == problem;
     let names = all.keys().filter(|name| !variants.contains(&***name) && !is_error(name));
-    // It has no name outside of its module, and is a part of `Secret`.
+    // `Inside` cannot be named outside its module. It is tested as part of `Secret`.
     names.filter(|name| *name != "Inside").cloned().collect()
 }

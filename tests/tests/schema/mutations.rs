@@ -1,21 +1,21 @@
-//! Values that differ from good ones in one place.
+//! Single mutations of valid values.
 
 use serde_json::{Map, Value, json};
 
 use crate::random::Dice;
 
-/// A value, and where it was changed.
+/// A mutated value and the location of the change.
 pub(crate) struct Mutated {
     pub(crate) value: Value,
     pub(crate) at: Option<Place>,
 }
 
-/// A place that was changed.
+/// The location and result of a mutation.
 #[derive(Debug)]
 pub(crate) struct Place {
-    /// As a JSON pointer.
+    /// JSON pointer to the changed node.
     pub(crate) pointer: String,
-    /// What stands there now, if anything does.
+    /// The new value, or `None` if the node was removed.
     pub(crate) now: Option<Value>,
 }
 
@@ -24,7 +24,7 @@ impl Mutated {
         Self { value, at: None }
     }
 
-    /// Puts something at a place, whose parent is there.
+    /// Sets the value at `pointer`. The parent must exist.
     pub(crate) fn at(mut value: Value, pointer: &str, now: Value) -> Self {
         match pointer.rsplit_once('/') {
             None => value = now.clone(),
@@ -36,18 +36,18 @@ impl Mutated {
         Self { value, at: Some(Place { pointer: pointer.to_owned(), now: Some(now) }) }
     }
 
-    /// The place without the numbers of elements.
+    /// Returns the pointer of the mutation without array indices.
     pub(crate) fn place(&self) -> String {
         let pointer = self.at.as_ref().map_or("", |at| &at.pointer);
         pointer.split('/').filter(|key| key.parse::<u8>().is_err()).collect::<Vec<_>>().join("/")
     }
 }
 
-/// Names and texts that mean something in a document.
+/// Names and values taken from a document for use in mutations.
 pub(crate) struct Words {
     names: Vec<String>,
     texts: Vec<String>,
-    /// Around the bounds of numbers.
+    /// Numbers near the bounds in the schemas.
     numbers: Vec<Value>,
 }
 
@@ -189,11 +189,11 @@ const NUMBERS: &[&str] = &[
     "-1e308",
 ];
 
-/// Changes one place of a value.
+/// Applies one random mutation to a value.
 pub(crate) fn mutate(mut value: Value, words: &Words, dice: &mut Dice) -> Mutated {
     let pointers = pointers(&value);
     let copied = value.pointer(&dice.pick(&pointers)).unwrap().clone();
-    // The value itself as often as all of its parts.
+    // Mutate the root in about half of the cases.
     let pointer = if dice.one_in(2) { String::new() } else { dice.pick(&pointers) };
     let node = value.pointer_mut(&pointer).unwrap();
     let changed = match node {
@@ -219,7 +219,7 @@ pub(crate) fn mutate(mut value: Value, words: &Words, dice: &mut Dice) -> Mutate
     Mutated { value, at: Some(Place { pointer, now }) }
 }
 
-/// Adds, removes or renames a member, and says which.
+/// Adds, removes or renames a member and returns its name.
 fn member(
     members: &mut Map<String, Value>,
     copied: Value,
@@ -272,7 +272,7 @@ fn any(words: &Words, dice: &mut Dice) -> Value {
     }
 }
 
-/// Every place of a value.
+/// Returns the JSON pointers of all nodes in a value.
 pub(crate) fn pointers(value: &Value) -> Vec<String> {
     let mut all = Vec::new();
     collect_pointers(value, String::new(), &mut all);

@@ -1,4 +1,4 @@
-//! The types of the golden cases, and what their schemas are called.
+//! The types of the golden cases and their schema names.
 
 use std::fmt;
 
@@ -13,22 +13,22 @@ use crate::random::{Dice, Random};
 pub(crate) struct Described {
     pub(crate) case: &'static str,
     pub(crate) schema: &'static str,
-    /// Any of its values, as serde writes it.
+    /// Serializes a random value of the type.
     pub(crate) write: fn(&mut Dice) -> String,
-    /// Reads it as a server does.
+    /// Deserializes a value as a server does.
     pub(crate) read: fn(&[u8]) -> Result<(), Refusal>,
 }
 
-/// Why a server doesn't take a value.
+/// The reason why a server rejects a value.
 #[derive(Debug)]
 pub(crate) enum Refusal {
     NotRead(#[allow(dead_code, reason = "it is shown")] String),
-    /// The paths of the fields whose rules don't hold.
+    /// Paths of the fields that failed validation.
     Rules(Vec<String>),
 }
 
 impl Described {
-    /// Where its schema stands in the document.
+    /// Returns the JSON pointer to the type's schema.
     pub(crate) fn pointer(&self) -> String {
         format!("/components/schemas/{}", self.schema)
     }
@@ -63,7 +63,7 @@ macro_rules! reader {
     };
 }
 
-/// Each case with its types; `rules` are those of garde.
+/// Lists the types of each case. `rules` marks the types that garde validates.
 macro_rules! types {
     ($($case:ident { $($schema:ident: $type:ty $([$rules:ident])?),* $(,)? })*) => {
         pub(crate) fn all() -> Vec<Described> {

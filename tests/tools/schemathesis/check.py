@@ -2,12 +2,12 @@
 
 usage: check.py PROGRAM...
 
-A program is started in an empty folder on a free port, and must end without a panic when it
-is told to. The document is the one that it serves, and its like of OpenAPI 3.1 when there is a
-golden one. Its metrics are read by the parser of Prometheus's own client, and agree.
+Each program starts in an empty folder on a free port, and must stop on SIGTERM without a panic.
+It is tested against the document that it serves, and against its golden OpenAPI 3.1 document if
+one exists. Its metrics must parse with the Prometheus client and agree on the request count.
 
-The first program, which is the example, is run once more with a document that lies about it
-in a way for every check that a lie can fail: one that finds nothing has stopped looking.
+The first program, which is the example, is also run against a document with seeded faults,
+one for each check that a wrong document can fail. This proves that the checks are active.
 """
 
 import json
@@ -50,12 +50,12 @@ def golden(program):
 
 
 def newer_truth(program):
-    """The service is as its document of OpenAPI 3.1 says."""
+    """Checks the service against its OpenAPI 3.1 document."""
     return truth(program, json.loads(golden(program).read_bytes()))
 
 
 def truth(program, other=None):
-    """The service is as its document says."""
+    """Checks the service against `other`, or by default against the document that it serves."""
     with service(program) as (address, home, log):
         report, output = schemathesis(address, other or document(address), home)
         counts = metrics(address)
@@ -64,7 +64,7 @@ def truth(program, other=None):
     if len(set(counts.values())) != 1 or min(counts.values()) < generated:
         return False, f"error: {program.name}: after {generated} requests the metrics count {counts}"
     faults = report["failures"] or report["errors"] or not report["complete"] or report["exit_code"]
-    # A panic is answered, too: the log tells.
+    # A panic also produces a response, so look for it in the log.
     if faults or "panicked" in text or generated < 100:
         return False, f"error: {program.name}: {generated} requests\n{output}\n--- log of {program.name}\n{text[-5000:]}"
     version = (other or {}).get("openapi", "served")
@@ -72,7 +72,7 @@ def truth(program, other=None):
 
 
 def metrics(address):
-    """How many requests there were, by each of the metrics that count them."""
+    """Returns the total of each metric that counts requests."""
     with urllib.request.urlopen(f"{address}/go-doudou/prometheus") as answer:
         families = text_string_to_metric_families(answer.read().decode())
     samples = [sample for family in families for sample in family.samples]
@@ -82,7 +82,7 @@ def metrics(address):
 
 
 def lies(program):
-    """What the document says wrongly is found."""
+    """Checks that schemathesis detects every fault seeded into the document."""
     with service(program) as (address, home, _):
         lying = document(address)
         lying["components"]["securitySchemes"] = {"basic": {"type": "http", "scheme": "basic"}}
@@ -103,7 +103,7 @@ def rename(values, key, name):
 HEADER = {"required": True, "schema": {"type": "string"}}
 TEXT = {"application/json": {"schema": {"type": "string"}}}
 
-# The operation, the failure that must be found in it, and what is done to its path.
+# The operation, the expected failure and the mutation of its path item.
 LIES = [
     ("POST /user", "UndefinedStatusCode", lambda path: (rename(path["post"]["responses"], "201", "200"), path["post"]["responses"].pop("default"))),
     ("GET /user", "UndefinedContentType", lambda path: rename(path["get"]["responses"]["200"]["content"], "application/json", "text/plain")),

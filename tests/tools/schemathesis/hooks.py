@@ -1,13 +1,13 @@
-"""Leaves out requests that are wrong by the document, and by no byte on the wire."""
+"""Skips test cases that violate the schema but serialize to a valid request."""
 
 import schemathesis
 
 
 @schemathesis.hook
 def filter_case(context, case):
-    """A list in a form that is given one scalar, for `ids=0` is the list `[0]`, too; a list in a
-    header that is given an empty text, which is the empty list; a file that is given a value, which
-    is sent as some bytes like any other."""
+    """Skips a scalar for a form list, because `ids=0` also encodes `[0]`.
+    Skips an empty string for a header list, because it also encodes the empty list.
+    Skips a plain value for a file, because both are sent as bytes."""
     forms = {"application/x-www-form-urlencoded", "multipart/form-data"}
     if case.media_type in forms and isinstance(case.body, dict):
         for body in case.operation.body:
@@ -24,18 +24,18 @@ def filter_case(context, case):
 
 
 def is_no_file(schema, value):
-    """A value where a file or a list of files belongs."""
+    """Whether the schema expects a file or a list of files but the value is something else."""
     items = schema.get("items", {})
     if "binary" in (schema.get("format"), items.get("format")):
         return not is_made(value, lambda item: isinstance(item, bytes) or hasattr(item, "data"))
-    # OpenAPI 3.1 takes any text for a file.
+    # OpenAPI 3.1 accepts any string as a file.
     if "contentMediaType" in schema or "contentMediaType" in items:
         return not is_made(value, lambda item: isinstance(item, (bytes, str)))
     return False
 
 
 def is_made(value, file):
-    """Whether a value, or each of a list, was made as a file."""
+    """Whether a value, or every element of a list, satisfies the predicate `file`."""
     return all(map(file, value)) if isinstance(value, list) else file(value)
 
 

@@ -1,12 +1,11 @@
 """Checks OpenAPI documents with openapi-spec-validator, redocly and spectral, and compiles
-the types that openapi-typescript makes of them.
+the types that openapi-typescript generates from them.
 
 usage: check.py DOCUMENT...
 
 The documents in faulty/ go through the same runs. Each names in `x-refused-by`
-the rules that must refuse it, and those in good/ must pass: a validator that has
-stopped looking, or a rule that was switched off, fails the check like a faulty
-document does.
+the rules that must refuse it, and those in good/ must pass. This detects a
+broken validator or a disabled rule.
 
 A `consumer.ts` beside a document is a program that uses its types. A line of it that
 must not compile ends with `// refused: TS2322`, the number of the error.
@@ -88,7 +87,7 @@ def openapi_spec_validator(parsed):
         try:
             validator = get_validator_cls(document)(SchemaPath.from_dict(document))
             messages = [f"{error.message} at {pointer(getattr(error, 'absolute_path', []))}" for error in validator.iter_errors()]
-        # What it can't even walk, a dangling reference say, it raises.
+        # The validator raises if it cannot traverse the document, as with a dangling reference.
         except Exception as error:
             messages = [f"{type(error).__name__}: {error}"]
         findings += [(path, "openapi-spec-validator", message, True) for message in messages]
@@ -102,7 +101,7 @@ def redocly(paths):
         report, end = decoder.raw_decode(output)
         reports.append(report)
         output = output[end:]
-    # It gives up at the first document that it can't read.
+    # redocly stops at the first document that it can't read.
     if len(reports) != len(paths):
         raise SystemExit(f"redocly reported on {len(reports)} of {len(paths)} documents")
     return [
@@ -126,7 +125,7 @@ def spectral(paths):
 
 
 def reads_as(path, document):
-    """Whether a reader of YAML 1.1 takes a file for this document."""
+    """Whether the file, parsed as YAML 1.1, equals the document."""
     try:
         read = yaml.safe_load(path.read_text(encoding="utf-8"))
         return json.dumps(read, sort_keys=True) == json.dumps(document, sort_keys=True)
@@ -149,7 +148,7 @@ def typescript(paths):
 
         settings = json.loads((HERE / "types.tsconfig.json").read_bytes()) | {"include": ["*/*.ts"]}
         (Path(home) / "tsconfig.json").write_text(json.dumps(settings))
-        # It says nothing when all is well.
+        # tsc prints nothing on success.
         output = run(["tsc", "--pretty", "false", "--project", home], silent=True)
         refused = set()
         for line in output.splitlines():
@@ -179,7 +178,7 @@ REFUSED_LINE = re.compile(r"// refused: (TS\d+)$")
 
 
 def run(command, silent=False):
-    """Standard output of a tool of node_modules, which may say by its status that it found errors."""
+    """Runs a tool from node_modules and returns its output. Statuses 1 and 2 mean that it has findings."""
     environment = os.environ | {
         "NODE_PATH": str(NODE_MODULES),
         "PATH": f"{NODE_BIN}:{os.environ['PATH']}",

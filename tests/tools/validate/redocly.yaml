@@ -1,15 +1,15 @@
-# Every rule that redocly recommends is an error, but for these.
+# Every rule that redocly recommends is an error, except those listed here.
 extends:
   - recommended-strict
 rules:
   info-license: off
-  # A service without authentication is legal. That the schemes in use are defined, spectral checks.
+  # A service without authentication is legal. spectral checks that the schemes in use are defined.
   security-defined: off
-  # A method that takes no input has nothing to refuse.
+  # A method without input may have no 4xx response.
   operation-4xx-response: warn
   no-unused-components: warn
   # The server of an example may well be example.com.
   no-server-example.com: off
-  # Prose is the author's: a method or tag without a doc comment is legal.
+  # Doc comments on methods and tags are optional.
   operation-summary: off
   tag-description: off

@@ -1,4 +1,4 @@
-# Off is what asks for prose that a service need not have; everything else is an error.
+# Rules that require optional descriptions are off. All other rules are errors.
 extends: ["spectral:oas"]
 rules:
   info-contact: off

@@ -2,7 +2,7 @@
 //
 // usage: types.cjs DOCUMENT OUTPUT [DOCUMENT OUTPUT]...
 //
-// Standard output is a JSON list: for each document what was wrong with it, or null.
+// Standard output is a JSON list with an error message or null for each document.
 
 const { writeFile } = require("node:fs/promises");
 const { pathToFileURL } = require("node:url");

@@ -1,5 +1,4 @@
-//! The service on actix-web. Arguments: the address to listen on, and how many routes it has
-//! besides.
+//! The service on actix-web. Arguments: the listen address and the number of extra routes.
 
 use std::time::Duration;
 
@@ -40,7 +39,7 @@ fn main() -> Result<(), Error> {
         }
         app
     };
-    // Idle connections live as long as the others' do, while they are counted.
+    // Keep idle connections open during the memory measurement, as the other servers do.
     let server = HttpServer::new(app).keep_alive(Duration::from_secs(60));
     let server = server.workers(process::WORKERS).bind(address)?;
     actix_web::rt::System::new().block_on(server.run())?;

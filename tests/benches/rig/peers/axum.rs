@@ -1,4 +1,4 @@
-//! The service on axum. Arguments: the address to listen on, and how many routes it has besides.
+//! The service on axum. Arguments: the listen address and the number of extra routes.
 
 use axum::extract::Query;
 use axum::extract::rejection::JsonRejection;
@@ -16,7 +16,7 @@ struct UserQuery {
     id: u64,
 }
 
-// A body of the wrong shape is a 400 everywhere, and not axum's 422.
+// Rejects an invalid body with 400 like the other servers, instead of axum's 422.
 async fn page_users(
     query: Result<Json<PageQuery>, JsonRejection>,
 ) -> Result<Json<UserPage>, StatusCode> {

@@ -1,12 +1,11 @@
 //! Counts the instructions of a server or of a client per request, with Valgrind's callgrind.
 //!
-//! A server that has just started, a connection that has just been made: they cost instructions
-//! that aren't a request's. So there are two counts, of few requests and of many, and what is
-//! told is the slope between them.
+//! Startup and connection setup add a fixed cost. To exclude it, the result is the slope between a
+//! count for few requests and a count for many.
 //!
-//! What malloc costs depends on the layout of the heap, which a changed line anywhere changes: a
-//! request with many strings may cost an eighth more for no reason of its own. With large caches
-//! per thread (a setting of glibc) it doesn't, so both servers get them here, and only here.
+//! The cost of malloc depends on the heap layout, so an unrelated change can make a request with
+//! many strings an eighth more expensive. Large per-thread caches (a glibc tunable) remove this
+//! effect. Both servers use them, for this measurement only.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -19,13 +18,13 @@ use crate::process::{Program, Server};
 
 /// Requests before the first count, which fill caches and grow buffers.
 const WARM_UP: u64 = 200;
-/// Requests of the first count and of the second.
+/// Numbers of requests in the two measurements.
 const COUNTS: [u64; 2] = [500, 2500];
 
-/// Strings that are kept for the next request, of each size: more than a request needs.
+/// Makes malloc cache more free chunks of each size than one request needs.
 const TUNABLES: &str = "glibc.malloc.tcache_count=100";
 
-/// Whether Valgrind and the program that talks to it are there.
+/// Whether `valgrind` and `vgdb` are installed.
 #[must_use]
 pub fn is_there() -> bool {
     ["valgrind", "vgdb"].iter().all(|program| {
@@ -51,7 +50,7 @@ pub fn count(program: &Program, scenarios: &[Scenario], folder: &Path) -> Result
     let profile = folder.join("callgrind");
     let out = format!("--callgrind-out-file={}", profile.display());
     let prefix = format!("--vgdb-prefix={}", folder.join("vgdb").display());
-    // Compressed names are told apart only with the dumps before.
+    // Compressed names could be resolved only with the earlier dumps.
     let names = ["--compress-strings=no", "--compress-pos=no"];
     let valgrind = ["valgrind", "--quiet", "--tool=callgrind", &out, &prefix, names[0], names[1]];
     let valgrind = valgrind.map(OsStr::new);
@@ -86,10 +85,10 @@ pub fn count(program: &Program, scenarios: &[Scenario], folder: &Path) -> Result
     Ok(slopes)
 }
 
-/// Counts the instructions per call of a program that calls as often as its last argument says, and
-/// ends.
+/// Counts the instructions per call of a client program. The program takes the number of calls as
+/// its last argument.
 ///
-/// The profile of the many calls stays in the folder, as `callgrind`.
+/// The profile of the longer run stays in the folder, as `callgrind`.
 ///
 /// # Errors
 /// The program or Valgrind fails.

@@ -10,22 +10,22 @@ use crate::Error;
 use crate::api::UsersClient;
 use crate::svc::User;
 
-/// How the service is called.
+/// The kind of client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum How {
-    /// With reqwest, as one writes it by hand: with the limits that our clients have.
+    /// Hand-written reqwest code, with the same limits as the generated client.
     ByHand,
-    /// By the generated client of one base URL.
+    /// The generated client with a single base URL.
     OneUrl,
-    /// By the generated client of a list of one node.
+    /// The generated client with load balancing over one node.
     OneNode,
 }
 
 impl How {
-    /// All of them. The first is the yardstick.
+    /// All kinds. The first is the baseline.
     pub const ALL: [Self; 3] = [Self::ByHand, Self::OneUrl, Self::OneNode];
 
-    /// What tables and the program `call` call it.
+    /// Returns the name used in result tables and as an argument of the `call` program.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -36,20 +36,20 @@ impl How {
     }
 }
 
-/// Whoever calls.
+/// A client of the service.
 #[derive(Debug)]
 pub enum Caller {
-    /// With the URL of the method, without its query.
+    /// A reqwest client and the URL of the method, without a query.
     ByHand(reqwest::Client, String),
     /// The generated client.
     Generated(UsersClient),
 }
 
 impl Caller {
-    /// Calls the service at this address.
+    /// Creates a client for the service at `address`.
     ///
     /// # Errors
-    /// The system lacks what a client needs.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(how: How, address: SocketAddr) -> Result<Self, Error> {
         let base_url = format!("http://{address}");
         Ok(match how {
@@ -70,7 +70,7 @@ impl Caller {
     /// Finds a user.
     ///
     /// # Errors
-    /// There is no answer.
+    /// Fails if the call does not return a user.
     pub async fn call(&self, id: u64) -> Result<User, Error> {
         Ok(match self {
             Self::ByHand(http, url) => {
@@ -82,10 +82,10 @@ impl Caller {
     }
 }
 
-/// Calls so often, one call after the other.
+/// Makes `calls` sequential calls.
 ///
 /// # Errors
-/// There is no answer, or a wrong one.
+/// Fails if a call fails or returns a wrong result.
 pub async fn call(caller: &Caller, calls: u64) -> Result<(), Error> {
     for id in 1..=calls {
         if caller.call(id).await?.id != id {

@@ -1,23 +1,22 @@
-//! The time that threads have been running for, which a busy machine changes less than the time
-//! of the clock.
+//! CPU time, which varies less with machine load than wall-clock time.
 //!
-//! Read from `/proc`: other systems than Linux have none.
+//! The values come from `/proc` and are available only on Linux.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-/// Linux counts the time of children in hundredths of a second, whatever its timer does.
+/// Linux reports the CPU time of child processes in units of 10 ms, at any timer frequency.
 const TICK: Duration = Duration::from_millis(10);
 
-/// The time of all living threads of a process.
+/// Returns the CPU time of all live threads of a process.
 #[must_use]
 pub fn of_process(id: u32) -> Option<Duration> {
     let threads = fs::read_dir(format!("/proc/{id}/task")).ok()?;
     threads.map(|thread| of_thread(&thread.ok()?.path())).sum()
 }
 
-/// The time of this thread.
+/// Returns the CPU time of this thread.
 #[must_use]
 pub fn of_this_thread() -> Option<Duration> {
     of_thread(Path::new("/proc/thread-self"))
@@ -28,7 +27,7 @@ fn of_thread(folder: &Path) -> Option<Duration> {
     text.split_whitespace().next()?.parse().ok().map(Duration::from_nanos)
 }
 
-/// The time of the processes that this one has started and waited for, and that of theirs.
+/// Returns the CPU time of all descendant processes that have been waited for.
 #[must_use]
 pub fn of_children() -> Option<Duration> {
     let text = fs::read_to_string("/proc/self/stat").ok()?;

@@ -1,16 +1,15 @@
-//! Services with many endpoints, written for several frameworks: what their compilation costs is
-//! compared.
+//! Generates equivalent large services for several frameworks, to compare their compile times.
 //!
-//! Every endpoint is `POST /svc/op<i>` with a type of its own for each of the request and the
-//! answer, four fields each, and does the same.
+//! Every endpoint is `POST /svc/op<i>` with the same logic. Each has its own request and response
+//! types, with four fields each.
 
 use std::fmt::Write;
 
-/// What a service is written for.
+/// The framework that a service uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Framework {
-    /// None: serde's derives, and a function per endpoint that reads and writes JSON. Whatever
-    /// else is written for, costs this besides.
+    /// No framework: serde's derives and one JSON function per endpoint. Every framework has at
+    /// least this cost.
     Serde,
     /// axum: a router.
     Axum,
@@ -18,19 +17,19 @@ pub enum Framework {
     Poem,
     /// doudou: the server and the document.
     Server,
-    /// As [`Serde`](Self::Serde), with types that are both read and written: what a service with
-    /// its client costs at least.
+    /// Like [`Serde`](Self::Serde), but every type is both serialized and deserialized. This is the
+    /// minimum cost of a service with a client.
     SerdeTwice,
     /// doudou: the server, the client and the document.
     Doudou,
 }
 
 impl Framework {
-    /// The one that the others are compared with comes first.
+    /// All frameworks. The first is the baseline.
     pub const ALL: [Self; 6] =
         [Self::Serde, Self::Axum, Self::Poem, Self::Server, Self::SerdeTwice, Self::Doudou];
 
-    /// The place in [`ALL`](Self::ALL) of what the types alone cost.
+    /// Returns the index in [`ALL`](Self::ALL) of this framework's serde-only baseline.
     #[must_use]
     pub fn floor(self) -> usize {
         match self {
@@ -39,7 +38,7 @@ impl Framework {
         }
     }
 
-    /// What tables call it.
+    /// Returns the name used in result tables.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -52,8 +51,8 @@ impl Framework {
         }
     }
 
-    /// The sections of the manifest with the dependencies. `ours` gives the line of a package of
-    /// this workspace, from its name and its folder.
+    /// Returns the dependency sections of the manifest. `ours` formats a dependency on a workspace
+    /// package from its name and folder.
     #[must_use]
     pub fn dependencies(self, ours: impl Fn(&str, &str) -> String) -> String {
         let tokio = "tokio = { version = \"1\", features = [\"rt-multi-thread\", \"net\"] }\n";
@@ -102,13 +101,13 @@ fn build_script(client: bool) -> String {
     )
 }
 
-/// A text per endpoint.
+/// Concatenates `text(i)` for all endpoints.
 fn each(endpoints: usize, text: impl Fn(usize) -> String) -> String {
     (0..endpoints).map(text).collect()
 }
 
 fn types(framework: Framework, endpoints: usize) -> String {
-    // A client writes what its server reads, and the other way round.
+    // With a client, each type needs both `Serialize` and `Deserialize`.
     let (request, answer) = match framework {
         Framework::Poem => ("poem_openapi::Object", "poem_openapi::Object"),
         Framework::SerdeTwice | Framework::Doudou => {
@@ -128,7 +127,7 @@ fn types(framework: Framework, endpoints: usize) -> String {
     })
 }
 
-/// What every endpoint does.
+/// Returns the expression that builds the response of endpoint `i`.
 fn value(i: usize) -> String {
     format!("Resp{i} {{ code: {i}, id: req.id + 1, name: req.name, items: req.tags }}")
 }
@@ -151,7 +150,7 @@ fn functions(endpoints: usize) -> String {
     text
 }
 
-/// A `main` that serves.
+/// Returns the source of a `main` function that runs `serve`.
 fn main(serve: &str) -> String {
     format!(
         "fn main() {{\n    \

@@ -1,14 +1,14 @@
-//! What the benchmarks measure, and what they measure it with.
+//! Services and measuring tools for the benchmarks.
 //!
-//! Measured is one service, served in several ways: [`by_hand`] on hyper, [`generated`] by doudou
-//! from [`svc`], and on other frameworks by its [`peers`]. It is called in several ways ([`calls`]). The programs `by-hand` and `generated`
-//! run the first two; with [`routes`] the generated one has many more. The program `generate`
-//! times the generator on [`synthetic`] services.
+//! One service has several implementations: [`by_hand`] on hyper, [`generated`] by doudou from
+//! [`svc`], and [`peers`] on other frameworks. The programs `by-hand` and `generated` run the first
+//! two. [`calls`] has the clients, and [`routes`] adds routes to the generated server. The program
+//! `generate` times the generator on [`synthetic`] services.
 //!
-//! [`endpoints`] are services of other frameworks beside ours, and a [`package`] is what is compiled.
+//! [`endpoints`] generates services for comparing compile times, and [`package`] compiles them.
 //!
-//! [`load`] asks the servers, [`process`] runs them, [`callgrind`] counts their instructions, and
-//! [`cpu`] and [`table`] are for the results.
+//! [`process`] runs the servers and [`load`] sends them requests. [`callgrind`] counts
+//! instructions, [`cpu`] reads CPU time and [`table`] formats the results.
 
 pub mod by_hand;
 pub mod callgrind;
@@ -33,5 +33,5 @@ doudou_rt::include_service!(
     "svc"
 );
 
-/// Whatever keeps a measurement from being made.
+/// Any error that prevents a measurement.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;

@@ -1,4 +1,4 @@
-//! A client that keeps connections busy, and the requests that it sends.
+//! A load generator and its request scenarios.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use crate::Error;
 
-/// No answer takes this long, not even under Valgrind.
+/// Response timeout, long enough for a server under Valgrind.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A request, and how it is called in tables.
+/// A named request and its expected status.
 #[derive(Debug, Clone, Copy)]
 pub struct Scenario {
-    /// What tables call it.
+    /// Name used in result tables.
     pub name: &'static str,
     /// The HTTP method.
     pub method: &'static str,
@@ -20,13 +20,13 @@ pub struct Scenario {
     pub path: &'static str,
     /// The JSON body; empty for none.
     pub body: &'static str,
-    /// What every server answers.
+    /// Expected response status.
     pub status: u16,
-    /// Every request comes on a connection of its own.
+    /// Whether each request uses a new connection.
     pub reconnect: bool,
 }
 
-/// What is measured.
+/// The measured scenarios.
 pub const SCENARIOS: [Scenario; 3] = [
     Scenario {
         name: "POST /page/users",
@@ -54,11 +54,11 @@ pub const SCENARIOS: [Scenario; 3] = [
     },
 ];
 
-/// What a client costs that connects anew for every request.
+/// The scenario that opens a new connection for every request.
 pub const CONNECTION: Scenario =
     Scenario { name: "connection, GET /ping", reconnect: true, ..SCENARIOS[2] };
 
-/// What the servers must agree on besides: other pages, and requests that fail.
+/// Unmeasured requests on which the servers must also agree: other pages and invalid requests.
 const OTHERS: [Scenario; 6] = [
     Scenario {
         body: r#"{"filter":{"name":"é\"\n","dept":0},"page":{"orders":[],"pageNo":34,"size":3}}"#,
@@ -85,7 +85,7 @@ impl Scenario {
     }
 }
 
-/// An answer of known length.
+/// A response of known length.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Answer {
     status: u16,
@@ -125,11 +125,11 @@ impl Answer {
     }
 }
 
-/// Sees that both servers give the same answers: status, content type and body, and of failures
-/// the status.
+/// Checks that two servers return the same status, content type and body. For error responses, only
+/// the status is compared.
 ///
 /// # Errors
-/// They don't, or they don't answer.
+/// Fails if the responses differ or a server does not respond.
 pub fn compare(one: SocketAddr, other: SocketAddr) -> Result<(), Error> {
     let [mut one, mut other] = [BufReader::new(connect(one)?), BufReader::new(connect(other)?)];
     for scenario in SCENARIOS.iter().chain(&OTHERS) {
@@ -153,7 +153,7 @@ pub fn compare(one: SocketAddr, other: SocketAddr) -> Result<(), Error> {
 /// Waits for a server to answer.
 ///
 /// # Errors
-/// It doesn't within the time.
+/// Fails if the server does not respond within `patience`.
 pub fn wait_for(address: SocketAddr, patience: Duration) -> Result<(), Error> {
     let start = Instant::now();
     loop {
@@ -181,7 +181,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Connects, and asks once to learn the answer.
+    /// Connects and sends one request to record the expected response.
     ///
     /// # Errors
     /// The server can't be reached, or gives no answer of known length.
@@ -205,10 +205,10 @@ impl Load {
         Ok(Self { address, reconnect: scenario.reconnect, connections, request, first, buffer })
     }
 
-    /// Sends so many requests, and tells how long it took.
+    /// Sends `count` requests and returns the elapsed time.
     ///
     /// # Errors
-    /// An answer isn't like the first one.
+    /// Fails if a response differs from the recorded one.
     pub fn send(&mut self, count: u64) -> Result<Duration, Error> {
         let Self { address, reconnect, connections, request, first, buffer } = self;
         let start = Instant::now();

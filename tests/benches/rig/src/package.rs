@@ -1,4 +1,4 @@
-//! Packages apart from this workspace, and what it costs to compile them.
+//! Creates packages outside this workspace and times their compilation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,23 +12,23 @@ fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
-/// A line of a manifest: a dependency on a package of this workspace.
+/// Returns the manifest line for a dependency on a workspace package.
 #[must_use]
 pub fn ours(name: &str, folder: &str) -> String {
     format!("{name}.path = {:?}\n", workspace().join(folder))
 }
 
-/// A package.
+/// A generated cargo package.
 #[derive(Debug)]
 pub struct Package {
-    /// Where it is.
+    /// The package's root folder.
     pub folder: PathBuf,
     target: PathBuf,
 }
 
 impl Package {
-    /// Makes a package whose manifest goes on with these sections. What is compiled goes into the
-    /// folder `target`, which packages with the same dependencies may share.
+    /// Creates a package and appends `sections` to its manifest. Build output goes to `target`,
+    /// which packages with the same dependencies can share.
     ///
     /// # Errors
     /// The files can't be written.
@@ -37,15 +37,15 @@ impl Package {
         fs::create_dir_all(folder.join("src"))?;
         let head = format!("[workspace]\n[package]\nname = {name:?}\nedition = \"2024\"\n");
         package.write("Cargo.toml", &(head + sections))?;
-        // The versions of this workspace, and of what it hasn't the newest.
+        // Use the workspace's locked versions. Other dependencies resolve to their newest version.
         fs::copy(workspace().join("Cargo.lock"), folder.join("Cargo.lock"))?;
         Ok(package)
     }
 
-    /// Writes a file, unless it is as it should be: cargo would do its work again.
+    /// Writes a file only if its content changed, to avoid a needless rebuild.
     ///
     /// # Errors
-    /// It can't be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, path: &str, text: &str) -> Result<(), Error> {
         let path = self.folder.join(path);
         if fs::read(&path).is_ok_and(|found| found == text.as_bytes()) {
@@ -57,13 +57,13 @@ impl Package {
     /// Makes cargo compile this file again.
     ///
     /// # Errors
-    /// It isn't there.
+    /// Fails if the file does not exist.
     pub fn touch(&self, path: &str) -> Result<(), Error> {
         let path = self.folder.join(path);
         Ok(fs::write(&path, fs::read(&path)?)?)
     }
 
-    /// Runs cargo with these arguments, and tells how long it took.
+    /// Runs cargo with these arguments and returns the time taken.
     ///
     /// # Errors
     /// The package doesn't compile.
@@ -80,26 +80,26 @@ impl Package {
     }
 }
 
-/// How long something took.
+/// The time taken by a cargo run.
 #[derive(Debug, Clone, Copy)]
 pub struct Cost {
-    /// By the clock.
+    /// Wall-clock time.
     pub clock: Duration,
-    /// Of cargo, of the compiler and of the linker, where the system tells.
+    /// CPU time of cargo, the compiler and the linker, if the OS reports it.
     pub cpu: Option<Duration>,
 }
 
 impl Cost {
-    /// More than anything takes.
+    /// An upper bound, used as the initial value of a minimum.
     pub const MOST: Self = Self { clock: Duration::MAX, cpu: None };
 
-    /// The time that disturbances change least.
+    /// Returns the CPU time if available, otherwise the wall-clock time.
     #[must_use]
     pub fn time(&self) -> Duration {
         self.cpu.unwrap_or(self.clock)
     }
 
-    /// The one of two that was disturbed less.
+    /// Returns the smaller of two costs.
     #[must_use]
     pub fn least(self, other: Self) -> Self {
         if other.time() < self.time() { other } else { self }

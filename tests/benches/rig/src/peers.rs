@@ -1,5 +1,5 @@
-//! The service on other frameworks. They are no dependencies of this workspace: their programs are
-//! a package that the benchmark makes and builds.
+//! The service on other frameworks. The benchmark builds these programs in a separate package,
+//! which keeps their dependencies out of this workspace.
 
 use std::path::Path;
 
@@ -8,17 +8,16 @@ use crate::package::{Package, ours};
 use crate::process::Program;
 use crate::routes::RELEASE;
 
-/// The programs: a name for tables, one for files, and the source.
+/// Display name, file name and source of each program.
 const PROGRAMS: [(&str, &str, &str); 2] = [
     ("axum 0.8", "axum", include_str!("../peers/axum.rs")),
     ("actix-web 4", "actix", include_str!("../peers/actix.rs")),
 ];
 
-/// Builds the programs, in a folder for packages that are built. An argument is how many routes
-/// they have besides.
+/// Builds the programs under `folder`. Each takes the number of extra routes as an argument.
 ///
 /// # Errors
-/// They don't compile.
+/// Fails if the programs do not compile.
 pub fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
     let target = folder.join("target");
     package(&folder.join("peers"), &target)?.cargo(&["build", "--release"])?;
@@ -31,7 +30,7 @@ pub fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
     Ok(PROGRAMS.map(program).into())
 }
 
-/// The package of the programs.
+/// Creates the package that contains the programs.
 ///
 /// # Errors
 /// The files can't be written.

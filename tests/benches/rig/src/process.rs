@@ -1,4 +1,4 @@
-//! Programs of the rig: building them, running them, and what they have in common.
+//! Builds and runs the benchmark programs, and holds their shared setup.
 
 use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -11,17 +11,16 @@ use tokio::runtime::Runtime;
 
 use crate::{Error, cpu, load};
 
-/// The threads of a server that answer requests. One, so that on the smallest machine the client
-/// has a core of its own.
+/// Number of worker threads per server. One worker leaves a core for the client on a small machine.
 pub const WORKERS: usize = 1;
 
-/// How long a server may take to start under Valgrind.
+/// Startup timeout, long enough for a server under Valgrind.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// The address in the first argument of this program.
+/// Parses the first command-line argument as an address.
 ///
 /// # Errors
-/// There is none.
+/// Fails if the argument is missing or invalid.
 pub fn address() -> Result<SocketAddr, Error> {
     let argument = env::args().nth(1).ok_or("the argument is missing: an address to listen on")?;
     Ok(argument.parse()?)
@@ -30,23 +29,23 @@ pub fn address() -> Result<SocketAddr, Error> {
 /// The runtime of a server.
 ///
 /// # Errors
-/// The system refuses its threads.
+/// Fails if the OS cannot provide the runtime's resources.
 pub fn runtime() -> io::Result<Runtime> {
     tokio::runtime::Builder::new_multi_thread().worker_threads(WORKERS).enable_all().build()
 }
 
-/// An address of this machine that nobody listens on.
+/// Returns a local address with a free port.
 ///
 /// # Errors
-/// There is none.
+/// Fails if no port can be bound.
 pub fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
-/// Builds programs of the rig with a profile, and gives the folder they are in.
+/// Builds benchmark programs with a cargo profile and returns their folder.
 ///
 /// # Errors
-/// They don't compile.
+/// Fails if the programs do not compile.
 pub fn build(programs: &[&str], profile: &str) -> Result<PathBuf, Error> {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml");
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -55,28 +54,27 @@ pub fn build(programs: &[&str], profile: &str) -> Result<PathBuf, Error> {
     if !cargo.status()?.success() {
         return Err("the programs of the rig can't be built".into());
     }
-    // This program is in `<target>/<profile>/deps`, and cargo names the profile `dev` after what
-    // it is for.
+    // This program is in `<target>/<profile>/deps`. The `dev` profile uses the folder `debug`.
     let folder = if profile == "dev" { "debug" } else { profile };
     let program = env::current_exe()?;
     let target = program.ancestors().nth(3).ok_or("this program isn't in a target folder")?;
     Ok(target.join(folder))
 }
 
-/// A program that is a server.
+/// A server program.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// What tables call it.
+    /// Name used in result tables.
     pub name: String,
-    /// Where it is.
+    /// Path of the executable.
     pub path: PathBuf,
-    /// What it is told besides the address to listen on.
+    /// Arguments that follow the listen address.
     pub arguments: Vec<String>,
-    /// The command that runs it, if any.
+    /// Wrapper command, such as `taskset`. May be empty.
     pub under: &'static [&'static str],
 }
 
-/// A server in a process of its own, which ends with the value.
+/// A server process that is killed when dropped.
 #[derive(Debug)]
 pub struct Server {
     process: Child,
@@ -84,11 +82,11 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts a server and waits until it answers. `under` is one more command that runs it, and
-    /// `environment` are variables that it gets besides.
+    /// Starts a server and waits until it responds. `under` is an additional wrapper command, and
+    /// `environment` holds additional variables.
     ///
     /// # Errors
-    /// It doesn't start.
+    /// Fails if the server does not start.
     pub fn start(
         program: &Program,
         under: &[&OsStr],
@@ -99,7 +97,7 @@ impl Server {
         let mut words = outer.chain(under.iter().copied()).chain([program.path.as_os_str()]);
         let mut command = Command::new(words.next().unwrap_or_default());
         command.args(words).arg(address.to_string()).args(&program.arguments);
-        // Settings of the caller's environment are no settings of the measurement.
+        // The caller's log settings must not affect the measurement.
         command.env_remove("RUST_LOG").envs(environment.iter().copied());
         let process = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn()?;
         let server = Self { process, address };
@@ -107,19 +105,19 @@ impl Server {
         Ok(server)
     }
 
-    /// Where it listens.
+    /// Returns the listen address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The number of its process.
+    /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.process.id()
     }
 
-    /// The memory that it has in RAM, in bytes; `None` where the system doesn't tell.
+    /// Returns the resident memory in bytes, if the OS reports it.
     #[must_use]
     pub fn memory(&self) -> Option<u64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.id())).ok()?;
@@ -127,7 +125,7 @@ impl Server {
         resident.split_whitespace().next()?.parse().ok().map(|kibibytes: u64| kibibytes * 1024)
     }
 
-    /// The time that its threads have been running for; `None` where the system doesn't tell.
+    /// Returns the CPU time, if the OS reports it.
     #[must_use]
     pub fn cpu_time(&self) -> Option<Duration> {
         cpu::of_process(self.id())
@@ -136,7 +134,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It has nothing to lose. An error means that it has ended already.
+        // The server has no state to save. An error means that it has already exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

@@ -1,4 +1,4 @@
-//! The generated service with routes more than the three that are asked for.
+//! The generated service with additional, unused routes.
 
 use std::fs;
 use std::path::Path;
@@ -22,13 +22,13 @@ fn main() -> Result<(), doudou_bench_rig::Error> {
 }
 ";
 
-/// The profile of this workspace.
+/// A copy of this workspace's release profile.
 pub(crate) const RELEASE: &str = "[profile.release]\nlto = \"thin\"\ncodegen-units = 1\n";
 
-/// Builds the program with so many routes more, in a folder for packages that are built.
+/// Builds the program with `extra` additional routes under `folder`.
 ///
 /// # Errors
-/// It doesn't compile.
+/// Fails if the program does not compile.
 pub fn program(folder: &Path, extra: usize) -> Result<Program, Error> {
     let name = format!("extra-{extra}");
     let target = folder.join("target");
@@ -38,7 +38,7 @@ pub fn program(folder: &Path, extra: usize) -> Result<Program, Error> {
     Ok(Program { name, path, arguments: Vec::new(), under: &[] })
 }
 
-/// The package of the program.
+/// Creates the package that contains the program.
 ///
 /// # Errors
 /// The files can't be written.
@@ -61,7 +61,7 @@ pub fn package(folder: &Path, target: &Path, extra: usize) -> Result<Package, Er
     Ok(package)
 }
 
-/// The service of the rig with routes more: fixed ones, and ones with values.
+/// Returns the service source with `extra` additional routes, both static and parameterized.
 fn service(extra: usize) -> Result<String, Error> {
     let methods: String = (0..extra)
         .map(|i| {

@@ -1,4 +1,4 @@
-//! Services of any size, made up: two structs and four methods per resource.
+//! Synthetic services of any size, with two structs and four methods per resource.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! Tables for people, which are Markdown too.
+//! Formats results as aligned Markdown tables.
 
 /// A table whose first column is text and whose other columns are numbers.
 #[must_use]
@@ -46,7 +46,7 @@ pub fn grouped(number: f64) -> String {
     text
 }
 
-/// The median; of an even number of values, the mean of the two in the middle. 0 for none.
+/// Returns the median, or 0 for no values. For an even count, averages the two middle values.
 #[must_use]
 pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);

@@ -1,11 +1,11 @@
-//! Tables of any number, made up: 15 columns and 4 indexes each, a third of them with a foreign key.
+//! Synthetic tables with 15 columns and 4 indexes each. A third of them have a foreign key.
 
 use std::fmt::Write as _;
 use std::path::Path;
 
 use crate::Error;
 
-/// Writes the structs of so many tables into a folder, a file each.
+/// Writes `tables` structs into a folder, one per file.
 pub fn write(folder: &Path, tables: usize) -> Result<(), Error> {
     std::fs::create_dir_all(folder)?;
     let mut root = String::from("//! Made up.\n\n");

@@ -1,4 +1,4 @@
-//! What the tests of faults attack: the shop, and beside it a service that misbehaves.
+//! The server for the fault tests: the shop plus a service that misbehaves on purpose.
 
 mod careless;
 
@@ -30,16 +30,16 @@ const ROUTES: &[Route] = &[
     Route::new("active", "GET", "/active"),
 ];
 
-/// Answers, or fails to.
+/// A service with both working and deliberately faulty routes.
 #[derive(Debug, Clone, Default)]
 struct Faults {
-    /// The pings that were answered.
+    /// Number of pings answered.
     pings: Arc<AtomicU64>,
-    /// The requests that are being answered.
+    /// Number of requests in flight.
     active: Arc<AtomicU64>,
 }
 
-/// A request that is being answered.
+/// Counts a request as in flight until dropped.
 struct Active(Arc<AtomicU64>);
 
 impl Active {
@@ -95,7 +95,7 @@ impl Service for Faults {
                 Err(failure) => failure.into_response(),
             },
             Some("smuggled") => Response::new(Body::from("smuggled")),
-            // Without this one.
+            // The count excludes this request.
             Some(_) => {
                 let others = self.active.load(Ordering::SeqCst).saturating_sub(1);
                 Response::new(Body::from(format!("{others} active")))
@@ -105,7 +105,7 @@ impl Service for Faults {
     }
 }
 
-/// Pieces of zeros, as many as are left.
+/// A body that streams chunks of zeros.
 struct Zeros {
     panics: bool,
     left: usize,
@@ -133,7 +133,7 @@ async fn main() -> Result<(), ServeError> {
     let faults = Faults::default();
     let pings = Arc::clone(&faults.pings);
     Server::new((ShopServer::new(Memory::new(), Door), careless::Careless, faults)).run().await?;
-    // Who reads it may be gone.
+    // Standard output may already be closed.
     let _ = writeln!(std::io::stdout(), "pings: {}", pings.load(Ordering::SeqCst));
     Ok(())
 }

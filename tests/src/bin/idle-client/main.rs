@@ -1,7 +1,7 @@
-//! Holds idle connections: `idle-client ADDRESS COUNT`. Each has had an answer. A line on the
-//! standard input makes it ask once more on all of them.
+//! Holds idle connections: `idle-client ADDRESS COUNT`. Each connection first completes one
+//! request. A line on standard input triggers another request on all of them.
 //!
-//! A program of its own, because a process may open only so many files.
+//! This is a separate program because the open-file limit applies per process.
 
 use std::io::{self, BufRead, Read, Write};
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! Calls a service. Arguments: its address, how it is called, and how often.
+//! Calls a service. Arguments: its address, the kind of client and the number of calls.
 
 use std::env;
 

@@ -1,8 +1,8 @@
 //! Runs the generator once and prints the nanoseconds that it took.
 //!
-//! Arguments: the folder of a package, the folder to write to, and what to do: `parse` runs the
-//! parser of Rust alone, `check` everything but what follows, and `server`, `client`, `openapi`
-//! or several of them (`server,client`) say what is generated.
+//! Arguments: the package folder, the output folder and a mode. `parse` runs only the Rust parser.
+//! `check` runs the generator with all outputs disabled. `server`, `client`, `openapi` or a list
+//! such as `server,client` selects the outputs.
 
 use std::fs;
 use std::time::Instant;

@@ -179,7 +179,7 @@ async fn echo(request: Request<Body>) -> Response {
     }
 }
 
-/// Responds with a long text. The path names its content type, with `-` for `/`.
+/// Responds with a text. The path gives its content type, with `-` for `/`, and its size.
 fn text(path: &str) -> Response {
     let mut path = path.split('/').skip(2);
     let content_type = path.next().unwrap().replacen('-', "/", 1);

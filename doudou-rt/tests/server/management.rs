@@ -260,7 +260,7 @@ async fn the_settings_are_shown_without_their_secrets() {
     assert!(page.text().contains("not shown"), "{page:?}");
 }
 
-/// A service whose names need escaping.
+/// A service whose metadata needs HTML escaping.
 #[derive(Clone)]
 struct Guarded;
 

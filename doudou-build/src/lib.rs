@@ -34,6 +34,7 @@ pub use source::Span;
 /// Internals shared with the macros, `doudou-ddl` and the `doudou` command. Not a stable API.
 #[doc(hidden)]
 pub mod syntax {
+    pub use crate::emit::code::Code;
     pub use crate::handover::{Inclusion, inclusion, take};
     pub use crate::model::names::{closest, ident_text};
     pub use crate::parse::attributes::docs;

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod dao;
 #[cfg(feature = "mysql")]
 pub mod database;
 mod diff;
@@ -9,7 +10,10 @@ pub mod normalise;
 pub mod parse;
 mod plan;
 pub mod sql;
+#[cfg(feature = "sqlite")]
+pub mod sqlite;
 
+pub use dao::compile;
 #[cfg(feature = "mysql")]
 pub use database::{apply, inspect};
 pub use diff::{Conflict, Options, diff, diff_understood};

@@ -63,9 +63,9 @@ fn a_command_is_needed() {
 }
 
 #[test]
-fn the_dao_cant_be_written_yet() {
+fn the_dao_flag_names_its_replacement() {
     for arguments in ["-d", "--pre=biz_ -d", "sync -d", "-d -r"] {
-        assert_eq!(run(arguments).error(), "`-d`: DAOs can't be written yet; leave it away");
+        assert!(run(arguments).error().contains("doudou_ddl::compile"));
     }
 }
 
@@ -167,4 +167,31 @@ fn colours_come_when_asked_for() {
     assert!(forced.err.starts_with("\u{1b}[31merror\u{1b}[0m: "), "{forced:?}");
     let never = folder.run("--color never sync", &[("CLICOLOR_FORCE", "1")]);
     assert_eq!(never.err, plain.err);
+}
+
+#[test]
+fn a_sqlite_url_is_planned_checked_and_synced() {
+    let folder = Folder::new()
+        .with(".env", "DATABASE_URL=sqlite://a.db?mode=rwc")
+        .with("domain/mod.rs", &STRUCT.replace("u64", "u64, pub age: u8"));
+    let expect = |arguments, code, text| {
+        let run = folder.run(arguments, &[]);
+        assert!(
+            run.code == Some(code) && (run.out.contains(text) || run.err.contains(text)),
+            "{arguments}: {run:?}"
+        );
+    };
+    expect("plan --format sql", 0, "BEGIN IMMEDIATE");
+    expect("plan --format json", 0, "\"statements\"");
+    expect("sync --dry-run", 0, "CREATE TABLE");
+    expect("check", 1, "1 to create");
+    expect("sync", 0, "1 to create");
+    expect("check", 0, "nothing to do");
+    folder.write("domain/mod.rs", STRUCT);
+    expect("sync", 1, "--allow-drop");
+    expect("inspect", 0, "\"age\" INTEGER");
+    expect("sync --allow-drop", 0, "1 to change");
+    expect("check", 0, "nothing to do");
+    expect("sync --reverse", 2, "needs MySQL");
+    assert!(folder.run("check", &[("DB_HOST", "127.0.0.1")]).error().starts_with("two databases"));
 }

@@ -46,6 +46,8 @@ pub use base64::Base64;
 pub use body::Body;
 pub use config::{Config, ConfigError};
 pub use context::Context;
+#[cfg(feature = "db")]
+pub use doudou_db::{self as db, include_tables};
 pub use doudou_macros::{Problem, Schema, Table, service};
 pub use download::Download;
 pub use error::{BoxError, Error, Problem, ProblemType, Result};

@@ -136,7 +136,15 @@ pub fn schema(_: TokenStream) -> TokenStream {
 /// Makes `#[dd(…)]` legal on a struct that is a table, and on its fields; generates nothing.
 ///
 /// `doudou-ddl` keeps the struct and the table equal.
-#[proc_macro_derive(Table, attributes(dd))]
+#[proc_macro_derive(Table, attributes(dd, sqlx))]
 pub fn table(_: TokenStream) -> TokenStream {
+    TokenStream::new()
+}
+
+/// Allows `#[sqlx(…)]` on an enum or newtype that a column holds, without a dependency on sqlx.
+///
+/// It generates nothing: `doudou_ddl::compile` implements the trait.
+#[proc_macro_derive(Value, attributes(sqlx))]
+pub fn value(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }

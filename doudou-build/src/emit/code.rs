@@ -3,7 +3,7 @@
 /// Indents and wraps lines as they are added. An opening bracket at the end of a line starts an
 /// indented block, and a closing bracket at the start of a line ends it.
 #[derive(Debug, Default)]
-pub(crate) struct Code {
+pub struct Code {
     text: String,
     depth: usize,
     /// Whether a `where` clause is open. A line with only `{` ends it.
@@ -12,7 +12,7 @@ pub(crate) struct Code {
 
 impl Code {
     /// Adds lines.
-    pub(crate) fn push(&mut self, lines: &str) {
+    pub fn push(&mut self, lines: &str) {
         for line in lines.lines() {
             let line = line.trim();
             if line.starts_with(['}', ')', ']'])
@@ -29,7 +29,7 @@ impl Code {
     }
 
     /// Adds a doc comment; none when the text is empty.
-    pub(crate) fn docs(&mut self, docs: &str) {
+    pub fn docs(&mut self, docs: &str) {
         for line in docs.lines() {
             self.text.extend(std::iter::repeat_n("    ", self.depth));
             self.text.push_str("///");
@@ -51,7 +51,8 @@ impl Code {
         self.depth = self.depth.saturating_sub(1);
     }
 
-    pub(crate) fn into_text(self) -> String {
+    /// Returns the text.
+    pub fn into_text(self) -> String {
         self.text
     }
 }

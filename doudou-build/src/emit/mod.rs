@@ -1,7 +1,7 @@
 //! Turns the model into text, one module per product. Emitters don't read files or use syn.
 
 mod client;
-mod code;
+pub(crate) mod code;
 mod decode;
 mod errors;
 pub(crate) mod frame;

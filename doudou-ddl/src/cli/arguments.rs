@@ -26,7 +26,7 @@ macro_rules! environment {
     () => {
         "\
 Environment variables (DATABASE_URL and DB_* are also read from `.env`):
-  DATABASE_URL  mysql://user:password@host:port/database, or mariadb://…
+  DATABASE_URL  mysql://user:password@host:port/database, mariadb://… or sqlite://file
   DB_HOST       the host, if DATABASE_URL is not set
   DB_PORT       the port (default: 3306)
   DB_USER       the account
@@ -125,7 +125,7 @@ pub(crate) struct Common {
     /// Also print the source of the settings and the server version.
     #[arg(short, long, global = true)]
     pub(crate) verbose: bool,
-    /// Write the DAO.
+    /// Explain how the DAO is generated.
     #[arg(short, long, global = true, hide = true)]
     pub(crate) dao: bool,
 }

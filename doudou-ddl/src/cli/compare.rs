@@ -13,17 +13,19 @@ use super::{document, domain, output, script, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
-pub(crate) struct Compared {
+pub(crate) struct Compared<C = Connection> {
     pub(crate) declared: Parsed,
-    pub(crate) connection: Connection,
+    /// The database, without its password.
+    pub(crate) database: String,
+    pub(crate) connection: C,
     pub(crate) options: Options,
     pub(crate) plan: Plan,
 }
 
-impl Compared {
+impl<C> Compared<C> {
     /// Returns the line that names the plan's database.
     fn heading(&self) -> String {
-        output::tame(&format!("database: {}", self.connection.options())).replace('\n', " ")
+        output::tame(&format!("database: {}", self.database)).replace('\n', " ")
     }
 
     /// Formats the plan under its heading, without the summary.
@@ -41,16 +43,22 @@ pub(crate) async fn compare(
     let declared = domain::declared(session)?;
     let target: ConnectOptions = session.target()?;
     let mut connection = session.connect(target, lock_wait_timeout).await?;
-    let mut options = Options::default();
-    options.prefix.clone_from(&session.prefix);
-    options.ignore_order = compare.ignore_order;
-    options.prune = compare.prune;
+    let options = options(session, compare);
     let planned = database::plan(&mut connection, &declared.schema, &options).await;
     output::warn(connection.take_warnings());
     let planned = planned.map_err(|error| failure(&error, &declared.places))?;
     let mut plan = planned.plan;
     plan.kept.extend(managed(planned.inexpressible, &session.prefix, connection.server()));
-    Ok(Compared { declared, connection, options, plan })
+    let database = connection.options().to_string();
+    Ok(Compared { declared, database, connection, options, plan })
+}
+
+pub(crate) fn options(session: &Session<'_>, compare: &Compare) -> Options {
+    let mut options = Options::default();
+    options.prefix.clone_from(&session.prefix);
+    options.ignore_order = compare.ignore_order;
+    options.prune = compare.prune;
+    options
 }
 
 /// Keeps the entries whose table name has the prefix.
@@ -98,13 +106,22 @@ pub(crate) async fn show(
     let shown = match arguments.format {
         PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
         PlanFormat::Sql => format!("-- {}\n{}", compared.heading(), script::plan(plan)),
-        PlanFormat::Json => document::plan(
-            plan,
-            &compared.connection.options().to_string(),
-            compared.connection.server(),
-        )
-        .map_err(|error| Failure::new(format!("the plan can't be serialised as JSON: {error}")))?,
+        PlanFormat::Json => {
+            document::plan(plan, &compared.database, Some(compared.connection.server())).map_err(
+                |error| Failure::new(format!("the plan can't be serialised as JSON: {error}")),
+            )?
+        }
     };
+    write_plan(session, arguments, plan, shown)
+}
+
+/// Writes a formatted plan to `--out`, or else to standard output.
+pub(crate) fn write_plan(
+    session: &Session<'_>,
+    arguments: &arguments::Plan,
+    plan: &Plan,
+    shown: String,
+) -> Result<Outcome, Failure> {
     let Some(file) = &arguments.out else {
         match arguments.format {
             PlanFormat::Text => output::print(&shown)?,
@@ -124,8 +141,14 @@ pub(crate) async fn show(
 
 /// Runs `check`.
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
-    let compared = compare(session, side, None).await?;
-    let Compared { declared, plan, .. } = &compared;
+    report_drift(session, &compare(session, side, None).await?)
+}
+
+pub(crate) fn report_drift<C>(
+    session: &Session<'_>,
+    compared: &Compared<C>,
+) -> Result<Outcome, Failure> {
+    let Compared { declared, plan, .. } = compared;
     if plan.is_empty() {
         if !session.common.quiet {
             output::print(&format!("{}{}\n", text::kept(&plan.kept), nothing_to_do(declared)))?;

@@ -11,7 +11,9 @@ struct Document<'a, T> {
     version: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     database: Option<&'a str>,
-    server: &'a Server,
+    /// Absent for SQLite.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    server: Option<&'a Server>,
     #[serde(flatten)]
     content: &'a T,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -19,7 +21,11 @@ struct Document<'a, T> {
 }
 
 /// Serialises the plan for `database`.
-pub(crate) fn plan(plan: &Plan, database: &str, server: &Server) -> serde_json::Result<String> {
+pub(crate) fn plan(
+    plan: &Plan,
+    database: &str,
+    server: Option<&Server>,
+) -> serde_json::Result<String> {
     write(&Document {
         version: VERSION,
         database: Some(database),
@@ -35,7 +41,13 @@ pub(crate) fn schema(
     inexpressible: &[Kept],
     server: &Server,
 ) -> serde_json::Result<String> {
-    write(&Document { version: VERSION, database: None, server, content: schema, inexpressible })
+    write(&Document {
+        version: VERSION,
+        database: None,
+        server: Some(server),
+        content: schema,
+        inexpressible,
+    })
 }
 
 fn write(document: &impl Serialize) -> serde_json::Result<String> {

@@ -15,6 +15,7 @@ mod reverse;
 mod script;
 mod session;
 mod settings;
+mod sqlite;
 mod sync;
 mod text;
 mod wrap;
@@ -37,7 +38,12 @@ pub(crate) fn run() -> ExitCode {
     };
     output::set_color(common.color);
     if common.dao {
-        output::tell_error("`-d`: DAOs can't be written yet; leave it away");
+        output::tell_error(
+            "`-d` is not needed: the build generates the DAO. Omit `-d`, enable doudou-rt's \
+             feature `db`, and add\n  \
+             to build.rs: doudou_ddl::compile(\"domain\");\n  \
+             to lib.rs:   doudou_rt::include_tables!(pub mod dao, \"domain\");",
+        );
         return ExitCode::from(2);
     }
     let Some(command) = command else { return usage(&no_command(&common)) };
@@ -80,6 +86,9 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
         .map_err(|error| Failure::new(format!("can't start the async runtime: {error}")))?;
     let session = Session::begin(common)?;
     runtime.block_on(async {
+        if let Some(url) = session.sqlite_url()? {
+            return sqlite::execute(&session, command, &url).await;
+        }
         match command {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,
             Command::Sync(sync) => sync::sync(&session, sync).await,

@@ -9,8 +9,14 @@ use super::text;
 
 /// Formats a plan as a script, with changes and risks as comments.
 pub(crate) fn plan(plan: &Plan) -> String {
-    let mut script =
+    let head =
         format!("-- {}\nSET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n", text::summary(plan));
+    head + &statements(plan)
+}
+
+/// Formats the statements of a plan, without session settings.
+pub(crate) fn statements(plan: &Plan) -> String {
+    let mut script = String::new();
     for kept in &plan.kept {
         comment(&mut script, &format!("kept: {}: {}", kept.table, kept.reason));
     }

@@ -30,6 +30,11 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
+    /// Returns the URL if the database is SQLite.
+    pub(crate) fn sqlite_url(&self) -> Result<Option<String>, Failure> {
+        settings::sqlite_url(self.common, &self.variables)
+    }
+
     /// Resolves the connection options without connecting.
     pub(crate) fn target(&self) -> Result<ConnectOptions, Failure> {
         let (options, origin) = settings::connection(self.common, &self.variables)?;

@@ -243,6 +243,25 @@ fn from_variables(variables: &Variables) -> Result<(ConnectOptions, String), Fai
     Ok((options, origin))
 }
 
+/// Returns the URL if the database is SQLite.
+pub(crate) fn sqlite_url(
+    common: &Common,
+    variables: &Variables,
+) -> Result<Option<String>, Failure> {
+    if let Some(url) = &common.url {
+        return Ok(url.starts_with("sqlite:").then(|| url.clone()));
+    }
+    let url = variables.get("DATABASE_URL")?.filter(|url| url.value.starts_with("sqlite:"));
+    let Some(Variable { value, origin }) = url else { return Ok(None) };
+    if variables.in_environment("DB_HOST") && !variables.in_environment("DATABASE_URL") {
+        return Err(Failure::new(format!(
+            "two databases are configured: {origin} is {value}, but DB_HOST is set in the \
+             environment; unset DB_HOST, or set DATABASE_URL in the environment"
+        )));
+    }
+    Ok(Some(value))
+}
+
 fn read_url(url: &str, origin: &str) -> Result<ConnectOptions, Failure> {
     let (options, unknown) = ConnectOptions::parse_url(url)
         .map_err(|error| Failure::new(format!("{origin}: {error}")))?;

@@ -1,10 +1,11 @@
 //! The `sync` command: structs → tables.
 
 use std::io::{self, IsTerminal as _};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use doudou_ddl::Statement;
 use doudou_ddl::database::{self, ApplyOptions, Error, RefusedChange, Report};
+use doudou_ddl::{Plan, Statement};
 
 use super::arguments::Sync;
 use super::compare::{Compared, compare, failure, nothing_to_do};
@@ -20,35 +21,10 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     let allow = arguments.allowed();
     let quiet = session.common.quiet;
     let compared = compare(session, &arguments.compare, arguments.lock_wait_timeout).await?;
-    if compared.plan.is_empty() {
-        if !quiet {
-            let kept = text::kept(&compared.plan.kept);
-            output::print(&format!("{kept}{}\n", nothing_to_do(&compared.declared)))?;
-        }
-        return Ok(Outcome::Done);
-    }
-    let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
-    let shown = format!("{}{}\n", compared.text(&allow), text::summary(&compared.plan));
-    if !quiet || arguments.dry_run {
-        output::print(&shown)?;
-    }
-    let refusals = text::refusals(&compared.plan, &allow);
-    if !refusals.is_empty() {
-        return Ok(refused(&refusals));
-    }
-    if arguments.dry_run {
-        return Ok(Outcome::Done);
-    }
-
-    if asks && (quiet || !io::stdout().is_terminal()) {
-        // The question must follow the plan on the same terminal.
-        tell(shown.trim_end());
-    }
-    if asks && !output::confirm("apply?")? {
-        tell("nothing was changed");
-        return Ok(Outcome::Refused);
-    }
-    let confirmed = asks.then(|| compared.plan.clone());
+    let confirmed = match review(session, arguments, &compared)? {
+        Continue(confirmed) => confirmed,
+        Break(outcome) => return Ok(outcome),
+    };
     let mut options = ApplyOptions { allow, confirmed, ..ApplyOptions::default() };
     options.algorithm = arguments.algorithm;
     options.lock = arguments.lock;
@@ -58,7 +34,45 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     apply(compared, &options, !arguments.no_advisory_lock, quiet).await
 }
 
-fn refused(refusals: &[String]) -> Outcome {
+/// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
+pub(crate) fn review<C>(
+    session: &Session<'_>,
+    arguments: &Sync,
+    compared: &Compared<C>,
+) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
+    let (allow, quiet) = (arguments.allowed(), session.common.quiet);
+    if compared.plan.is_empty() {
+        if !quiet {
+            let kept = text::kept(&compared.plan.kept);
+            output::print(&format!("{kept}{}\n", nothing_to_do(&compared.declared)))?;
+        }
+        return Ok(Break(Outcome::Done));
+    }
+    let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
+    let shown = format!("{}{}\n", compared.text(&allow), text::summary(&compared.plan));
+    if !quiet || arguments.dry_run {
+        output::print(&shown)?;
+    }
+    let refusals = text::refusals(&compared.plan, &allow);
+    if !refusals.is_empty() {
+        return Ok(Break(refused(&refusals)));
+    }
+    if arguments.dry_run {
+        return Ok(Break(Outcome::Done));
+    }
+
+    if asks && (quiet || !io::stdout().is_terminal()) {
+        // The question must follow the plan on the same terminal.
+        tell(shown.trim_end());
+    }
+    if asks && !output::confirm("apply?")? {
+        tell("nothing was changed");
+        return Ok(Break(Outcome::Refused));
+    }
+    Ok(Continue(asks.then(|| compared.plan.clone())))
+}
+
+pub(crate) fn refused(refusals: &[String]) -> Outcome {
     tell(&format!("{RED}refused{RED:#}: nothing was changed\n  {}", refusals.join("\n  ")));
     Outcome::Refused
 }

@@ -71,6 +71,13 @@ impl Connection {
         std::mem::take(&mut self.warnings)
     }
 
+    /// Returns the driver's connection and the options that opened it, for the data layer's pool.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn into_driver(self) -> (sqlx::MySqlConnection, sqlx::mysql::MySqlConnectOptions) {
+        (self.link.inner, self.link.driver)
+    }
+
     pub(super) fn warn(&mut self, warning: String) {
         if !self.warnings.contains(&warning) {
             self.warnings.push(warning);

@@ -11,7 +11,9 @@ use crate::sql;
 
 /// A logged-in connection without any session setup.
 pub(super) struct Link {
-    inner: MySqlConnection,
+    pub(super) inner: MySqlConnection,
+    /// The options with which the login succeeded.
+    pub(super) driver: MySqlConnectOptions,
     /// The server's `max_allowed_packet`, in bytes.
     pub(super) packet: usize,
     pub(super) round_trips: u64,
@@ -38,17 +40,18 @@ impl Link {
                 _ => error::describe(error),
             },
         };
-        let inner = tokio::time::timeout(options.connect_timeout, log_in(options, warnings))
-            .await
-            .map_err(|_| Error::Connect {
-                to: options.to_string(),
-                message: format!(
-                    "no answer within {} s; check the host, the port and firewalls",
-                    options.connect_timeout.as_secs()
-                ),
-            })?
-            .map_err(|error| failed(&error))?;
-        Ok(Self { inner, packet: 1 << 20, round_trips: 0 })
+        let (inner, driver) =
+            tokio::time::timeout(options.connect_timeout, log_in(options, warnings))
+                .await
+                .map_err(|_| Error::Connect {
+                    to: options.to_string(),
+                    message: format!(
+                        "no answer within {} s; check the host, the port and firewalls",
+                        options.connect_timeout.as_secs()
+                    ),
+                })?
+                .map_err(|error| failed(&error))?;
+        Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0 })
     }
 
     /// Sends statements as one packet and reads all their answers.
@@ -182,7 +185,7 @@ fn check(options: &ConnectOptions) -> Result<(), Error> {
 async fn log_in(
     options: &ConnectOptions,
     warnings: &mut Vec<String>,
-) -> Result<MySqlConnection, sqlx::Error> {
+) -> Result<(MySqlConnection, MySqlConnectOptions), sqlx::Error> {
     let has_ca = options.tls_ca.is_some();
     let mode = match options.tls {
         Tls::Disabled => MySqlSslMode::Disabled,
@@ -226,9 +229,10 @@ async fn log_in(
                 }
                 warnings.push("the server offers no TLS, so the CA file is not used".to_owned());
             }
-            connect.ssl_mode(MySqlSslMode::Disabled).connect().await
+            let connect = connect.ssl_mode(MySqlSslMode::Disabled);
+            Ok((connect.connect().await?, connect))
         }
-        other => other,
+        other => Ok((other?, connect)),
     }
 }
 

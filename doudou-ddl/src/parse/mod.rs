@@ -42,6 +42,7 @@
 //!
 //! Only `Option` fields are nullable. Doc comments become SQL comments.
 
+pub(crate) mod bindings;
 mod check;
 mod field;
 mod files;
@@ -57,7 +58,7 @@ mod syntax;
 mod table;
 mod types;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 #[cfg(feature = "mysql")]
@@ -118,12 +119,7 @@ pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
     let reader::Reader { mut modules, problems, .. } = reader;
     let mut places = BTreeMap::new();
     let mut tables = Vec::new();
-    let mut found: Vec<Diagnostic> =
-        problems.into_iter().map(|problem| problem.locate(&modules)).collect();
-    found.append(&mut modules.diagnostics);
-    // An error in an embedded field is found once per embedding table; report it once.
-    let mut seen = HashSet::new();
-    found.retain(|found| seen.insert((found.primary.0, found.message.clone())));
+    let found = problem::locate_all(problems, &mut modules);
     let spans: Vec<_> =
         drafts.iter().map(|draft| modules.span(draft.place.module, draft.place.span)).collect();
     let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);

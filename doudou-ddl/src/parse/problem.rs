@@ -1,5 +1,6 @@
 //! Diagnostics whose spans are not yet resolved to files and lines.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
 use doudou_build::syntax::{ModuleId, Modules};
@@ -115,4 +116,15 @@ impl Problem {
             None => diagnostic,
         }
     }
+}
+
+/// Converts problems to diagnostics, and adds those of the module tree.
+pub(super) fn locate_all(problems: Vec<Problem>, modules: &mut Modules) -> Vec<Diagnostic> {
+    let mut found: Vec<Diagnostic> =
+        problems.into_iter().map(|problem| problem.locate(modules)).collect();
+    found.append(&mut modules.diagnostics);
+    // An error in an embedded field is found once per embedding table; report it once.
+    let mut seen = HashSet::new();
+    found.retain(|found| seen.insert((found.primary.0, found.message.clone())));
+    found
 }

@@ -158,6 +158,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         &["name", "expr", "not_enforced"],
     ),
     spec("auto", FIELD, "auto", "`AUTO_INCREMENT`."),
+    spec(
+        "deleted",
+        FIELD,
+        "deleted",
+        "Marks soft-deleted rows for the data layer: a `bool` or a nullable time.",
+    ),
     spec("null", FIELD, "null", "The column is nullable although the field is not an `Option`."),
     spec(
         "not_null",

@@ -328,13 +328,13 @@ fn read_item(
 }
 
 /// Returns the inner type of a `#[sqlx(transparent)]` struct.
-fn transparent(item: &ItemStruct) -> Option<&Type> {
+pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
     let mut fields = item.fields.iter();
     let (only, None) = (fields.next()?, fields.next()) else { return None };
     sqlx::container(&item.attrs).transparent.then_some(&only.ty)
 }
 
-fn read_enum(item: &ItemEnum, place: SourceSpan) -> Result<ColumnType, Box<Problem>> {
+pub(super) fn read_enum(item: &ItemEnum, place: SourceSpan) -> Result<ColumnType, Box<Problem>> {
     let refuse =
         |message: String, help: &str| Err(Box::new(Problem::error(place, message).help(help)));
     let name = &item.ident;

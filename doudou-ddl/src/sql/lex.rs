@@ -6,7 +6,7 @@ use super::SqlError;
 
 /// An SQL token.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Token<'a> {
+pub(crate) enum Token<'a> {
     /// A word without quotes.
     Word(&'a str),
     /// A name in backticks, unescaped.
@@ -25,10 +25,10 @@ pub(super) enum Token<'a> {
 
 /// A token with its byte range.
 #[derive(Debug, Clone)]
-pub(super) struct Spanned<'a> {
-    pub(super) token: Token<'a>,
-    pub(super) start: usize,
-    pub(super) end: usize,
+pub(crate) struct Spanned<'a> {
+    pub(crate) token: Token<'a>,
+    pub(crate) start: usize,
+    pub(crate) end: usize,
 }
 
 /// Operators of more than one byte, longer ones first.
@@ -37,7 +37,7 @@ const OPERATORS: [&str; 13] =
 
 /// Splits SQL into tokens. The content of a versioned comment (`/*!80023 … */`) is included; other
 /// comments are skipped.
-pub(super) fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
+pub(crate) fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
     let mut lexer = Lexer { text, at: 0, versioned: false };
     let mut tokens = Vec::with_capacity(text.len() / 6);
     while lexer.skip_blanks()? {

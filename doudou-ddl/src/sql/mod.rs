@@ -3,7 +3,7 @@
 mod cursor;
 mod error;
 mod expression;
-mod lex;
+pub(crate) mod lex;
 mod names;
 mod quote;
 mod read;

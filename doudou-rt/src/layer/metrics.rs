@@ -106,6 +106,8 @@ impl Metrics {
     pub(crate) fn text(&self) -> prometheus::Result<String> {
         let mut families = self.registry.gather();
         families.extend(shared().gather());
+        #[cfg(feature = "db")]
+        families.extend(doudou_db::gather());
         TextEncoder::new().encode_to_string(&families)
     }
 }

@@ -10,7 +10,7 @@ const MAX_SEGMENTS: usize = 100;
 impl Modules {
     /// Returns the most widely visible path to an item: its declaration or a re-export. Returns
     /// `None` if the item is private.
-    pub(crate) fn reach(&mut self, id: ItemId) -> Option<String> {
+    pub fn reach(&mut self, id: ItemId) -> Option<String> {
         let entry = self.path(self.entry?).to_vec();
         // Generated code is included in another crate, in the root, or at most next to the service.
         let widest = usize::from(self.crate_name.is_none());

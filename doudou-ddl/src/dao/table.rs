@@ -1,0 +1,214 @@
+//! Writes the module of one table.
+
+use doudou_build::syntax::Code;
+
+use crate::model::{Column, IndexKind, same_name};
+use crate::parse::bindings::{Conversion, FieldBinding, Layout, PREFIX, Source, TableBinding};
+
+pub(super) fn write(code: &mut Code, binding: &TableBinding, all: &[TableBinding]) {
+    let name = binding.table.name.replace(PREFIX, "");
+    let path = &binding.layout.path;
+    let ident = path.rsplit("::").next().unwrap_or(path);
+    let can_import = !["New", "Option", "String", "Vec", "Box"].contains(&ident);
+    let row = if can_import { ident } else { path };
+
+    code.push("\n");
+    summary(code, &binding.docs, &format!("The table `{name}`."));
+    code.push(&format!("pub mod {} {{\nuse super::doudou_db as db;", escape(&binding.module)));
+    if can_import {
+        code.push(&format!("use {path};"));
+    }
+    code.push("\n");
+    for (index, (field, column)) in columns(binding).enumerate() {
+        summary(code, &field.docs, &format!("The column `{}`.", column.name));
+        let target =
+            target(binding, column, all).map(|path| format!(", {path}")).unwrap_or_default();
+        let FieldBinding { constant, ty, .. } = field;
+        code.push(&format!(
+            "pub const {constant}: db::Column<{row}, {ty}{target}> = db::Column::new({index});"
+        ));
+    }
+    unique_indexes(code, binding, &name);
+    code.push(&format!(
+        "
+        /// Matches all rows.
+        pub fn all() -> db::Filter<{row}> {{
+            db::Filter::all()
+        }}"
+    ));
+    new_row(code, binding, row);
+    table_impl(code, binding, row);
+    key_impl(code, binding, row);
+    code.push(&format!(
+        "
+        impl db::Read for {row} {{
+            const WIDTH: usize = {};
+
+            fn read(cells: &mut db::Cells<'_>) -> db::Result<Self> {{
+                Ok(Self {{",
+        binding.fields.len()
+    ));
+    read_fields(code, &binding.layout);
+    code.push("})\n}\n}\n}");
+}
+
+fn columns(binding: &TableBinding) -> impl Iterator<Item = (&FieldBinding, &Column)> {
+    binding.fields.iter().zip(&binding.table.columns)
+}
+
+/// Copies the first paragraph only, so that examples do not become doctests twice.
+fn summary(code: &mut Code, docs: &str, fallback: &str) {
+    let first = docs.split("\n\n").next().and_then(|text| text.split("```").next());
+    code.docs(first.filter(|text| !text.is_empty()).unwrap_or(fallback));
+}
+
+/// Makes a module name that is a keyword usable.
+fn escape(name: &str) -> String {
+    match name {
+        "crate" | "self" | "super" => format!("{name}_"),
+        _ if name == "gen" || syn::parse_str::<syn::Ident>(name).is_err() => format!("r#{name}"),
+        _ => name.to_owned(),
+    }
+}
+
+/// Returns the struct that a single-column foreign key refers to.
+fn target<'a>(binding: &TableBinding, column: &Column, all: &'a [TableBinding]) -> Option<&'a str> {
+    let keys = binding.table.foreign_keys.iter();
+    keys.filter(|key| key.database.is_none() && key.columns == [&*column.name])
+        .find_map(|key| all.iter().find(|other| other.table.name == key.table))
+        .map(|other| &*other.layout.path)
+}
+
+fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
+    code.push("\n/// The unique indexes, for `upsert` and for matching `Error::Duplicate`.");
+    code.push("pub mod unique {\nuse super::db::Index;\n\n");
+    let unique = binding.table.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
+    let mut used = Vec::new();
+    for index in binding.table.primary_key.iter().chain(unique) {
+        let name = &index.name;
+        let mut constant = name.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_");
+        while used.contains(&constant) || !constant.starts_with(char::is_alphabetic) {
+            constant.insert_str(0, "INDEX_");
+        }
+        code.docs(&format!("The index on `({})`.", index.columns().collect::<Vec<_>>().join(", ")));
+        code.push(&format!(
+            "pub const {constant}: Index = Index {{ table: {table:?}, name: {name:?} }};"
+        ));
+        used.push(constant);
+    }
+    code.push("}");
+}
+
+fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
+    let visibility = if binding.public { "pub" } else { "pub(crate)" };
+    code.push("\n/// A row to insert: the columns that have no default.");
+    code.push(&format!("{visibility} struct New {{"));
+    let mut sets = String::new();
+    for (field, column) in columns(binding) {
+        let is_computed = column.auto_increment || column.generated.is_some();
+        if column.nullable || column.default.is_some() || is_computed {
+            continue;
+        }
+        let FieldBinding { ident, constant, ty, .. } = field;
+        if field.deleted {
+            sets += &format!("{constant}.set(false),\n");
+            continue;
+        }
+        summary(code, &field.docs, &format!("The column `{}`.", column.name));
+        code.push(&format!("pub {ident}: {ty},"));
+        sets += &format!("{constant}.set(self.{ident}),\n");
+    }
+    code.push(&format!(
+        "}}
+
+        impl New {{
+            /// Sets further columns.
+            pub fn with(self, sets: impl IntoIterator<Item = db::Set<{row}>>) -> db::Insert<{row}> {{
+                db::IntoInsert::into_insert(self).with(sets)
+            }}
+        }}
+
+        impl db::IntoInsert for New {{
+            type Table = {row};
+
+            fn into_insert(self) -> db::Insert<{row}> {{
+                db::Insert::new([
+                    {sets}])
+            }}
+        }}"
+    ));
+}
+
+/// Returns the expression that binds a field of `self`.
+fn bind(field: &FieldBinding) -> String {
+    let access = format!("self.{}", field.access);
+    match &field.conversion {
+        Conversion::None => format!("db::Field::bind(&{access})"),
+        Conversion::Json => format!("db::Bound::json(&{access})"),
+        Conversion::OptionalJson => {
+            format!("{access}.as_ref().map_or(db::Bound::Null, db::Bound::json)")
+        }
+        Conversion::TryFrom(ty) => format!("db::Bound::convert::<{ty}>({access}.clone())"),
+    }
+}
+
+fn table_impl(code: &mut Code, binding: &TableBinding, row: &str) {
+    code.push(&format!(
+        "
+        impl db::Table for {row} {{
+            fn shape() -> &'static db::Shape {{
+                &super::doudou_schema::{}
+            }}
+
+            fn bind_column(&self, column: usize) -> db::Bound {{
+                match column {{",
+        binding.module.to_uppercase()
+    ));
+    for (index, field) in binding.fields.iter().enumerate() {
+        code.push(&format!("{index} => {},", bind(field)));
+    }
+    code.push("_ => db::Bound::Null,\n}\n}\n}");
+}
+
+fn key_impl(code: &mut Code, binding: &TableBinding, row: &str) {
+    let Some(key) = &binding.table.primary_key else { return };
+    let field = |name| columns(binding).find(|(_, column)| same_name(&column.name, name));
+    let types: Vec<&str> = key.columns().filter_map(field).map(|(field, _)| &*field.ty).collect();
+    let (ty, values) = if let [only] = types[..] {
+        (only.to_owned(), "db::Field::bind(&key)".to_owned())
+    } else {
+        let values = (0..types.len()).map(|index| format!("db::Field::bind(&key.{index})"));
+        (format!("({})", types.join(", ")), values.collect::<Vec<_>>().join(", "))
+    };
+    code.push(&format!(
+        "
+        impl db::Keyed for {row} {{
+            type Key = {ty};
+
+            fn bind_key(key: Self::Key) -> Vec<db::Bound> {{
+                Vec::from([{values}])
+            }}
+        }}"
+    ));
+}
+
+fn read_fields(code: &mut Code, layout: &Layout) {
+    for (ident, source) in &layout.fields {
+        let value = match source {
+            Source::Column(Conversion::None) => "cells.read()?",
+            Source::Column(Conversion::Json) => "cells.read::<db::Json<_>>()?.0",
+            Source::Column(Conversion::OptionalJson) => {
+                "cells.read::<Option<db::Json<_>>>()?.map(|json| json.0)"
+            }
+            Source::Column(Conversion::TryFrom(ty)) => &format!("cells.convert::<{ty}, _>()?"),
+            Source::Default => "Default::default()",
+            Source::Embedded(inner) => {
+                code.push(&format!("{ident}: {} {{", inner.path));
+                read_fields(code, inner);
+                code.push("},");
+                continue;
+            }
+        };
+        code.push(&format!("{ident}: {value},"));
+    }
+}

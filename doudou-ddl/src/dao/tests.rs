@@ -1,0 +1,47 @@
+//! Error reports of the generator. The package `tests/data` compiles and runs its output.
+
+use std::fs;
+
+use super::run;
+
+/// Returns the instructions for cargo, followed by the generated text.
+fn generate(name: &str, domain: Option<&str>) -> String {
+    let package = std::env::temp_dir().join(format!("doudou-dao-{}-{name}", std::process::id()));
+    fs::create_dir_all(package.join("src")).unwrap();
+    if let Some(domain) = domain {
+        fs::write(package.join("src/domain.rs"), domain).unwrap();
+    }
+    let cargo = run(&package, "domain".as_ref(), &package);
+    let text = fs::read_to_string(package.join("domain.tables.rs")).unwrap_or_default();
+    fs::remove_dir_all(&package).unwrap();
+    cargo + &text
+}
+
+#[test]
+fn errors_name_their_cause_and_location() {
+    for (domain, expected) in [
+        ("pub struct A { id: u8 }", "private field"),
+        ("struct A { pub id: u8 }", "cannot name `A`"),
+        ("pub struct A { pub b: B } enum B { C }", "cannot name `B`"),
+        ("pub struct A { #[dd(deleted)] pub id: u8 }", "cannot mark deleted rows"),
+        ("pub struct A { #[dd(deleted)] pub a: bool, #[dd(deleted)] pub b: bool }", "already has"),
+        ("pub struct A { #[dd(pkk)] pub id: u8 }", "`pkk`"),
+        ("pub struct A { #[dd(embed)] pub a: A }", "itself"),
+        (
+            "pub struct A { pub a: u8 } pub mod b { \
+             #[derive(Table)] #[dd(name = \"b\")] pub struct A { pub a: u8 } }",
+            "share the generated module `a`",
+        ),
+    ] {
+        let output = generate("errors", Some(&format!("#[derive(Table)] {domain}")));
+        for part in ["compile_error!", "domain.rs:1:", "rerun-if-changed", expected] {
+            assert!(output.contains(part), "{domain}: no {part:?} in {output}");
+        }
+    }
+}
+
+#[test]
+fn a_missing_domain_is_named() {
+    let output = generate("missing", None);
+    assert!(output.starts_with("cargo::error=") && output.contains("domain does not exist"));
+}

@@ -1,0 +1,45 @@
+//! Implements `Value` for the enums and newtypes that columns hold.
+
+use doudou_build::syntax::Code;
+
+use crate::parse::bindings::{Storage, ValueType};
+
+pub(super) fn write(code: &mut Code, value: &ValueType) {
+    let (mut bind, mut read) = (String::new(), String::new());
+    let unknown = "other => Err(format!(\"no variant is stored as {other:?}\").into()),";
+    match &value.storage {
+        Storage::Text(variants) => {
+            for (variant, text) in variants {
+                bind += &format!("Self::{variant} => {text:?},\n");
+                read += &format!("{text:?} => Ok(Self::{variant}),\n");
+            }
+            bind = format!("doudou_db::Bound::Text(String::from(match self {{\n{bind}}}))");
+            read = format!("match cell.text()? {{\n{read}{unknown}\n}}");
+        }
+        Storage::Integer(variants) => {
+            for variant in variants {
+                bind += &format!("Self::{variant} => Self::{variant} as i128,\n");
+                read += &format!("n if n == Self::{variant} as i128 => Ok(Self::{variant}),\n");
+            }
+            bind = format!("doudou_db::Bound::Integer(match self {{\n{bind}}})");
+            read = format!("match cell.integer()? {{\n{read}{unknown}\n}}");
+        }
+        Storage::Inner(field) => {
+            bind = format!("doudou_db::Value::to_bound(&self.{field})");
+            read = format!("Ok(Self {{ {field}: doudou_db::Value::from_cell(cell)? }})");
+        }
+    }
+    code.push(&format!(
+        "
+        impl doudou_db::Value for {} {{
+            fn to_bound(&self) -> doudou_db::Bound {{
+                {bind}
+            }}
+
+            fn from_cell(cell: doudou_db::Cell<'_>) -> Result<Self, doudou_db::BoxError> {{
+                {read}
+            }}
+        }}",
+        value.path
+    ));
+}

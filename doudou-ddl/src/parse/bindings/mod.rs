@@ -1,0 +1,239 @@
+//! The Rust side of each table: the paths, fields and types that generated code has to name.
+
+mod types;
+
+use std::collections::{BTreeMap, HashSet};
+use std::path::{Path, PathBuf};
+
+use doudou_build::syntax::{ItemId, ModuleId, docs, hold, ident_text};
+use syn::Visibility;
+
+pub(crate) use types::{Conversion, Storage, ValueType};
+
+use super::field::Member;
+use super::problem::{Problem, SourceSpan, locate_all};
+use super::reader::Reader;
+use super::registry::Target;
+use super::{Diagnostics, ParseError, check, files, snake_case, sqlx, table};
+use crate::model::{ColumnType, Table, same_name};
+
+/// Stands for the table prefix in names. The real prefix is known at run time only.
+pub(crate) const PREFIX: &str = "\0";
+
+/// A parsed domain. It is complete only if `diagnostics` has no errors.
+pub(crate) struct Bindings {
+    pub(crate) tables: Vec<TableBinding>,
+    /// The enums and newtypes that columns hold.
+    pub(crate) values: Vec<ValueType>,
+    pub(crate) diagnostics: Diagnostics,
+    /// The files that the result depends on.
+    pub(crate) inputs: Vec<PathBuf>,
+}
+
+/// A table and its struct.
+pub(crate) struct TableBinding {
+    /// The definition, with [`PREFIX`] in its names.
+    pub(crate) table: Table,
+    /// Name of the generated module, without `r#`.
+    pub(crate) module: String,
+    /// Whether the struct is `pub`.
+    pub(crate) public: bool,
+    pub(crate) docs: String,
+    pub(crate) layout: Layout,
+    /// One field per column, in column order.
+    pub(crate) fields: Vec<FieldBinding>,
+}
+
+/// A field that is a column.
+pub(crate) struct FieldBinding {
+    /// The identifier, with `r#` if it has one.
+    pub(crate) ident: String,
+    /// Name of the column's constant.
+    pub(crate) constant: String,
+    /// The path from the row to the field: `audit.created_at`.
+    pub(crate) access: String,
+    /// The column's Rust type, spelled so that it resolves anywhere in the crate.
+    pub(crate) ty: String,
+    pub(crate) conversion: Conversion,
+    pub(crate) docs: String,
+    /// Whether the field has `#[dd(deleted)]`.
+    pub(crate) deleted: bool,
+}
+
+/// A struct, and the source of each of its fields.
+pub(crate) struct Layout {
+    pub(crate) path: String,
+    pub(crate) fields: Vec<(String, Source)>,
+}
+
+/// The source of a field's value when a row is read.
+pub(crate) enum Source {
+    /// The next column.
+    Column(Conversion),
+    Embedded(Layout),
+    /// `Default::default()`: the field is skipped, or shadowed by a field of an outer struct.
+    Default,
+}
+
+/// Reads a domain as [`parse`](super::parse) does, with the details that code generation needs.
+pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
+    let mut reader = Reader::new(files::read(domain)?);
+    let structs = reader.tables();
+    let drafts = table::assemble(&mut reader, &structs, "");
+    check::check(&drafts, &mut reader.problems);
+    let mut problems = std::mem::take(&mut reader.problems);
+    let drafts = table::assemble(&mut reader, &structs, PREFIX);
+    reader.problems.clear();
+
+    let mut binder = Binder { reader, values: BTreeMap::new() };
+    let mut tables: Vec<TableBinding> = Vec::new();
+    let mut modules = HashSet::new();
+    for ((id, _), draft) in structs.iter().zip(drafts) {
+        let syn::Item::Struct(item) = &*binder.reader.modules.item(*id) else { continue };
+        let span = SourceSpan::new(id.0, item.ident.span());
+        let module = snake_case(&draft.ident);
+        if !modules.insert(module.clone()) {
+            let message = format!("two tables would share the generated module `{module}`");
+            binder.error(span, message, "rename one struct; `#[dd(name = \"…\")]` keeps its table");
+        }
+        let mut fields = Vec::new();
+        let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
+        let public = matches!(item.vis, Visibility::Public(_));
+        let docs = docs(&item.attrs);
+        tables.push(TableBinding { table: draft.table, module, public, docs, layout, fields });
+    }
+
+    problems.append(&mut binder.reader.problems);
+    let inputs = binder.reader.modules.sources.watched().map(Path::to_owned).collect();
+    let mut modules = binder.reader.modules;
+    let found = locate_all(problems, &mut modules);
+    let diagnostics = Diagnostics::new(modules.sources, found);
+    Ok(Bindings {
+        tables,
+        values: binder.values.into_values().flatten().collect(),
+        diagnostics,
+        inputs,
+    })
+}
+
+struct Binder {
+    reader: Reader,
+    /// The domain types seen in columns; `None` if no implementation is generated.
+    values: BTreeMap<ItemId, Option<ValueType>>,
+}
+
+impl Binder {
+    fn error(&mut self, span: SourceSpan, message: String, help: &str) {
+        self.reader.problems.push(Problem::error(span, message).help(help));
+    }
+
+    /// Returns the path by which the rest of the crate names an item.
+    fn path(&mut self, id: ItemId, ident: &syn::Ident) -> String {
+        self.reader.modules.reach(id).unwrap_or_else(|| {
+            self.error(
+                SourceSpan::new(id.0, ident.span()),
+                format!("the generated data layer cannot name `{ident}`: it is private"),
+                "make it and its module `pub` or `pub(crate)`, or re-export it with `pub use`",
+            );
+            ident.to_string()
+        })
+    }
+
+    fn require_visible(&mut self, module: ModuleId, field: &syn::Field) {
+        if matches!(field.vis, Visibility::Inherited) {
+            self.error(
+                SourceSpan::new(module, syn::spanned::Spanned::span(&field.ty)),
+                "the generated data layer cannot use a private field".to_owned(),
+                "make the field `pub` or `pub(crate)`",
+            );
+        }
+    }
+
+    /// Describes the last struct of `chain` and appends its columns to `columns`.
+    ///
+    /// `chain` lists the embedding structs, outermost first. `shadowed` has their own columns.
+    fn layout(
+        &mut self,
+        chain: &[ItemId],
+        access: &str,
+        shadowed: &[&str],
+        columns: &mut Vec<FieldBinding>,
+    ) -> Option<Layout> {
+        let (&id, _) = chain.split_last().filter(|(id, outer)| !outer.contains(id))?;
+        let structure = self.reader.structure(id)?;
+        let syn::Item::Struct(item) = &*self.reader.modules.item(id) else { return None };
+        let mut layout = Layout { path: self.path(id, &item.ident), fields: Vec::new() };
+        let mut members = structure.members.iter();
+        for field in item.fields.iter().filter(|field| hold(&field.attrs)) {
+            let ident = field.ident.as_ref()?;
+            self.require_visible(id.0, field);
+            let items = self.reader.items(id.0, &field.attrs, Target::Field);
+            let item = |name: &str| items.iter().find(|item| item.name == name);
+            let skipped = item("skip").is_some() || sqlx::child(&field.attrs).skip;
+            let source = match if skipped { None } else { members.next() } {
+                Some(Member::Embed(inner, _)) => {
+                    let own = structure.columns().map(|(_, column)| column);
+                    let shadowed: Vec<&str> = shadowed.iter().copied().chain(own).collect();
+                    let (chain, access) =
+                        ([chain, &[*inner]].concat(), format!("{access}{ident}."));
+                    Source::Embedded(self.layout(&chain, &access, &shadowed, columns)?)
+                }
+                Some(Member::Column(member))
+                    if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
+                {
+                    let deleted =
+                        item("deleted").and_then(|item| item.flag(&mut self.reader.problems));
+                    if let Some(span) = deleted {
+                        self.check_deleted(span, &member.column, columns);
+                    }
+                    let constant = ident_text(ident).to_uppercase();
+                    if columns.iter().any(|other| other.constant == constant) {
+                        self.error(
+                            SourceSpan::new(id.0, ident.span()),
+                            format!("two columns would share the generated constant `{constant}`"),
+                            "rename one field; `#[dd(name = \"…\")]` keeps its column",
+                        );
+                    }
+                    let (ty, conversion) = self.field_type(id.0, field);
+                    columns.push(FieldBinding {
+                        ident: ident.to_string(),
+                        constant,
+                        access: format!("{access}{ident}"),
+                        ty,
+                        conversion: conversion.clone(),
+                        docs: docs(&field.attrs),
+                        deleted: deleted.is_some(),
+                    });
+                    Source::Column(conversion)
+                }
+                _ => Source::Default,
+            };
+            layout.fields.push((ident.to_string(), source));
+        }
+        Some(layout)
+    }
+
+    fn check_deleted(
+        &mut self,
+        span: SourceSpan,
+        column: &crate::model::Column,
+        earlier: &[FieldBinding],
+    ) {
+        let is_time = matches!(column.ty, ColumnType::DateTime(_) | ColumnType::Timestamp(_));
+        let is_manual = column.default.is_none() && column.on_update.is_none();
+        let fits =
+            if column.nullable { is_time && is_manual } else { column.ty == ColumnType::BOOL };
+        if !fits {
+            let message = format!("`{}` cannot mark deleted rows", column.name);
+            let help =
+                "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`";
+            self.error(span, message, help);
+        } else if earlier.iter().any(|field| field.deleted) {
+            self.error(
+                span,
+                "the table already has a `deleted` column".to_owned(),
+                "keep only one",
+            );
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Converts stored values when a column changes its type.
+
+use super::write::{fits, literal, storage, zone};
+use crate::model::ColumnType;
+
+/// SQL expressions over a row of the old table.
+pub(super) struct Conversion {
+    /// The new value.
+    pub(super) value: String,
+    /// True if the new value holds less than the old one.
+    pub(super) lossy: String,
+    /// True if the old value has no counterpart in the new type.
+    pub(super) invalid: String,
+}
+
+/// Converts the quoted column `old`, which may hold values of any storage class.
+pub(super) fn convert(old: &str, ty: &ColumnType) -> Conversion {
+    let cast = format!("CAST({old} AS {})", storage(ty));
+    let differs = |value: &str| {
+        let back = ["integer", "real", "text", "blob"]
+            .map(|class| format!("WHEN '{class}' THEN CAST({value} AS {class})"));
+        format!("CASE typeof({old}) {} END <> {old} COLLATE BINARY", back.join(" "))
+    };
+    let pad = |fraction: &str, digits: u8| match digits {
+        0 => String::new(),
+        _ => {
+            format!(" || '.' || substr({fraction} || '{}', 1, {digits})", "0".repeat(digits.into()))
+        }
+    };
+    let cut = |fraction: &str, digits: u8| format!("length(rtrim({fraction}, '0')) > {digits}");
+    let (value, lossy, malformed) = match ty {
+        ColumnType::Char(length)
+        | ColumnType::Varchar(length)
+        | ColumnType::Binary(length)
+        | ColumnType::Varbinary(length) => {
+            // `substr` ends a text at its first NUL, so it is applied only where needed.
+            let value =
+                format!("iif(length({cast}) > {length}, substr({cast}, 1, {length}), {cast})");
+            let lossy = differs(&value);
+            (value, lossy, "0".to_owned())
+        }
+        ColumnType::Decimal { scale, .. } => {
+            let point = format!("instr({cast} || '.', '.')");
+            let whole = format!("substr({cast}, 1, {point} - 1)");
+            let fraction = format!("substr({cast}, {point} + 1)");
+            let digits = format!("ltrim({whole}, '-')");
+            (
+                format!("({whole}{})", pad(&fraction, *scale)),
+                format!("{} OR {}", cut(&fraction, *scale), differs(&cast)),
+                format!(
+                    "{digits} = '' OR {digits} GLOB '0?*' OR {digits} || {fraction} GLOB '*[^0-9]*'"
+                ),
+            )
+        }
+        ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {
+            let text = format!("replace(rtrim(replace({cast}, '+00:00', ''), 'Z'), ' ', 'T')");
+            let seconds = format!("substr({text} || 'T00:00:00', 1, 19)");
+            let fraction = format!("substr({text}, 21)");
+            let malformed = format!(
+                "{seconds} IS NOT strftime('%Y-%m-%dT%H:%M:%S', {seconds}) \
+                 OR substr({text}, 20, 1) NOT IN ('', '.') OR {fraction} GLOB '*[^0-9]*'"
+            );
+            if let ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) = ty {
+                let value = format!("({seconds}{} || '{}')", pad(&fraction, *digits), zone(ty));
+                (value, cut(&fraction, *digits), malformed)
+            } else {
+                let lossy = format!("substr({text}, 11) GLOB '*[1-9]*'");
+                (format!("substr({text}, 1, 10)"), lossy, malformed)
+            }
+        }
+        _ => (cast.clone(), differs(&cast), "0".to_owned()),
+    };
+    let fits = fits(ty, &value).unwrap_or_else(|| "1".to_owned());
+    Conversion { value, lossy, invalid: format!("{malformed} OR NOT ({fits})") }
+}
+
+/// Returns the value that existing rows get in a new `NOT NULL` column without a default.
+pub(super) fn zero(ty: &ColumnType) -> String {
+    let text = match ty {
+        ColumnType::Enum(members) => members.first().map_or("", String::as_str),
+        ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_) => "1970-01-01",
+        ColumnType::Binary(length) => return format!("zeroblob({length})"),
+        ColumnType::Json => "null",
+        _ if matches!(storage(ty), "INTEGER" | "REAL") => "0",
+        _ => "",
+    };
+    literal(ty, text)
+}

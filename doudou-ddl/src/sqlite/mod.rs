@@ -1,0 +1,16 @@
+//! Creates and changes SQLite tables from the same structs as MySQL's.
+//!
+//! SQLite keeps the text of each `CREATE` statement, so a table is up to date if that text has the
+//! tokens that this module would write. Any other table is rebuilt, following "Making Other Kinds
+//! Of Table Schema Changes" in SQLite's manual. A whole run is one transaction.
+
+mod catalog;
+mod convert;
+mod diff;
+mod error;
+mod run;
+mod tokens;
+mod write;
+
+pub use error::Error;
+pub use run::{apply, definitions, open, plan};

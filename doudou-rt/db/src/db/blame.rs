@@ -1,0 +1,80 @@
+//! Finds the violated foreign key, which SQLite does not name.
+
+use doudou_ddl::model::{Action, ForeignKey};
+
+use super::session::Session;
+use crate::driver::Outcome;
+use crate::error::{Error, Result};
+use crate::sql::Statement;
+use crate::sql::tree::{Changes, Rows, Select};
+use crate::table::Shape;
+use crate::value::Bound;
+
+impl Session<'_> {
+    /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`.
+    pub(super) async fn write(
+        &mut self,
+        statement: Statement,
+        fetch: bool,
+        new: &[Changes],
+        old: Option<&Rows>,
+    ) -> Result<Outcome> {
+        match (statement.shape, self.run(statement, fetch).await) {
+            (Some(shape), Err(Error::ForeignKey { constraint: None }))
+                if self.dialect.is_sqlite() =>
+            {
+                Err(Error::ForeignKey { constraint: Box::pin(self.blame(shape, new, old)).await })
+            }
+            (_, result) => result,
+        }
+    }
+
+    async fn blame(
+        &mut self,
+        shape: &'static Shape,
+        new: &[Changes],
+        old: Option<&Rows>,
+    ) -> Option<String> {
+        let dialect = self.dialect;
+        let name = |shape: &Shape, at| {
+            Some((shape.define)(&dialect.prefix).foreign_keys.swap_remove(at).name)
+        };
+        for (at, key) in shape.table().foreign_keys.iter().enumerate() {
+            for changes in new {
+                let Some(parent) = parent(shape, key, changes) else { continue };
+                if self.run(dialect.select(&parent).ok()?, true).await.ok()?.rows.is_empty() {
+                    return name(shape, at);
+                }
+            }
+        }
+        for child in shape.domain.0 {
+            for (at, key) in child.table().foreign_keys.iter().enumerate() {
+                let action = if new.is_empty() { key.on_delete } else { key.on_update };
+                if key.table == shape.name()
+                    && !matches!(action, Some(Action::Cascade | Action::SetNull))
+                    && !self
+                        .run(dialect.referrer(child, key, old?).ok()?, true)
+                        .await
+                        .ok()?
+                        .rows
+                        .is_empty()
+                {
+                    return name(child, at);
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Returns the query for the row that `changes` refer to, if they set the whole foreign key.
+fn parent(shape: &Shape, key: &ForeignKey, changes: &Changes) -> Option<Select> {
+    let target = shape.domain.0.iter().find(|target| target.name() == key.table)?;
+    let value = |name: &String| {
+        changes.value(shape.position(name)?).filter(|value| **value != Bound::Null).cloned()
+    };
+    let columns: Vec<usize> =
+        key.references.iter().filter_map(|name| target.position(name)).collect();
+    let values = key.columns.iter().map(value).collect::<Option<_>>()?;
+    Some(Select::new(Rows::by(target, &columns, values).with_deleted()))
+}

@@ -1,0 +1,26 @@
+//! Exclusive use of a connection.
+
+use std::sync::Arc;
+
+use tokio::sync::{Mutex, OwnedMutexGuard};
+
+use crate::driver::Connection;
+use crate::error::{Error, Result};
+
+/// The connection of a transaction or of `Db::connection`. It is empty after the end.
+pub(super) type Slot = Arc<Mutex<Option<Lease>>>;
+
+pub(super) enum Lease {
+    Pooled(Connection),
+    /// Borrowed from an enclosing transaction, whose other users wait meanwhile.
+    Nested(OwnedMutexGuard<Option<Self>>),
+}
+
+impl Lease {
+    pub(super) fn connection(&mut self) -> Result<&mut Connection> {
+        match self {
+            Self::Pooled(connection) => Ok(connection),
+            Self::Nested(outer) => outer.as_mut().ok_or(Error::Aborted)?.connection(),
+        }
+    }
+}

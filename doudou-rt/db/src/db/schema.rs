@@ -1,0 +1,158 @@
+//! Brings tables up to date, and makes test databases.
+
+use std::hash::{BuildHasher as _, RandomState};
+
+use doudou_ddl::database::{self, ApplyOptions, ConnectOptions};
+use doudou_ddl::{Change, Plan, Schema, sqlite};
+use sqlx::{AssertSqlSafe, Executor as _};
+
+use super::handle::Db;
+use crate::driver::{Pool, classify, connect_mysql};
+use crate::error::{Error, Result};
+use crate::options::{Options, SyncMode, Target};
+use crate::table::Tables;
+
+fn failed(error: impl std::fmt::Display) -> Error {
+    Error::Schema(format!("cannot sync the tables: {error}"))
+}
+
+impl Db {
+    /// Compares the tables with the structs and acts as [`Options::sync`] says.
+    ///
+    /// It never drops a table or column and never cuts a value. Differences that remain are an
+    /// [`Error::Schema`] that names the command to run. The order of columns is ignored.
+    pub async fn sync(&self, tables: Tables) -> Result<()> {
+        if self.pinned.is_some() {
+            return Err(Error::Unsupported(
+                "call `sync` on the pool, outside any transaction".into(),
+            ));
+        }
+        if self.shared.options.sync == SyncMode::Off {
+            return Ok(());
+        }
+        let (db, schema) = (self.clone(), tables.schema(&self.dialect().prefix));
+        // A task of its own cannot be cancelled halfway, with SQLite's foreign keys off.
+        tokio::spawn(async move { db.sync_schema(&schema).await }).await.map_err(failed)?
+    }
+
+    async fn sync_schema(&self, schema: &Schema) -> Result<()> {
+        let mut options = doudou_ddl::Options::default();
+        (options.prefix, options.ignore_order) = (self.dialect().prefix.clone(), true);
+        if let Pool::Sqlite(pool) = &*self.shared.pool {
+            let mut link = pool.acquire().await.map_err(|error| classify(error, None))?;
+            if self
+                .should_apply(&sqlite::plan(&mut link, schema, &options).await.map_err(failed)?)?
+            {
+                sqlite::apply(&mut link, schema, &options, &[], None).await.map_err(failed)?;
+            }
+        } else if let Target::MySql(target) = &self.shared.options.target {
+            let mut link = connect_mysql(target).await?;
+            if self.should_apply(
+                &database::plan(&mut link, schema, &options).await.map_err(failed)?.plan,
+            )? {
+                let report =
+                    database::apply(&mut link, schema, &options, &ApplyOptions::default(), &mut ())
+                        .await;
+                if let Some(failure) = report.map_err(failed)?.failed {
+                    return Err(failed(format!(
+                        "`{}`: {}",
+                        failure.statement.table, failure.message
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a plan has anything to run, or an error if it may not run.
+    fn should_apply(&self, plan: &Plan) -> Result<bool> {
+        let Options { sync, prefix, .. } = &self.shared.options;
+        let applies = *sync == SyncMode::Apply;
+        let mut lines = String::new();
+        for statement in &plan.statements {
+            for Change { object, reason, at_stake, .. } in
+                statement.changes.iter().filter(|change| !applies || change.is_refused(&[]))
+            {
+                lines += &format!("  {}: {object}: {reason}", statement.table);
+                lines.extend(
+                    at_stake
+                        .as_ref()
+                        .and_then(|stake| Some(format!(" ({}: {})", stake.what, stake.rows?))),
+                );
+                lines.push('\n');
+            }
+        }
+        if lines.is_empty() {
+            return Ok(!plan.is_empty());
+        }
+        let flag = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };
+        let advice = if applies {
+            ", which shows how to allow changes that put data at risk"
+        } else {
+            ", or set DB_SYNC=apply"
+        };
+        Err(Error::Schema(format!(
+            "the tables differ from the structs:\n{lines}run `doudou-ddl{flag} sync`{advice}"
+        )))
+    }
+
+    /// Returns an empty database with these tables, which is removed with the last handle.
+    ///
+    /// It is SQLite in memory, unless `DB_TEST_URL` names a server. `DATABASE_URL` is never used.
+    ///
+    /// # Panics
+    /// If the database cannot be created.
+    pub async fn test(tables: Tables) -> Self {
+        let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))("DB_TEST_URL");
+        Self::test_on(url.as_deref().unwrap_or("sqlite::memory:"), tables).await
+    }
+
+    /// Like [`test`](Self::test), in a new schema on the server at `url`.
+    ///
+    /// The database or file that the URL names is not touched.
+    pub async fn test_on(url: &str, tables: Tables) -> Self {
+        let create = async {
+            let mut options = Options { sync: SyncMode::Apply, ..Options::new(url)? };
+            let mut scratch = None;
+            match &mut options.target {
+                Target::Sqlite(url) => "sqlite::memory:".clone_into(url),
+                Target::MySql(target) => {
+                    target.schema = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
+                    administer(target, "CREATE DATABASE {} CHARACTER SET utf8mb4").await?;
+                    scratch = Some(Scratch(target.clone()));
+                }
+            }
+            let db = Self::connect_with(options).await?;
+            db.shared.cleanup.get_or_init(|| Box::new(scratch));
+            db.sync(tables).await.map(|()| db)
+        };
+        Box::pin(create)
+            .await
+            .unwrap_or_else(|error| panic!("cannot create the test database: {error}"))
+    }
+}
+
+/// Runs a statement about the target's schema, whose name replaces `{}`.
+async fn administer(target: &ConnectOptions, sql: &str) -> Result<()> {
+    let server = ConnectOptions { schema: "information_schema".to_owned(), ..target.clone() };
+    let (mut link, _) = connect_mysql(&server).await?.into_driver();
+    let sql = AssertSqlSafe(sql.replace("{}", &target.schema));
+    link.execute(sql).await.map(drop).map_err(|error| classify(error, None))
+}
+
+/// A test schema on a server.
+struct Scratch(Box<ConnectOptions>);
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        // The test's runtime is about to end, so the work needs its own.
+        let remove = || {
+            let runtime =
+                tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+            runtime.block_on(administer(&self.0, "DROP DATABASE {}")).ok()
+        };
+        if !matches!(std::thread::scope(|scope| scope.spawn(remove).join()), Ok(Some(()))) {
+            tracing::warn!("cannot remove the test database {}", self.0);
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Transactions and savepoints.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::handle::{Db, OUTSIDE};
+use super::lease::Slot;
+use crate::error::{Error, Result};
+
+/// An isolation level. Transactions on SQLite are always serializable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Isolation {
+    /// Reads see uncommitted changes.
+    ReadUncommitted,
+    /// Each read sees the latest committed state.
+    ReadCommitted,
+    /// All reads see one snapshot. This is MySQL's default.
+    RepeatableRead,
+    /// Reads lock their rows against writers.
+    Serializable,
+}
+
+/// The settings of [`Db::transaction_with`].
+#[derive(Debug, Clone, Copy, Default)]
+#[must_use]
+pub struct Transaction {
+    isolation: Option<&'static str>,
+    retries: u32,
+}
+
+impl Transaction {
+    /// Uses the server's isolation level and no retries.
+    pub const fn new() -> Self {
+        Self { isolation: None, retries: 0 }
+    }
+
+    /// Sets the isolation level. A nested transaction then fails with [`Error::Unsupported`].
+    pub const fn isolation(self, level: Isolation) -> Self {
+        let level = match level {
+            Isolation::ReadUncommitted => "READ UNCOMMITTED",
+            Isolation::ReadCommitted => "READ COMMITTED",
+            Isolation::RepeatableRead => "REPEATABLE READ",
+            Isolation::Serializable => "SERIALIZABLE",
+        };
+        Self { isolation: Some(level), ..self }
+    }
+
+    /// Repeats the closure up to `retries` times after a deadlock, pausing at most 128 ms each.
+    ///
+    /// A deadlock undoes the outermost transaction, so only that one is repeated.
+    pub const fn retries(self, retries: u32) -> Self {
+        Self { retries, ..self }
+    }
+}
+
+/// An open transaction. Dropping it releases the connection, even if clones of its handle live on.
+struct Open {
+    slot: Slot,
+    /// The depth of the handle that began it.
+    depth: usize,
+}
+
+impl Open {
+    /// Commits or rolls back. `retry` is set if a deadlock ended an outermost transaction.
+    async fn end(self, commit: bool, retry: &mut bool) -> Result<()> {
+        let mut lease = self.slot.lock().await.take().ok_or(Error::Aborted)?;
+        let connection = lease.connection()?;
+        let result = if commit { connection.commit(self.depth).await } else { Ok(()) };
+        *retry = connection.deadlocked && self.depth == 0;
+        // If this fails, the connection stays unusable until it is reset.
+        let _ = connection.roll_back(self.depth).await;
+        result
+    }
+}
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        if let Ok(mut lease) = self.slot.try_lock() {
+            *lease = None;
+        } else if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            let slot = Arc::clone(&self.slot);
+            runtime.spawn(async move { *slot.lock().await = None });
+        }
+    }
+}
+
+impl Db {
+    /// Runs a closure in a transaction, or in a savepoint if this handle is one already.
+    ///
+    /// `Ok` commits. An error, a panic or dropping the future rolls back. The closure must use the
+    /// handle that it receives; the outer one fails with [`Error::Outside`].
+    pub async fn transaction<T, E, F>(&self, body: impl FnOnce(Self) -> F) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<Error>,
+    {
+        self.attempt(Transaction::new(), body, &mut false).await
+    }
+
+    /// Like [`transaction`](Self::transaction), with an isolation level or retries.
+    pub async fn transaction_with<T, E, F>(
+        &self,
+        settings: Transaction,
+        mut body: impl FnMut(Self) -> F,
+    ) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<Error>,
+    {
+        let mut retries = 0;
+        loop {
+            let mut retry = false;
+            let result = self.attempt(settings, &mut body, &mut retry).await;
+            if !retry || retries == settings.retries {
+                return result;
+            }
+            retries += 1;
+            // A random pause keeps the same transactions from colliding again.
+            let micros = RandomState::new().hash_one(retries) % (1000 << retries.min(7));
+            tokio::time::sleep(Duration::from_micros(micros)).await;
+        }
+    }
+
+    async fn attempt<T, E, F>(
+        &self,
+        settings: Transaction,
+        body: impl FnOnce(Self) -> F,
+        retry: &mut bool,
+    ) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<Error>,
+    {
+        let open = self.open(settings).await?;
+        let inner = Self {
+            pinned: Some((Arc::clone(&open.slot), open.depth + 1)),
+            shared: Arc::clone(&self.shared),
+        };
+        let mut outside = OUTSIDE.try_with(Vec::clone).unwrap_or_default();
+        outside.extend([self.identity(), Arc::as_ptr(&self.shared).addr()]);
+        let result = OUTSIDE.scope(outside, body(inner)).await;
+        open.end(result.is_ok(), retry).await?;
+        result
+    }
+
+    async fn open(&self, settings: Transaction) -> Result<Open> {
+        let mut session = self.session("").await?;
+        if session.depth > 0 && settings.isolation.is_some() {
+            return Err(Error::Unsupported(
+                "set the isolation level on the outermost transaction".into(),
+            ));
+        }
+        session.lease.connection()?.begin(settings.isolation).await?;
+        Ok(Open { slot: Slot::new(Some(session.lease).into()), depth: session.depth })
+    }
+}

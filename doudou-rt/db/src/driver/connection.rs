@@ -1,0 +1,164 @@
+//! A pooled connection that tracks its transaction.
+//!
+//! sqlx's transactions do not notice a rollback by the server, after which further statements
+//! would commit one by one. On MySQL, a cancelled `BEGIN` would return to the pool still open.
+
+use sea_query::Value;
+use sqlx::pool::PoolConnection;
+use sqlx::{AssertSqlSafe, Executor as _, MySql, Sqlite};
+
+use super::classify::classify;
+use crate::error::{Error, Result};
+use crate::sql::Statement;
+use crate::value::Row;
+
+pub(super) enum Link {
+    Sqlite(PoolConnection<Sqlite>),
+    MySql(PoolConnection<MySql>),
+}
+
+pub(crate) struct Connection {
+    /// `None` only while it is dropped.
+    link: Option<Link>,
+    /// 0 outside a transaction, 1 inside, and one more for each savepoint.
+    pub(crate) depth: usize,
+    /// Set while a statement runs. It stays set if the state of the transaction is unknown.
+    unusable: bool,
+    pub(crate) deadlocked: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Outcome {
+    pub(crate) rows: Vec<Row>,
+    pub(crate) affected: u64,
+    /// The generated id, on MySQL.
+    pub(crate) id: u64,
+}
+
+/// Binds the values of a statement. `$unsigned` converts a `u64` for the driver.
+macro_rules! bound {
+    ($statement:expr, $unsigned:expr) => {
+        $statement.values.into_iter().fold(sqlx::query($statement.text), |query, value| match value
+        {
+            Value::BigInt(number) => query.bind(number),
+            Value::BigUnsigned(Some(number)) => query.bind($unsigned(number)),
+            Value::Double(number) => query.bind(number),
+            Value::String(text) => query.bind(text),
+            Value::Bytes(bytes) => query.bind(bytes),
+            _ => query.bind(None::<i64>),
+        })
+    };
+}
+
+impl Connection {
+    pub(super) fn new(link: Link) -> Self {
+        Self { link: Some(link), depth: 0, unusable: false, deadlocked: false }
+    }
+
+    fn start(&mut self) -> Result<&mut Link> {
+        let unusable = std::mem::replace(&mut self.unusable, true);
+        self.link.as_mut().filter(|_| !unusable).ok_or(Error::Aborted)
+    }
+
+    fn finish<T>(&mut self, result: Result<T>) -> Result<T> {
+        use Error::{Duplicate, ForeignKey, Invalid, Schema};
+        self.deadlocked = matches!(result, Err(Error::Deadlock));
+        self.unusable = match &result {
+            // These errors undo only their own statement.
+            Ok(_) | Err(Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_)) => false,
+            Err(error) => self.depth > 0 || matches!(error, Error::Connection(_)),
+        };
+        result
+    }
+
+    /// Runs a statement, and returns its rows if `fetch` is set.
+    pub(crate) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
+        let shape = statement.shape;
+        let rows = |rows| Outcome { rows, ..Outcome::default() };
+        let done = |affected, id| Outcome { rows: Vec::new(), affected, id };
+        let result = match self.start()? {
+            Link::Sqlite(link) => match bound!(statement, u64::cast_signed) {
+                query if fetch => link
+                    .fetch_all(query)
+                    .await
+                    .map(|all| rows(all.into_iter().map(Row::Sqlite).collect())),
+                query => link.execute(query).await.map(|result| done(result.rows_affected(), 0)),
+            },
+            Link::MySql(link) => match bound!(statement, std::convert::identity) {
+                query if fetch => link
+                    .fetch_all(query)
+                    .await
+                    .map(|all| rows(all.into_iter().map(Row::MySql).collect())),
+                query => link
+                    .execute(query)
+                    .await
+                    .map(|result| done(result.rows_affected(), result.last_insert_id())),
+            },
+        };
+        self.finish(result.map_err(|error| classify(error, shape)))
+    }
+
+    /// Runs transaction control, which leads to `depth`.
+    async fn control(&mut self, sql: String, depth: usize) -> Result<()> {
+        let result = match self.start()? {
+            Link::Sqlite(link) => link.execute(AssertSqlSafe(sql)).await.map(drop),
+            Link::MySql(link) => link.execute(AssertSqlSafe(sql)).await.map(drop),
+        };
+        self.finish(result.map_err(|error| classify(error, None)))?;
+        self.depth = depth;
+        Ok(())
+    }
+
+    /// Begins a transaction or a savepoint.
+    pub(crate) async fn begin(&mut self, isolation: Option<&str>) -> Result<()> {
+        let sql = match (self.depth, &self.link, isolation) {
+            // A deferred transaction fails without waiting when it upgrades its lock.
+            (0, Some(Link::Sqlite(_)), _) => "BEGIN IMMEDIATE".to_owned(),
+            (0, _, Some(level)) => format!("SET TRANSACTION ISOLATION LEVEL {level}; BEGIN"),
+            (0, ..) => "BEGIN".to_owned(),
+            (depth, ..) => format!("SAVEPOINT doudou_{depth}"),
+        };
+        self.control(sql, self.depth + 1).await
+    }
+
+    /// Commits the transaction or savepoint that was begun at `depth`.
+    pub(crate) async fn commit(&mut self, depth: usize) -> Result<()> {
+        self.roll_back(depth + 1).await?;
+        let sql = if depth == 0 {
+            "COMMIT".to_owned()
+        } else {
+            format!("RELEASE SAVEPOINT doudou_{depth}")
+        };
+        self.control(sql, depth).await
+    }
+
+    /// Rolls back everything that is deeper than `depth`.
+    pub(crate) async fn roll_back(&mut self, depth: usize) -> Result<()> {
+        if self.depth <= depth {
+            return Ok(());
+        }
+        if depth > 0 {
+            let sql =
+                format!("ROLLBACK TO SAVEPOINT doudou_{depth}; RELEASE SAVEPOINT doudou_{depth}");
+            return self.control(sql, depth).await;
+        }
+        self.unusable &= !std::mem::take(&mut self.deadlocked);
+        self.control("ROLLBACK".to_owned(), 0).await
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        let is_clean = self.depth == 0 && !self.unusable;
+        match (self.link.take(), tokio::runtime::Handle::try_current()) {
+            (_, Ok(_)) if is_clean => {}
+            // Closing would lose a database in memory.
+            (Some(Link::Sqlite(mut link)), Ok(runtime)) => {
+                runtime.spawn(async move { link.execute("ROLLBACK").await });
+            }
+            (Some(Link::Sqlite(link)), _) => drop(link.detach()),
+            (Some(Link::MySql(link)), _) => drop(link.detach()),
+            (None, _) => {}
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Opens connection pools.
+
+use std::time::Duration;
+
+use doudou_ddl::database::{self, ConnectOptions};
+use sqlx::pool::PoolOptions;
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{ConnectOptions as _, Connection as _, Executor as _, MySql, MySqlPool, SqlitePool};
+
+use super::classify::classify;
+use super::connection::{Connection, Link};
+use crate::error::{Error, Result};
+use crate::options::{Options, Target};
+use crate::sql::{Backend, Dialect, decimal};
+
+/// Strict mode makes MySQL reject the values that it would otherwise truncate.
+const SESSION: &str = "SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, \
+                       sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')";
+
+/// A MySQL connection that was idle for this long is tested before use.
+const TEST_AFTER: Duration = Duration::from_millis(500);
+
+pub(crate) enum Pool {
+    Sqlite(SqlitePool),
+    MySql(MySqlPool),
+}
+
+pub(crate) async fn connect_mysql(target: &ConnectOptions) -> Result<database::Connection> {
+    database::Connection::open(target).await.map_err(|error| Error::Connection(error.to_string()))
+}
+
+fn limits<D: sqlx::Database>(options: &Options) -> PoolOptions<D> {
+    PoolOptions::new()
+        .max_connections(options.pool_size)
+        .acquire_timeout(options.wait)
+        .test_before_acquire(false)
+}
+
+impl Pool {
+    /// Opens a pool. A first connection is made outside it, since pools retry and hide the cause.
+    pub(crate) async fn open(options: &Options) -> Result<(Self, Dialect)> {
+        if options.pool_size == 0 || options.wait > Duration::from_hours(24) {
+            return Err(Error::Config(
+                "the pool needs at least 1 connection and a wait of at most 24 hours".into(),
+            ));
+        }
+        match &options.target {
+            Target::Sqlite(url) => Ok((
+                Self::sqlite(url, options).await?,
+                Dialect::new(Backend::Sqlite, &options.prefix),
+            )),
+            Target::MySql(target) => Self::mysql(target, options).await,
+        }
+    }
+
+    async fn sqlite(url: &str, options: &Options) -> Result<Self> {
+        let driver: SqliteConnectOptions =
+            url.parse().map_err(|error| Error::Config(format!("invalid SQLite URL: {error}")))?;
+        if driver.get_filename().as_os_str().is_empty() && !url.contains("mode=memory") {
+            return Err(Error::Config(
+                "the SQLite URL names no file; use sqlite://app.db?mode=rwc".into(),
+            ));
+        }
+        doudou_ddl::sqlite::open(url, options.wait)
+            .await
+            .map_err(|error| Error::Connection(error.to_string()))?;
+        let driver = driver
+            .busy_timeout(options.wait)
+            .collation("decimal", decimal::compare)
+            .disable_statement_logging();
+        // A database in memory lives as long as its only connection.
+        let in_memory = url.contains(":memory:") || url.contains("mode=memory");
+        let limits = limits(options).idle_timeout(None).max_lifetime(None);
+        Ok(Self::Sqlite(
+            if in_memory { limits.max_connections(1) } else { limits }.connect_lazy_with(driver),
+        ))
+    }
+
+    async fn mysql(target: &ConnectOptions, options: &Options) -> Result<(Self, Dialect)> {
+        let mut first = connect_mysql(target).await?;
+        for warning in first.take_warnings() {
+            tracing::warn!("{warning}");
+        }
+        let mut dialect = Dialect::new(Backend::MySql, &options.prefix);
+        dialect.returning = first.server().mariadb(10, 5, 0);
+        let (mut first, driver) = first.into_driver();
+        let packet = sqlx::query_scalar("SELECT CAST(@@max_allowed_packet AS UNSIGNED)");
+        let packet: u64 =
+            packet.fetch_one(&mut first).await.map_err(|error| classify(error, None))?;
+        dialect.max_packet = packet.try_into().ok();
+        let _ = first.close().await;
+        let pool = limits::<MySql>(options)
+            .after_connect(|link, _| Box::pin(async move { link.execute(SESSION).await.map(drop) }))
+            .before_acquire(|link, state| {
+                Box::pin(
+                    async move { Ok(state.idle_for < TEST_AFTER || link.ping().await.is_ok()) },
+                )
+            });
+        Ok((Self::MySql(pool.connect_lazy_with(driver)), dialect))
+    }
+
+    pub(crate) async fn acquire(&self) -> Result<Connection> {
+        // Boxed, since these futures would make that of every operation several KiB larger.
+        let link = match self {
+            Self::Sqlite(pool) => Box::pin(pool.acquire()).await.map(Link::Sqlite),
+            Self::MySql(pool) => Box::pin(pool.acquire()).await.map(Link::MySql),
+        };
+        link.map(Connection::new).map_err(|error| classify(error, None))
+    }
+
+    /// Returns the numbers of open and of idle connections.
+    pub(crate) fn size(&self) -> (i64, i64) {
+        match self {
+            Self::Sqlite(pool) => (pool.size().into(), pool.num_idle() as i64),
+            Self::MySql(pool) => (pool.size().into(), pool.num_idle() as i64),
+        }
+    }
+
+    pub(crate) async fn close(&self) {
+        match self {
+            Self::Sqlite(pool) => pool.close().await,
+            Self::MySql(pool) => pool.close().await,
+        }
+    }
+}

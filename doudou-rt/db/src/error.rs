@@ -1,0 +1,98 @@
+//! The errors of the data layer.
+
+/// A result whose error is an [`Error`] by default.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Any error.
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A unique index. The module `unique` of each table has constants that `match` can use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Index {
+    /// The table, without its prefix.
+    pub table: &'static str,
+    /// The index; `PRIMARY` for the primary key.
+    pub name: &'static str,
+}
+
+/// The failure of a database operation. The first four variants are caused by the data.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// No row has the given key.
+    #[error("no row of `{table}` has this key")]
+    #[non_exhaustive]
+    NotFound {
+        /// The table, without its prefix.
+        table: &'static str,
+    },
+    /// Another row has the same value in this unique index.
+    #[error("duplicate value in the unique index `{}` of `{}`", .0.name, .0.table)]
+    Duplicate(Index),
+    /// The row refers to a missing row, or other rows still refer to it.
+    #[error("foreign key violation{}", constraint.as_ref().map(|name| format!(" in `{name}`")).unwrap_or_default())]
+    #[non_exhaustive]
+    ForeignKey {
+        /// The constraint. On SQLite it is `None` for handwritten SQL and behind a cascade.
+        constraint: Option<String>,
+    },
+    /// A value does not fit its column or a check, or a sort name, page or cursor is invalid.
+    #[error("{message}")]
+    #[non_exhaustive]
+    Invalid {
+        /// Names the column or argument.
+        message: String,
+    },
+    /// The operation cannot be run as written, or not on this database.
+    #[error("{0}")]
+    Unsupported(String),
+    /// A stored value cannot be converted to its Rust type.
+    #[error("cannot read the column `{column}`: {reason}")]
+    #[non_exhaustive]
+    Decode {
+        /// The column's name, or its position from 1 if the server sent no name.
+        column: String,
+        /// The failure of the conversion.
+        reason: BoxError,
+    },
+    /// The tables differ from the structs. The message names the difference and the remedy.
+    #[error("{0}")]
+    Schema(String),
+    /// A setting or the URL is missing or invalid.
+    #[error("{0}")]
+    Config(String),
+    /// The database cannot be opened, or the connection was lost.
+    ///
+    /// A statement or commit that was under way may or may not have taken effect.
+    #[error("{0}")]
+    Connection(String),
+    /// No connection became free in time.
+    #[error(
+        "no database connection became available in time; check the server, or raise DB_POOL_SIZE"
+    )]
+    PoolTimeout,
+    /// The database does not accept writes.
+    #[error("the database is read-only")]
+    ReadOnly,
+    /// The server rolled the transaction back to resolve a conflict with another one.
+    #[error("deadlock; `Transaction::retries` repeats the transaction")]
+    Deadlock,
+    /// Another transaction held a lock for too long.
+    #[error("timed out waiting for a lock of another transaction")]
+    LockTimeout,
+    /// A handle from outside was used in a transaction's closure.
+    #[error("this handle is outside the open transaction; use the `db` that the closure receives")]
+    Outside,
+    /// The transaction has ended, or cannot continue after a failed or cancelled statement.
+    #[error("the transaction has ended, or was aborted by a failed or cancelled statement")]
+    Aborted,
+    /// Any other error of the database or the driver.
+    #[error(transparent)]
+    Other(BoxError),
+}
+
+impl Error {
+    pub(crate) fn invalid(message: impl Into<String>) -> Self {
+        Self::Invalid { message: message.into() }
+    }
+}

@@ -1,0 +1,67 @@
+//! The Prometheus metrics of all pools of the process.
+
+use std::sync::{LazyLock, Mutex, PoisonError, Weak};
+
+use prometheus::core::Collector;
+use prometheus::proto::MetricFamily;
+use prometheus::{
+    Histogram, HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry,
+};
+
+use crate::driver::Pool;
+
+pub(crate) struct Metrics {
+    registry: Registry,
+    pub(crate) statements: HistogramVec,
+    pub(crate) errors: IntCounterVec,
+    pub(crate) waits: Histogram,
+    connections: IntGaugeVec,
+    pools: Mutex<Vec<Weak<Pool>>>,
+}
+
+pub(crate) static METRICS: LazyLock<Metrics> =
+    LazyLock::new(|| Metrics::new().expect("the names are valid and distinct"));
+
+impl Metrics {
+    fn new() -> prometheus::Result<Self> {
+        let buckets = vec![0.0002, 0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10.0];
+        let times = |name, help| HistogramOpts::new(name, help).buckets(buckets.clone());
+        let labels = ["table", "operation"];
+        let statements =
+            HistogramVec::new(times("db_statement_seconds", "Duration of statements."), &labels)?;
+        let errors = IntCounterVec::new(
+            Opts::new("db_statement_errors_total", "Failed statements."),
+            &labels,
+        )?;
+        let waits =
+            Histogram::with_opts(times("db_pool_wait_seconds", "Time to get a connection."))?;
+        let connections =
+            IntGaugeVec::new(Opts::new("db_pool_connections", "Open connections."), &["state"])?;
+        let registry = Registry::new();
+        let all: [Box<dyn Collector>; 4] = [
+            Box::new(statements.clone()),
+            Box::new(errors.clone()),
+            Box::new(waits.clone()),
+            Box::new(connections.clone()),
+        ];
+        all.into_iter().try_for_each(|metric| registry.register(metric))?;
+        Ok(Self { registry, statements, errors, waits, connections, pools: Mutex::default() })
+    }
+
+    pub(crate) fn watch(&self, pool: Weak<Pool>) {
+        let mut pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
+        pools.retain(|pool| pool.strong_count() > 0);
+        pools.push(pool);
+    }
+}
+
+/// Returns the current metrics, or none if no database was opened.
+pub fn gather() -> Vec<MetricFamily> {
+    let Some(metrics) = LazyLock::get(&METRICS) else { return Vec::new() };
+    let pools = metrics.pools.lock().unwrap_or_else(PoisonError::into_inner);
+    let sizes = pools.iter().filter_map(Weak::upgrade).map(|pool| pool.size());
+    let (open, idle) = sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1));
+    metrics.connections.with_label_values(&["idle"]).set(idle);
+    metrics.connections.with_label_values(&["busy"]).set((open - idle).max(0));
+    metrics.registry.gather()
+}

@@ -1,0 +1,135 @@
+//! Comparisons.
+
+use std::marker::PhantomData;
+
+use sea_query::BinOper;
+
+use super::Marker;
+use super::filter::{Condition, Filter};
+use super::operand::{Maybe, Operand};
+use super::order::Order;
+use crate::sql::tree::{Node, Pattern, Right, Term};
+use crate::table::Table;
+use crate::value::{Field, Value};
+
+/// A value of type `V` in each row of `T`: a column, or a function of one.
+///
+/// As in SQL, `NULL` matches no comparison, not even `ne`.
+pub struct Expr<T, V>(pub(super) Term, Marker<(T, V)>);
+wrapper!(Expr<T, V>: Copy);
+
+/// Defines a condition and its optional form.
+macro_rules! conditions {
+    ($($(#[$doc:meta])* $name:ident, $optional:ident($($bound:tt)*) => |$term:ident, $value:ident| $node:expr;)*) => {$(
+        $(#[$doc])*
+        pub fn $name(&self, $value: impl $($bound)*) -> Condition<T> {
+            let $term = self.0;
+            Filter::new($node)
+        }
+
+        #[doc = concat!("Like [`", stringify!($name), "`](Self::", stringify!($name), "), but `None` omits the condition.")]
+        pub fn $optional(&self, $value: impl Maybe<Item: $($bound)*>) -> Filter<T> {
+            $value.into_iter().next().map(|value| self.$name(value)).into()
+        }
+    )*};
+}
+
+impl<T, V> Expr<T, V> {
+    pub(super) const fn new(term: Term) -> Self {
+        Self(term, PhantomData)
+    }
+
+    /// Sorts in ascending order, with `NULL` first.
+    pub const fn asc(&self) -> Order<T> {
+        Order::new(self.0, false)
+    }
+
+    /// Sorts in descending order, with `NULL` last.
+    pub const fn desc(&self) -> Order<T> {
+        Order::new(self.0, true)
+    }
+}
+
+impl<T: Table, V: Field> Expr<T, V> {
+    conditions! {
+        /// Equal to the value.
+        eq, eq_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::Equal, value.into_right());
+        /// Not equal to the value.
+        ne, ne_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::NotEqual, value.into_right());
+        /// Less than the value.
+        lt, lt_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::SmallerThan, value.into_right());
+        /// Less than or equal to the value.
+        le, le_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::SmallerThanOrEqual, value.into_right());
+        /// Greater than the value.
+        gt, gt_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::GreaterThan, value.into_right());
+        /// Greater than or equal to the value.
+        ge, ge_some(Operand<T, V::Plain>)
+            => |term, value| Node::Compare(term, BinOper::GreaterThanOrEqual, value.into_right());
+        /// Equal to one of the values. An empty list matches no row.
+        is_in, is_in_some(IntoIterator<Item: Operand<T, V::Plain>>)
+            => |term, values| Node::In(term, values.into_iter().map(Operand::into_right).collect());
+    }
+
+    /// Between the two values, including both.
+    pub fn between(
+        &self,
+        low: impl Operand<T, V::Plain>,
+        high: impl Operand<T, V::Plain>,
+    ) -> Condition<T> {
+        self.ge(low).and(self.le(high))
+    }
+}
+
+impl<T: Table, V: Value> Expr<T, Option<V>> {
+    /// Is `NULL`.
+    pub fn is_null(&self) -> Condition<T> {
+        Filter::new(Node::IsNull(self.0, true))
+    }
+
+    /// Is not `NULL`.
+    pub fn is_not_null(&self) -> Condition<T> {
+        Filter::new(Node::IsNull(self.0, false))
+    }
+
+    /// Equal to the value, where `None` matches `NULL`.
+    pub fn is(&self, value: impl Maybe<Item: Operand<T, V>>) -> Condition<T> {
+        match value.into_iter().next() {
+            // The null test makes `not()` match `NULL`.
+            Some(value) => self.eq(value).and(self.is_not_null()),
+            None => self.is_null(),
+        }
+    }
+}
+
+impl<T: Table, V: Field<Plain: AsRef<str>>> Expr<T, V> {
+    conditions! {
+        /// Contains the text, ignoring case (on SQLite, of ASCII letters). It has no wildcards.
+        contains, contains_some(AsRef<str>)
+            => |term, text| Node::Matches(term, Pattern::Contains, text.as_ref().to_owned());
+        /// Ends with the text, compared as in [`contains`](Self::contains).
+        ends_with, ends_with_some(AsRef<str>)
+            => |term, text| Node::Matches(term, Pattern::EndsWith, text.as_ref().to_owned());
+        /// Starts with the text, which has no wildcards. Case counts as in [`like`](Self::like),
+        /// so that MySQL can use an index.
+        starts_with, starts_with_some(AsRef<str>)
+            => |term, text| Node::Matches(term, Pattern::StartsWith, text.as_ref().to_owned());
+        /// Matches a pattern: `%` is any text, `_` one character, and a backslash escapes.
+        ///
+        /// SQLite ignores the case of ASCII letters. MySQL follows the column's collation, which
+        /// ignores case by default.
+        like, like_some(AsRef<str>)
+            => |term, pattern| Node::Matches(term, Pattern::Like, pattern.as_ref().to_owned());
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<T, V, W: Field<Plain = V>> Operand<T, V> for Expr<T, W> {
+    fn into_right(self) -> Right {
+        Right::Term(self.0)
+    }
+}

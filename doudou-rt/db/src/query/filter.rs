@@ -1,0 +1,112 @@
+//! Conditions and their combinations.
+
+use std::marker::PhantomData;
+
+use sea_query::BinOper;
+
+use super::Marker;
+use crate::sql::tree::{Node, Rows};
+use crate::table::Table;
+use crate::value::Arguments;
+
+/// A condition on the rows of `T` that may have optional parts, and so may match every row.
+///
+/// Reads accept it. Updates and deletes need a [`Condition`], so that one `None` cannot widen them
+/// to the whole table.
+#[must_use]
+pub struct Filter<T, P = Optional>(pub(crate) Rows, Marker<(T, P)>);
+wrapper!(Filter<T, P>);
+
+/// A [`Filter`] without optional parts. `into()` turns it into a `Filter`.
+pub type Condition<T> = Filter<T, Required>;
+
+/// Marks a [`Filter`] that may have optional parts.
+#[derive(Debug)]
+pub enum Optional {}
+
+/// Marks a [`Condition`].
+#[derive(Debug)]
+pub enum Required {}
+
+/// [`Optional`] or [`Required`].
+pub trait Presence {
+    /// The marker of a combination: `Required` only if both sides are.
+    type With<Other: Presence>: Presence;
+}
+
+impl Presence for Optional {
+    type With<Other: Presence> = Self;
+}
+
+impl Presence for Required {
+    type With<Other: Presence> = Other;
+}
+
+impl<T: Table> Filter<T> {
+    /// Matches all rows.
+    pub fn all() -> Self {
+        Self::new(Node::Constant(true))
+    }
+}
+
+impl<T: Table> Condition<T> {
+    /// Matches all rows, for an update or delete that is meant to reach the whole table.
+    pub fn every_row() -> Self {
+        Self::new(Node::Constant(true))
+    }
+}
+
+impl<T: Table, P: Presence> Filter<T, P> {
+    pub(super) fn new(node: Node) -> Self {
+        Self(Rows::new(T::shape(), node), PhantomData)
+    }
+
+    /// Creates a condition from SQL, with a `?` for each argument.
+    pub fn raw(sql: &'static str, arguments: impl Arguments) -> Self {
+        Self::new(Node::Raw(sql, arguments.into_arguments()))
+    }
+
+    /// Matches rows that match both sides. An omitted side leaves only the other.
+    pub fn and<Q: Presence>(self, other: Filter<T, Q>) -> Filter<T, P::With<Q>> {
+        Filter(combine(self.0, BinOper::And, other.0), PhantomData)
+    }
+
+    /// Matches rows that match either side. An omitted side leaves only the other.
+    pub fn or<Q: Presence>(self, other: Filter<T, Q>) -> Filter<T, P::With<Q>> {
+        Filter(combine(self.0, BinOper::Or, other.0), PhantomData)
+    }
+
+    /// Negates the condition. An omitted condition stays omitted.
+    ///
+    /// As in SQL, a comparison with `NULL` matches neither before nor after.
+    #[allow(clippy::should_implement_trait, reason = "it chains without importing `Not`")]
+    pub fn not(mut self) -> Self {
+        if !matches!(self.0.node, Node::Absent) {
+            self.0.node = Node::Not(Box::new(self.0.node));
+        }
+        self
+    }
+
+    /// Includes soft-deleted rows, also in every combination with this condition.
+    pub fn with_deleted(self) -> Self {
+        Self(self.0.with_deleted(), PhantomData)
+    }
+}
+
+fn combine(left: Rows, operator: BinOper, right: Rows) -> Rows {
+    let with_deleted = left.with_deleted || right.with_deleted;
+    Rows { shape: left.shape, node: left.node.combine(operator, right.node), with_deleted }
+}
+
+impl<T> From<Condition<T>> for Filter<T> {
+    fn from(condition: Condition<T>) -> Self {
+        Self(condition.0, PhantomData)
+    }
+}
+
+/// `None` is an omitted condition.
+impl<T: Table> From<Option<Condition<T>>> for Filter<T> {
+    fn from(condition: Option<Condition<T>>) -> Self {
+        condition.map_or_else(|| Self::new(Node::Absent), Self::from)
+    }
+}

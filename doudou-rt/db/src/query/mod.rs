@@ -1,0 +1,47 @@
+//! The typed builders of conditions, queries and changes.
+
+/// Implements `Clone` and `Debug` for a typed wrapper, without bounds on its type parameters.
+macro_rules! wrapper {
+    ($name:ident<$($parameter:ident),*>: Copy) => {
+        impl<$($parameter),*> Copy for $name<$($parameter),*> {}
+        wrapper!($name<$($parameter),*>, |this| *this);
+    };
+    ($name:ident<$($parameter:ident),*>) => {
+        wrapper!($name<$($parameter),*>, |this| Self(this.0.clone(), std::marker::PhantomData));
+    };
+    ($name:ident<$($parameter:ident),*>, |$this:ident| $clone:expr) => {
+        #[allow(clippy::non_canonical_clone_impl)]
+        impl<$($parameter),*> Clone for $name<$($parameter),*> {
+            fn clone(&self) -> Self {
+                let $this = self;
+                $clone
+            }
+        }
+
+        impl<$($parameter),*> std::fmt::Debug for $name<$($parameter),*> {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.debug_tuple(stringify!($name)).field(&self.0).finish()
+            }
+        }
+    };
+}
+
+mod change;
+mod column;
+mod expr;
+mod filter;
+mod operand;
+mod order;
+mod select;
+
+pub use change::{Insert, IntoInsert, Set};
+pub(crate) use change::{changes, whole_row};
+pub use column::{Aggregate, Column, count};
+pub use expr::Expr;
+pub use filter::{Condition, Filter, Optional, Presence, Required};
+pub use operand::{Assign, Maybe, Now, Operand, now};
+pub use order::{Order, Sortable};
+pub use select::{IntoQuery, Query, Selection};
+
+/// Marks type parameters without affecting `Send` and `Sync`.
+type Marker<T> = std::marker::PhantomData<fn() -> T>;

@@ -1,0 +1,62 @@
+//! Sort orders.
+
+use std::marker::PhantomData;
+
+use super::Marker;
+use crate::error::{Error, Result};
+use crate::sql::tree::{Sort, Term};
+
+/// One sort key with its direction, made by `asc` or `desc`.
+#[must_use]
+pub struct Order<T>(pub(super) Sort, Marker<T>);
+wrapper!(Order<T>: Copy);
+
+impl<T> Order<T> {
+    pub(super) const fn new(term: Term, descending: bool) -> Self {
+        Self(Sort { term, descending }, PhantomData)
+    }
+
+    /// Returns the opposite direction.
+    pub const fn reverse(self) -> Self {
+        Self::new(self.0.term, !self.0.descending)
+    }
+}
+
+/// Lets a single order stand for a list.
+impl<T> IntoIterator for Order<T> {
+    type Item = Self;
+    type IntoIter = std::iter::Once<Self>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        std::iter::once(self)
+    }
+}
+
+/// The names by which clients may sort a table.
+#[derive(Debug)]
+pub struct Sortable<T: 'static>(&'static [(&'static str, Order<T>)]);
+
+impl<T> Sortable<T> {
+    /// Creates the allow-list from names and their orders.
+    pub const fn new(orders: &'static [(&'static str, Order<T>)]) -> Self {
+        Self(orders)
+    }
+
+    /// Parses comma-separated names, such as `-createdAt,name`. A leading `-` reverses the order.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] for an unknown name. The message lists the allowed ones.
+    pub fn read(&self, text: &str) -> Result<Vec<Order<T>>> {
+        let read = |part: &str| {
+            let name = part.strip_prefix(['-', '+']).unwrap_or(part);
+            let Some((_, order)) = self.0.iter().find(|(known, _)| *known == name) else {
+                let known = self.0.iter().map(|(known, _)| *known).collect::<Vec<_>>().join(", ");
+                return Err(Error::invalid(format!(
+                    "cannot sort by `{name:.64}`; use one of: {known}"
+                )));
+            };
+            Ok(if part.starts_with('-') { order.reverse() } else { *order })
+        };
+        text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(read).collect()
+    }
+}

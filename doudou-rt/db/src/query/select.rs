@@ -1,0 +1,200 @@
+//! Queries: a filter with an order, a limit and the columns to return.
+
+use std::marker::PhantomData;
+
+use super::Marker;
+use super::column::{Aggregate, Column};
+use super::expr::Expr;
+use super::filter::Filter;
+use super::order::Order;
+use crate::error::Result;
+use crate::sql::tree::{Projection, Select, Term};
+use crate::sql::{Backend, Dialect, Sql};
+use crate::table::Table;
+use crate::value::{Field, Read};
+
+/// A query on the table `T` whose result rows have the type `R`.
+#[must_use]
+pub struct Query<T, R = T>(Select, Marker<(T, R)>);
+wrapper!(Query<T, R>);
+
+/// A [`Filter`] or a [`Query`].
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a query",
+    note = "start with a table's `all()` or with a comparison such as `user::NAME.eq(…)`"
+)]
+pub trait IntoQuery {
+    /// The table.
+    type Table: Table;
+    /// The type of the result rows.
+    type Row: Read;
+
+    /// Returns the query.
+    fn into_query(self) -> Query<Self::Table, Self::Row>;
+}
+
+impl<T: Table, R: Read> IntoQuery for Query<T, R> {
+    type Table = T;
+    type Row = R;
+
+    fn into_query(self) -> Self {
+        self
+    }
+}
+
+impl<T: Table, P> IntoQuery for Filter<T, P> {
+    type Table = T;
+    type Row = T;
+
+    fn into_query(self) -> Query<T> {
+        Query(Select::new(self.0), PhantomData)
+    }
+}
+
+impl<T, R> Query<T, R> {
+    /// Appends sort keys. The primary key breaks ties, in the direction of the last one.
+    pub fn sort(mut self, orders: impl IntoIterator<Item = Order<T>>) -> Self {
+        self.0.sorts.extend(orders.into_iter().map(|order| order.0));
+        self
+    }
+
+    /// Returns at most this many rows.
+    pub fn limit(mut self, rows: u32) -> Self {
+        self.0.limit = Some(rows.into());
+        self
+    }
+
+    /// Skips this many rows.
+    pub fn offset(mut self, rows: u64) -> Self {
+        self.0.offset = rows;
+        self
+    }
+
+    /// Locks the rows against other writers until the transaction ends.
+    pub fn for_update(mut self) -> Self {
+        self.0.for_update = true;
+        self
+    }
+
+    /// Returns the statement that `Db::list` runs, without a table prefix.
+    ///
+    /// # Errors
+    /// As `Db::list`, if a value or the query is invalid.
+    pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
+        Ok(Dialect::new(backend, "").select(&self.clone().finish())?.into_sql())
+    }
+
+    /// Returns the untyped query with its total order.
+    pub(crate) fn finish(mut self) -> Select {
+        self.0.sorts = self.0.total_order();
+        self.0
+    }
+}
+
+impl<T: Table> Query<T> {
+    /// Returns each row together with the row that `column` refers to.
+    ///
+    /// A nullable column yields an `Option`. A soft-deleted target counts as missing: it is `None`
+    /// for a nullable column, and omits the pair otherwise.
+    pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
+        let projection = Projection::Joined { relation: column.relation(), outer: V::NULLABLE };
+        Query(Select { projection, ..self.0 }, PhantomData)
+    }
+
+    /// Returns only the given values. With an aggregate among them, the others form the groups.
+    pub fn select<S: Selection<T>>(self, selection: S) -> Query<T, S::Row> {
+        let mut terms = Vec::new();
+        selection.push_terms(&mut terms);
+        Query(Select { projection: Projection::Terms(terms), ..self.0 }, PhantomData)
+    }
+}
+
+impl<T: Table, P> Filter<T, P> {
+    /// See [`Query::sort`].
+    pub fn sort(self, orders: impl IntoIterator<Item = Order<T>>) -> Query<T> {
+        self.into_query().sort(orders)
+    }
+
+    /// See [`Query::limit`].
+    pub fn limit(self, rows: u32) -> Query<T> {
+        self.into_query().limit(rows)
+    }
+
+    /// See [`Query::offset`].
+    pub fn offset(self, rows: u64) -> Query<T> {
+        self.into_query().offset(rows)
+    }
+
+    /// See [`Query::for_update`].
+    pub fn for_update(self) -> Query<T> {
+        self.into_query().for_update()
+    }
+
+    /// See [`Query::join`].
+    pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
+        self.into_query().join(column)
+    }
+
+    /// See [`Query::select`].
+    pub fn select<S: Selection<T>>(self, selection: S) -> Query<T, S::Row> {
+        self.into_query().select(selection)
+    }
+
+    /// See [`Query::to_sql`].
+    pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
+        self.clone().into_query().to_sql(backend)
+    }
+}
+
+/// A column, function or aggregate of the table `T`, or a tuple of up to 12 of them.
+#[diagnostic::on_unimplemented(message = "`{Self}` cannot be selected from `{T}`")]
+pub trait Selection<T> {
+    /// The type of the result rows.
+    type Row;
+    #[doc(hidden)]
+    fn push_terms(self, terms: &mut Vec<Term>);
+}
+
+impl<T, V> Selection<T> for Expr<T, V> {
+    type Row = V;
+
+    fn push_terms(self, terms: &mut Vec<Term>) {
+        terms.push(self.0);
+    }
+}
+
+impl<T, V, R> Selection<T> for Column<T, V, R> {
+    type Row = V;
+
+    fn push_terms(self, terms: &mut Vec<Term>) {
+        self.0.push_terms(terms);
+    }
+}
+
+impl<T, V> Selection<T> for Aggregate<T, V> {
+    type Row = V;
+
+    fn push_terms(self, terms: &mut Vec<Term>) {
+        self.0.push_terms(terms);
+    }
+}
+
+macro_rules! tuples {
+    () => {};
+    ($first:ident $($rest:ident)*) => {
+        impl<T, $first: Selection<T>, $($rest: Selection<T>),*> Selection<T> for ($first, $($rest),*) {
+            type Row = ($first::Row, $($rest::Row),*);
+
+            #[allow(non_snake_case)]
+            fn push_terms(self, terms: &mut Vec<Term>) {
+                let ($first, $($rest),*) = self;
+                $first.push_terms(terms);
+                $($rest.push_terms(terms);)*
+            }
+        }
+
+        tuples!($($rest)*);
+    };
+}
+
+tuples!(A B C D E F G H I J K L);

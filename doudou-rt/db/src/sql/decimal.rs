@@ -1,0 +1,44 @@
+//! Decimal numbers as text. MySQL's 65 digits exceed every fixed-size type.
+
+use std::cmp::Ordering;
+
+/// Returns the sign and the significant digits before and after the point.
+fn split(text: &str) -> (bool, &str, &str) {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let (whole, fraction) = (whole.trim_start_matches('0'), fraction.trim_end_matches('0'));
+    (text.starts_with('-') && !(whole.is_empty() && fraction.is_empty()), whole, fraction)
+}
+
+/// Returns the number of significant digits after the point.
+pub(super) fn scale(text: &str) -> usize {
+    split(text).2.len()
+}
+
+/// Writes a number with exactly `scale` digits after the point, rounding halves away from zero.
+///
+/// Returns `None` if the text is not a number in plain notation.
+pub(super) fn rescale(text: &str, scale: usize) -> Option<String> {
+    let (negative, whole, fraction) = split(text);
+    if text.is_empty() || !whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let padded = fraction.bytes().chain(std::iter::repeat(b'0')).take(scale);
+    let mut digits: Vec<u8> = b"0".iter().copied().chain(whole.bytes()).chain(padded).collect();
+    if fraction.as_bytes().get(scale).is_some_and(|next| *next >= b'5') {
+        let last = digits.iter().rposition(|digit| *digit != b'9')?;
+        digits[last] += 1;
+        digits[last + 1..].fill(b'0');
+    }
+    let sign = if negative && digits.iter().any(|digit| *digit != b'0') { "-" } else { "" };
+    let (whole, fraction) = str::from_utf8(&digits).ok()?.split_at(digits.len() - scale);
+    let point = if scale == 0 { "" } else { "." };
+    Some(format!("{sign}{:0>1}{point}{fraction}", whole.trim_start_matches('0')))
+}
+
+/// Compares two numbers. SQLite connections have this as the collation `decimal`.
+pub(crate) fn compare(left: &str, right: &str) -> Ordering {
+    let (left, right) = (split(left), split(right));
+    let magnitude = (left.1.len(), left.1, left.2).cmp(&(right.1.len(), right.1, right.2));
+    right.0.cmp(&left.0).then(if left.0 { magnitude.reverse() } else { magnitude })
+}

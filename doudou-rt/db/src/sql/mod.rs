@@ -1,0 +1,11 @@
+//! Turns untyped queries into SQL with bound values, using sea-query.
+
+mod condition;
+pub(crate) mod decimal;
+mod dialect;
+mod encode;
+mod statement;
+pub(crate) mod tree;
+
+pub use dialect::{Backend, Sql};
+pub(crate) use dialect::{Dialect, Statement};

@@ -1,0 +1,106 @@
+//! The traits of types that columns hold.
+
+use std::fmt::Display;
+
+use super::bound::Bound;
+use super::cell::Cell;
+use crate::error::BoxError;
+
+/// A type that a column can hold.
+///
+/// The build script implements it for enums without fields and for `#[sqlx(transparent)]` structs.
+/// For any other type, implement it by hand and give the field a `#[dd(type = "…")]`.
+///
+/// ```
+/// use doudou_db::{Bound, BoxError, Cell, Value};
+///
+/// struct Address(std::net::IpAddr);
+///
+/// impl Value for Address {
+///     fn to_bound(&self) -> Bound {
+///         Bound::Text(self.0.to_string())
+///     }
+///
+///     fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
+///         Ok(Self(cell.text()?.parse()?))
+///     }
+/// }
+/// ```
+#[diagnostic::on_unimplemented(
+    message = "a column cannot hold `{Self}`",
+    note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
+    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+)]
+pub trait Value: Sized {
+    /// Converts the value to a statement argument.
+    fn to_bound(&self) -> Bound;
+
+    /// Like [`to_bound`](Self::to_bound), but may reuse the value's memory.
+    fn into_bound(self) -> Bound {
+        self.to_bound()
+    }
+
+    /// Converts a stored value. An error becomes `Error::Decode`, which adds the column's name.
+    fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError>;
+}
+
+/// The type of a field: a [`Value`], or an `Option` of one.
+#[diagnostic::on_unimplemented(
+    message = "a column cannot hold `{Self}`",
+    note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
+    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+)]
+pub trait Field {
+    /// The type without its `Option`.
+    type Plain: Value;
+    /// `Option<R>` if this type is an `Option`, otherwise `R`.
+    type Map<R>;
+    #[doc(hidden)]
+    const NULLABLE: bool;
+    #[doc(hidden)]
+    fn bind(&self) -> Bound;
+    #[doc(hidden)]
+    fn bind_owned(self) -> Bound;
+}
+
+impl<V: Value> Field for V {
+    type Plain = V;
+    type Map<R> = R;
+    const NULLABLE: bool = false;
+
+    fn bind(&self) -> Bound {
+        self.to_bound()
+    }
+
+    fn bind_owned(self) -> Bound {
+        self.into_bound()
+    }
+}
+
+impl<V: Value> Field for Option<V> {
+    type Plain = V;
+    type Map<R> = Option<R>;
+    const NULLABLE: bool = true;
+
+    fn bind(&self) -> Bound {
+        self.as_ref().map_or(Bound::Null, V::to_bound)
+    }
+
+    fn bind_owned(self) -> Bound {
+        self.map_or(Bound::Null, V::into_bound)
+    }
+}
+
+/// A numeric [`Value`].
+pub trait Number: Value {
+    /// The type of a sum.
+    type Sum: Value;
+}
+
+impl Bound {
+    /// Binds a field with `#[sqlx(try_from = "V")]`.
+    #[doc(hidden)]
+    pub fn convert<V: Field>(value: impl TryInto<V, Error: Display>) -> Self {
+        value.try_into().map_or_else(Self::invalid, V::bind_owned)
+    }
+}

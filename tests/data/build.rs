@@ -1,0 +1,5 @@
+//! Generates the data layer of the test domain.
+
+fn main() {
+    doudou_ddl::compile("domain");
+}

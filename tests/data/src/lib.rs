@@ -1,0 +1,30 @@
+//! The tables that the tests of the data layer use.
+//!
+//! A delete takes a required condition on a value of the column's type:
+//!
+//! ```no_run
+//! # use doudou_data_tests::dao::user;
+//! # async fn f(db: doudou_db::Db) {
+//! db.delete_where(user::ID.eq(1).and(user::NAME.eq("Ada"))).await;
+//! # }
+//! ```
+//!
+//! ```compile_fail,E0308
+//! # use doudou_data_tests::dao::user;
+//! # async fn f(db: doudou_db::Db) {
+//! db.delete_where(user::ID.eq(1).and(user::NAME.eq_some(Some("Ada")))).await;
+//! # }
+//! ```
+//!
+//! ```compile_fail,E0277
+//! doudou_data_tests::dao::user::NAME.eq(5);
+//! ```
+//!
+//! ```compile_fail,E0277
+//! doudou_data_tests::dao::user::TEAM_ID.eq(None::<u32>);
+//! ```
+
+#[allow(missing_docs)]
+pub mod domain;
+
+doudou_db::include_tables!(pub mod dao, "domain");

@@ -1,0 +1,76 @@
+//! The data layer on SQLite and on real servers, with one test body for all.
+#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
+
+/// Defines a test that runs on an empty SQLite database, and on each server.
+macro_rules! on_each {
+    ($($name:ident),* $(,)?) => {
+        mod sqlite {$(
+            #[tokio::test]
+            async fn $name() {
+                let db = doudou_db::Db::test(doudou_data_tests::dao::TABLES).await;
+                // Spawning proves that the futures are `Send`.
+                tokio::spawn(super::$name(db)).await.unwrap();
+            }
+        )*}
+        mod mysql {$(
+            #[tokio::test]
+            async fn $name() {
+                for server in crate::server::servers() {
+                    let tables = doudou_data_tests::dao::TABLES;
+                    super::$name(doudou_db::Db::test_on(&server.url, tables).await).await;
+                }
+            }
+        )*}
+    };
+}
+
+/// Asserts that a future fails with an error that matches the pattern and mentions the text.
+macro_rules! fails {
+    ($future:expr, $pattern:pat $(, $text:expr)?) => {{
+        let error = $future.await.map(drop).unwrap_err();
+        assert!(matches!(error, $pattern) $(&& error.to_string().contains($text))?, "{error:?}");
+    }};
+}
+
+mod model;
+mod operations;
+mod rebuild;
+#[path = "../../../tests/ddl/server.rs"]
+mod server;
+mod setup;
+mod transactions;
+mod values;
+
+use doudou_data_tests::dao::{self, user};
+use doudou_db::{Db, Options};
+
+fn named(name: &str) -> user::New {
+    user::New { name: name.to_owned() }
+}
+
+async fn names(db: &Db) -> Vec<String> {
+    db.list(user::all().select(user::NAME)).await.unwrap()
+}
+
+fn options(variables: &[(&str, &str)]) -> doudou_db::Result<Options> {
+    Options::from_variables(|name| {
+        variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned())
+    })
+}
+
+/// Connects with these variables and syncs the tables.
+async fn start(url: &str, variables: &[(&str, &str)]) -> doudou_db::Result<Db> {
+    let variables = [variables, &[("DATABASE_URL", url), ("GDD_ENV", "test")]].concat();
+    let db = Db::connect_with(options(&variables)?).await?;
+    db.sync(dao::TABLES).await.map(|()| db)
+}
+
+/// Returns the URLs of a new SQLite file and a new schema, and a guard that removes both.
+async fn urls() -> ([String; 2], impl Sized) {
+    let (folder, schema) =
+        (tempfile::tempdir().unwrap(), server::servers()[0].database("data").await);
+    (
+        [format!("sqlite://{}/a.db?mode=rwc", folder.path().display()), schema.url.clone()],
+        (folder, schema),
+    )
+}

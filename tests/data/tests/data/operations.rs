@@ -1,0 +1,202 @@
+//! Every operation, with its errors.
+
+use doudou_data_tests::dao::{log, r#match, student, team, user};
+use doudou_data_tests::domain::{Dept, Match, Team, User};
+use doudou_db::{Backend, Bound, Condition, Db, Error, Filter, Sortable, count, now};
+use futures_util::TryStreamExt as _;
+
+use crate::{named, names};
+
+on_each!(writes, writes_without_returning, filters, relations, bulk);
+
+async fn writes_without_returning(db: Db) {
+    writes(db.without_returning()).await;
+}
+
+async fn writes(db: Db) {
+    let ada = db.insert(named("Ada").with(user::EMAIL.set("a@x"))).await.unwrap();
+    assert_eq!((ada.id, ada.dept, ada.times.updated_at), (1, Dept::Support, None));
+    assert_eq!(db.get::<User>(1).await.unwrap(), ada);
+    fails!(db.get::<User>(u64::MAX), Error::NotFound { table: "user", .. });
+    fails!(db.insert(named("Ada")), Error::Duplicate(user::unique::NAME_IDX));
+    fails!(db.insert(named("B").with(user::ID.set(1))), Error::Duplicate(user::unique::PRIMARY));
+    fails!(db.insert(named(&"x".repeat(256))), Error::Invalid { .. }, "name");
+    let eve = User { id: 99, name: "Eve".into(), email: None, ..ada.clone() };
+    assert_eq!(db.insert(&eve).await.unwrap(), eve);
+
+    for name in ["Eve", "New"] {
+        let row = named(name).with(user::EMAIL.set("a@x"));
+        fails!(db.upsert(row, user::unique::NAME_IDX), Error::Duplicate(user::unique::EMAIL_IDX));
+    }
+    fails!(db.upsert(named("Ada"), team::unique::NAME_IDX), Error::Unsupported(_));
+    assert_eq!(db.patch(1, user::NAME.set_some(None::<String>)).await.unwrap(), ada);
+    let sets = [user::EMAIL.set_some(Some(None)), user::SCORE.set(0)];
+    let patched = db.patch(1, sets).await.unwrap();
+    assert_eq!((patched.email, patched.score), (None, Some(0)));
+    assert!(patched.times.updated_at.is_some());
+    assert_eq!(db.patch(99, user::ID.set(98)).await.unwrap().name, "Eve");
+    fails!(db.update(&eve), Error::NotFound { .. });
+    db.update(&ada).await.unwrap();
+    db.update(&ada).await.unwrap();
+    assert_eq!(db.get::<User>(1).await.unwrap().email, ada.email);
+
+    let key = || ("a".to_owned(), 1);
+    let row = db.insert(r#match::New { user_id: 1, order: "a".into() }).await.unwrap();
+    fails!(db.insert(&row), Error::Duplicate(r#match::unique::PRIMARY));
+    assert_eq!(db.patch(key(), r#match::TYPE.increase(200)).await.unwrap().r#type, 200);
+    fails!(db.patch(key(), r#match::TYPE.increase(200)), Error::Invalid { .. });
+    db.delete::<Match>(key()).await.unwrap();
+    fails!(db.get::<Match>(key()), Error::NotFound { .. });
+    assert_eq!(db.upsert(&row, r#match::unique::PRIMARY).await.unwrap(), row);
+    assert_eq!(db.delete_where(user::ID.is_in([0_u64; 0])).await.unwrap(), 0);
+    assert_eq!(db.delete_where(Condition::<User>::every_row()).await.unwrap(), 2);
+    let restore = user::DELETED_AT.set(None);
+    db.update_where(user::ID.eq(1).with_deleted(), restore).await.unwrap();
+    assert_eq!(names(&db).await, ["Ada"]);
+}
+
+async fn filters(db: Db) {
+    use user::{CREATED_AT, DEPT, ID, NAME, SCORE};
+    let rows = [("Ada", Some(1)), ("b%_!", None), ("çAd", Some(3))];
+    db.insert_many(rows.map(|(name, score)| named(name).with(SCORE.set(score)))).await.unwrap();
+    db.patch(3, DEPT.set(Dept::Engineering)).await.unwrap();
+    let absent = || NAME.eq_some(None::<String>);
+    let many = (2..3000).fold(ID.eq(0), |any, id| any.or(ID.eq(id)));
+    let cases: [(Filter<User>, &[u64]); _] = [
+        (absent().not(), &[1, 2, 3]),
+        (absent().or(ID.eq(2)), &[2]),
+        (user::all().or(ID.eq(2)), &[1, 2, 3]),
+        (NAME.contains_some(Some("AD")).and(absent()), &[1, 3]),
+        (NAME.contains("%").into(), &[2]),
+        (NAME.ends_with("AD").into(), &[3]),
+        (NAME.ends_with("-ada").into(), &[]),
+        (NAME.starts_with("_").into(), &[]),
+        (NAME.like(r"_\%%!").into(), &[2]),
+        (NAME.length().eq(3).into(), &[1, 3]),
+        (NAME.lower().eq(NAME).or(NAME.upper().eq("ADA")).into(), &[1, 2]),
+        (SCORE.ne(1).into(), &[3]),
+        (SCORE.is(Some(1)).not().into(), &[2, 3]),
+        (SCORE.is(None::<i32>).into(), &[2]),
+        (ID.between(2, 3).and(ID.lt(u64::MAX)).into(), &[2, 3]),
+        (DEPT.gt(Dept::Support).into(), &[3]),
+        (CREATED_AT.le(now()).into(), &[1, 2, 3]),
+        (CREATED_AT.le(user::UPDATED_AT).into(), &[3]),
+        (Filter::<User>::raw("id = ? OR name = '?' OR id = ?", (1, 2)).and(ID.gt(1)), &[2]),
+        (many.into(), &[2, 3]),
+    ];
+    for (filter, ids) in cases {
+        assert_eq!(db.list(filter.clone().select(ID)).await.unwrap(), ids, "{filter:?}");
+        assert_eq!(db.exists(filter).await.unwrap(), !ids.is_empty());
+    }
+    fails!(db.list(Filter::<User>::raw("id = ?", ())), Error::Unsupported(_));
+    fails!(db.query::<i32>("SELECT score FROM user", ()), Error::Decode { .. }, "score");
+
+    let groups = user::all().select((DEPT, count(), SCORE.sum())).sort(count().asc());
+    let page = db.page(groups, 1, 1).await.unwrap();
+    assert_eq!((page.items, page.total), (vec![(Dept::Engineering, 1, 3)], 2));
+    let totals = user::all().select((SCORE.avg(), SCORE.min(), DEPT.count_distinct()));
+    assert_eq!(db.find(totals).await.unwrap(), Some((Some(2.0), Some(1), 2)));
+
+    const SORTABLE: Sortable<User> = Sortable::new(&[("score", SCORE.asc())]);
+    let sorted = || user::all().sort(SORTABLE.read("-score").unwrap());
+    assert_eq!(db.list(sorted().offset(1).select(ID)).await.unwrap(), [1, 2]);
+    assert!(SORTABLE.read("name").unwrap_err().to_string().ends_with("one of: score"));
+    let cursor = db.page_after(sorted(), None, 1).await.unwrap().next;
+    fails!(db.page_after(user::all(), cursor.as_deref(), 1), Error::Invalid { .. });
+    fails!(db.page_after(user::all(), Some("'"), 1), Error::Invalid { .. });
+    fails!(db.page(user::all(), 0, 1), Error::Invalid { .. });
+    fails!(db.page(user::all(), 1, 0), Error::Invalid { .. });
+    assert_eq!(db.page(user::all(), u32::MAX, u32::MAX).await.unwrap().total, 3);
+}
+
+async fn relations(db: Db) {
+    let core = db.insert(team::New { name: "Core".into() }).await.unwrap();
+    let web =
+        db.insert(team::New { name: "Web".into() }.with(team::PARENT_ID.set(1))).await.unwrap();
+    let ada = db.insert(named("Ada").with(user::TEAM_ID.set(core.id))).await.unwrap();
+    let eve = db.insert(named("Eve")).await.unwrap();
+    let joined = db.page(user::all().join(user::TEAM_ID), 1, 5).await.unwrap().items;
+    assert_eq!(joined, [(ada.clone(), Some(core.clone())), (eve.clone(), None)]);
+    let in_core = user::TEAM_ID.has(team::NAME.eq("Core"));
+    assert_eq!(db.list(in_core.not()).await.unwrap(), [eve]);
+    let children = db.children(vec![web.clone(), core.clone()], user::TEAM_ID).await.unwrap();
+    assert_eq!(children, [(web, vec![]), (core, vec![ada.clone()])]);
+
+    let key = "fk_team_id_team_id";
+    fails!(db.insert(named("X").with(user::TEAM_ID.set(9))), Error::ForeignKey { .. }, key);
+    fails!(db.patch(1, user::TEAM_ID.set(9)), Error::ForeignKey { .. }, key);
+    fails!(db.delete::<Team>(1), Error::ForeignKey { .. }, key);
+    assert_eq!(db.delete_where(team::PARENT_ID.has(team::NAME.eq("Core"))).await.unwrap(), 1);
+
+    let row = db.insert(r#match::New { user_id: 1, order: "a".into() }).await.unwrap();
+    let with_user = || r#match::all().join(r#match::USER_ID);
+    assert_eq!(db.list(with_user()).await.unwrap(), [(row, ada)]);
+    db.delete::<User>(1).await.unwrap();
+    assert_eq!(db.count(with_user()).await.unwrap(), 0);
+}
+
+async fn bulk(db: Db) {
+    let row = |n: i32| {
+        let sets = [user::SCORE.set_some((n > 5).then_some(n)), user::CREATED_AT.set(now())];
+        named(&n.to_string()).with(sets)
+    };
+    fails!(db.insert_many((0..1200).chain([0]).map(row)), Error::Duplicate(_));
+    assert_eq!(db.insert_many((0..0).map(row)).await.unwrap(), 0);
+    assert_eq!(db.insert_many((0..1200).map(row)).await.unwrap(), 1200);
+    let streamed: Vec<User> = db.stream(user::all()).try_collect().await.unwrap();
+    assert!(streamed.into_iter().map(|user| user.name).eq((0..1200).map(|n| n.to_string())));
+    // 18 MiB exceed the server's packet limit.
+    let line = log::New {}.with(log::LINE.set("x".repeat(1 << 20)));
+    assert_eq!(db.insert_many(vec![line; 18]).await.unwrap(), 18);
+    assert_eq!(db.insert_many([log::New {}, log::New {}]).await.unwrap(), 2);
+}
+
+/// The cases of `ddl/query/query_test.go` in go-doudou 0.7.2.
+#[test]
+fn the_queries_of_go_doudou_have_placeholders() {
+    use doudou_db::{Arguments as _, IntoQuery as _};
+    use student::*;
+    let first = || NAME.eq("wubin").or(SCHOOL.eq("havard")).and(AGE.eq(18));
+    let cases: [(_, _, Vec<Bound>); _] = [
+        (
+            first().into_query(),
+            "WHERE (`name` = ? OR `school` = ?) AND `age` = ?",
+            ("wubin", "havard", 18).into_arguments(),
+        ),
+        (
+            NAME.eq("wubin")
+                .or(SCHOOL.is_in(["havard", "beijing unv"]))
+                .and(DELETE_AT.is_not_null())
+                .into_query(),
+            "WHERE (`name` = ? OR `school` IN (?, ?)) AND `delete_at` IS NOT NULL",
+            ("wubin", "havard", "beijing unv").into_arguments(),
+        ),
+        (
+            NAME.ne("wubin").or(CREATE_AT.lt(now())).into_query(),
+            "WHERE `name` <> ? OR `create_at` < now(6)",
+            ("wubin",).into_arguments(),
+        ),
+        (
+            all().sort([CREATE_AT.desc(), SCORE.asc()]).offset(30).limit(5),
+            "ORDER BY `create_at` DESC, `score` ASC LIMIT ? OFFSET ?",
+            (5, 30).into_arguments(),
+        ),
+        (
+            first().or(SCORE.ge(90)).into_query(),
+            "WHERE ((`name` = ? OR `school` = ?) AND `age` = ?) OR `score` >= ?",
+            ("wubin", "havard", 18, 90).into_arguments(),
+        ),
+        (
+            PROJECT_ID.eq(1).and(DELETE_AT.is_null()).sort(CREATE_AT.desc()).limit(1),
+            "WHERE `project_id` = ? AND `delete_at` IS NULL ORDER BY `create_at` DESC LIMIT ?",
+            (1, 1).into_arguments(),
+        ),
+    ];
+    for (query, text, arguments) in cases {
+        let sql = query.to_sql(Backend::MySql).unwrap();
+        assert_eq!(
+            (sql.text.split_once("`student` ").unwrap().1, sql.arguments),
+            (text, arguments)
+        );
+    }
+}

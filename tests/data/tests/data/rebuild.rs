@@ -1,0 +1,126 @@
+//! Schema changes on SQLite keep every row, or change nothing.
+
+use std::time::Duration;
+
+use doudou_ddl::{Allow, Options, sqlite};
+use sqlx::{AssertSqlSafe, SqliteConnection};
+
+struct Database(SqliteConnection);
+
+impl Database {
+    async fn new(structs: &str, rows: &str) -> Self {
+        let mut db = Self(sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap());
+        assert!(db.sync(structs, &[]).await, "{structs}");
+        db.run(rows).await;
+        db
+    }
+
+    async fn run(&mut self, sql: &str) -> String {
+        let rows: Vec<String> =
+            sqlx::query_scalar(AssertSqlSafe(sql)).fetch_all(&mut self.0).await.unwrap();
+        rows.join(" ")
+    }
+
+    /// Returns whether the sync ran. It must leave an empty plan, or the old definitions.
+    async fn sync(&mut self, structs: &str, allow: &[Allow]) -> bool {
+        let file = tempfile::NamedTempFile::with_suffix(".rs").unwrap();
+        std::fs::write(&file, structs.replace("struct", "#[derive(Table)] struct")).unwrap();
+        let parsed = doudou_ddl::parse(file.path(), "").unwrap();
+        assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
+        let mut options = Options::default();
+        options.prune = true;
+        let before = sqlite::definitions(&mut self.0, "").await.unwrap();
+        let planned = sqlite::plan(&mut self.0, &parsed.schema, &options).await.ok();
+        match sqlite::apply(&mut self.0, &parsed.schema, &options, allow, planned.as_ref()).await {
+            Ok(_) => {
+                assert_eq!(
+                    sqlite::plan(&mut self.0, &parsed.schema, &options).await.unwrap().statements,
+                    []
+                );
+                true
+            }
+            Err(sqlite::Error::Refused(_) | sqlite::Error::Conflict(_)) => {
+                assert_eq!(sqlite::definitions(&mut self.0, "").await.unwrap(), before);
+                false
+            }
+            Err(error) => panic!("{structs}: {error}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_new_type_cuts_values_only_when_allowed() {
+    // Old type and value, new type and value (empty: always refused), whether it is a loss.
+    for (from, old, to, new, loses) in [
+        ("int", "300", "text", "'300'", false),
+        ("int", "300", "tinyint", "", true),
+        ("int", "-3", "decimal(4,2)", "'-3.00'", false),
+        ("bigint", "9007199254740993", "double", "9007199254740992.0", true),
+        ("double", "1.5", "int", "1", true),
+        ("text", "'007'", "int", "7", true),
+        ("text", "'äbc'", "varchar(3)", "'äbc'", false),
+        ("text", "'äbc'", "varchar(2)", "'äb'", true),
+        ("text", "'b'", "enum('a')", "", true),
+        ("text", "'x'", "decimal(4,2)", "", true),
+        ("text", "'2020-01-02 03:04:05'", "timestamp(2)", "'2020-01-02T03:04:05.00Z'", false),
+        ("text", "'2020-01-02T03:04:05+01:00'", "timestamp", "", true),
+        ("decimal(4,2)", "'1.25'", "decimal(4,1)", "'1.2'", true),
+        ("decimal(4,2)", "'11.25'", "decimal(4,3)", "", true),
+        ("datetime(1)", "'2020-01-02T03:04:05.6'", "datetime", "'2020-01-02T03:04:05'", true),
+        ("datetime", "'2020-01-02T03:04:05'", "date", "'2020-01-02'", true),
+        ("date", "'2020-01-02'", "datetime", "'2020-01-02T00:00:00'", false),
+    ] {
+        let table = |ty| format!("struct T {{ #[dd(type = {ty:?})] v: Option<String> }}");
+        let mut db =
+            Database::new(&table(from), &format!("INSERT INTO t VALUES ({old}), (NULL)")).await;
+        assert_eq!(db.sync(&table(to), &[Allow::Drop]).await, !loses, "{old} to {to}");
+        assert_eq!(db.sync(&table(to), &[Allow::DataLoss]).await, !new.is_empty(), "{old} to {to}");
+        let value = if new.is_empty() { old } else { new };
+        let expected = db.run(&format!("SELECT quote({value}) || ' NULL'")).await;
+        assert_eq!(db.run("SELECT quote(v) FROM t").await, expected);
+    }
+}
+
+#[tokio::test]
+async fn drops_need_permission_and_conflicting_rows_stop_everything() {
+    for (fields, may_drop) in [
+        ("a: u8", true),
+        ("a: u8, #[dd(generated = \"a\")] b: Option<u8>", true),
+        ("a: u8, b: u8", false),
+        ("#[dd(unique)] a: u8, b: Option<u8>", false),
+        ("#[dd(pk)] a: u8, b: Option<u8>", false),
+        ("#[dd(rename_from = \"a\", check = \"c > 1\")] c: u8, b: Option<u8>", false),
+        ("#[dd(references(U.id))] a: u8, b: Option<u8>", false),
+        ("#[dd(rename_from = \"b\")] a: Option<u8>, #[dd(rename_from = \"a\")] b: u8", false),
+        ("a: u8, b: Option<u8>, #[dd(type = \"point\")] c: Vec<u8>", false),
+    ] {
+        let mut db = Database::new(
+            "struct T { a: u8, b: Option<u8> }",
+            "INSERT INTO t VALUES (1, 2), (1, NULL)",
+        )
+        .await;
+        let structs = format!("struct U {{ #[dd(pk)] id: u8 }} struct T {{ {fields} }}");
+        assert!(!db.sync("struct U { id: u8 }", &[Allow::DataLoss]).await);
+        assert!(!db.sync(&structs, &[Allow::DataLoss]).await, "{fields}");
+        assert_eq!(db.run("SELECT a || quote(b) FROM t").await, "12 1NULL");
+        assert_eq!(db.sync(&structs, &[Allow::Drop]).await, may_drop, "{fields}");
+    }
+}
+
+#[tokio::test]
+async fn a_rebuild_keeps_children_views_triggers_and_the_id_counter() {
+    let child = "struct C { #[dd(references(P.id, on_delete = \"cascade\"))] p: u32 }";
+    let mut db = Database::new(
+        &format!("struct P {{ #[dd(pk, auto)] id: u32, #[dd(index)] a: String }} {child}"),
+        "CREATE VIEW v AS SELECT id || a FROM p ORDER BY id;
+         CREATE TRIGGER g AFTER INSERT ON p WHEN new.a <> '' BEGIN INSERT INTO c VALUES (new.id); END;
+         INSERT INTO p (a) VALUES ('x'), ('y'); DELETE FROM p WHERE id = 2",
+    )
+    .await;
+    let parent = "#[dd(name = \"q\", rename_from = \"p\")] struct P { \
+                  #[dd(pk, auto)] id: u32, n: u8, #[dd(index, rename_from = \"a\")] b: String }";
+    assert!(db.sync(&format!("{parent} {child}"), &[]).await);
+    assert_eq!(db.run("INSERT INTO q (n, b) VALUES (1, 'z'); SELECT * FROM v").await, "1x 3z");
+    assert_eq!(db.run("SELECT quote(p) FROM c").await, "1 3");
+    assert_eq!(db.run("DELETE FROM q WHERE n = 0; SELECT quote(p) FROM c").await, "3");
+}

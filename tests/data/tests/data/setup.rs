@@ -1,0 +1,104 @@
+//! Settings, `sync`, test databases, metrics and logs.
+
+use doudou_data_tests::dao::{self, student, user};
+use doudou_data_tests::domain::User;
+use doudou_db::{Db, Error};
+
+use crate::{named, names, options, server, start, urls};
+
+#[test]
+fn the_generated_definitions_equal_the_parsed_ones() {
+    let parsed = doudou_ddl::parse("src/domain.rs".as_ref(), "biz_").unwrap();
+    assert_eq!(dao::TABLES.schema("biz_"), parsed.schema);
+}
+
+#[tokio::test]
+async fn sync_adds_in_development_checks_in_production_and_never_drops() {
+    let (urls, _guard) = urls().await;
+    let (prefix, production) = (("DB_PREFIX", "biz_"), ("GDD_ENV", "prod"));
+    for url in &urls {
+        let db = start(url, &[prefix, production, ("DB_SYNC", "apply")]).await.unwrap();
+        let ada = db.insert(named("Ada")).await.unwrap();
+        assert_eq!(db.count(dao::log::all()).await.unwrap(), 0);
+        start(url, &[prefix, production]).await.unwrap();
+        db.execute("ALTER TABLE biz_user DROP COLUMN score", ()).await.unwrap();
+        fails!(db.get::<User>(1), Error::Schema(_), "score");
+        fails!(start(url, &[prefix, production]), Error::Schema(_), "`doudou-ddl --pre=biz_ sync`");
+        db.sync(dao::TABLES).await.unwrap();
+        assert_eq!(db.get::<User>(1).await.unwrap(), ada);
+        db.execute("ALTER TABLE biz_user ADD COLUMN extra INT DEFAULT 7", ()).await.unwrap();
+        fails!(db.sync(dao::TABLES), Error::Schema(_), "extra");
+        let db = start(url, &[prefix, ("DB_SYNC", "off")]).await.unwrap();
+        assert_eq!(db.query::<u8>("SELECT extra FROM biz_user", ()).await.unwrap(), [7]);
+    }
+}
+
+#[tokio::test]
+async fn bad_settings_and_unavailable_databases_are_typed_errors() {
+    let ([file, server], _guard) = urls().await;
+    assert!(options(&[]).unwrap_err().to_string().contains("DATABASE_URL"));
+    for name in ["DATABASE_URL", "DB_POOL_SIZE", "DB_WAIT_MS", "DB_SLOW_MS", "DB_SYNC"] {
+        fails!(start(&file, &[(name, "x")]), Error::Config(_), name);
+    }
+    fails!(Db::connect(&file.replace("rwc", "rw")), Error::Connection(_), "a.db");
+    fails!(Db::connect(&format!("{server}_missing")), Error::Connection(_), "_missing");
+
+    start(&file, &[]).await.unwrap();
+    let read_only = start(&file.replace("rwc", "ro"), &[]).await.unwrap();
+    fails!(read_only.insert(named("a")), Error::ReadOnly);
+    let db = start(&server, &[("DB_POOL_SIZE", "1"), ("DB_WAIT_MS", "5000")]).await.unwrap();
+    let only = db.connection().await.unwrap();
+    fails!(db.ping(), Error::PoolTimeout);
+    only.execute("SET SESSION TRANSACTION READ ONLY", ()).await.unwrap();
+    fails!(only.insert(named("a")), Error::ReadOnly);
+
+    let (port, schema) = server.rsplit(':').next().unwrap().split_once('/').unwrap();
+    let parts = [
+        ("DB_HOST", "127.0.0.1"),
+        ("DB_PORT", port),
+        ("DB_USER", "doudou"),
+        ("DB_PASSWD", "secret"),
+        ("DB_SCHEMA", schema),
+    ];
+    let db = start("", &parts).await.unwrap();
+    assert!(!format!("{db:?}").contains("secret"));
+    db.close().await;
+    fails!(db.ready()(), Error::Connection(_));
+}
+
+#[tokio::test]
+async fn a_test_database_is_separate_and_removed() {
+    let own = server::servers()[0].database("own").await;
+    start(&own.url, &[]).await.unwrap().insert(named("kept")).await.unwrap();
+    let db = Db::test_on(&own.url, dao::TABLES).await;
+    assert!(names(&db).await.is_empty());
+    let name: String = db.query("SELECT DATABASE()", ()).await.unwrap().remove(0);
+    drop(db);
+    assert!(!own.column("SHOW DATABASES").await.contains(&name));
+    assert_eq!(own.column("SELECT name FROM user").await, ["kept"]);
+}
+
+#[tokio::test]
+async fn statements_are_measured_and_logged_without_values() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let logger = tracing_subscriber::fmt().with_ansi(false).with_writer(file.reopen().unwrap());
+    tracing::subscriber::set_global_default(logger.finish()).unwrap();
+    let db = start("sqlite::memory:", &[("DB_SLOW_MS", "0")]).await.unwrap();
+    for _ in 0..2 {
+        db.list(student::SCHOOL.eq("private")).await.unwrap();
+        db.list(user::EMAIL.eq("private")).await.unwrap();
+    }
+    let log = std::fs::read_to_string(&file).unwrap();
+    assert!(log.contains("`school` = ?") && !log.contains("private"), "{log}");
+    assert_eq!(["{\"school\"}", "{\"email\"}"].map(|set| log.matches(set).count()), [1, 0]);
+    db.execute("nonsense", ()).await.unwrap_err();
+    let metrics = prometheus::TextEncoder::new().encode_to_string(&doudou_db::gather()).unwrap();
+    for line in [
+        "db_statement_seconds_count{operation=\"list\",table=\"student\"} 2",
+        "db_statement_errors_total{operation=\"execute\"",
+        "db_pool_wait_seconds_count",
+        "db_pool_connections{state=\"idle\"}",
+    ] {
+        assert!(metrics.contains(line), "{metrics}");
+    }
+}

@@ -1,0 +1,167 @@
+//! Transactions commit completely or not at all.
+
+use std::future::pending;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use doudou_data_tests::dao::user::{self, SCORE};
+use doudou_db::{Db, Error, Isolation, Result, Transaction};
+use tokio::sync::{Barrier, oneshot};
+
+use crate::{named, names, server, start, urls};
+
+on_each!(only_success_commits, cancelling_at_any_point_leaves_no_open_transaction);
+
+/// Inserts a row in a transaction, and drops the future. Returns the transaction's handle.
+async fn abandon(db: &Db) -> Db {
+    let (send, receive) = oneshot::channel();
+    let transaction = db.transaction(async |db| -> Result<()> {
+        db.insert(named("dropped")).await?;
+        send.send(db).unwrap();
+        pending().await
+    });
+    tokio::select! {
+        result = transaction => panic!("{result:?}"),
+        leaked = receive => leaked.unwrap(),
+    }
+}
+
+async fn only_success_commits(pool: Db) {
+    let leaked = abandon(&pool).await;
+    fails!(leaked.insert(named("late")), Error::Aborted);
+    let db = pool.clone();
+    let panics = async move {
+        db.transaction(async |db| -> Result<()> { panic!("{:?}", db.insert(named("panic")).await) })
+            .await
+    };
+    assert!(tokio::spawn(panics).await.is_err());
+    let outer = pool.transaction(async |outer| -> Result<()> {
+        fails!(pool.ping(), Error::Outside);
+        outer.insert(named("a")).await?;
+        let failing = outer.transaction(async |db| {
+            fails!(outer.ping(), Error::Outside);
+            db.insert(named("undone")).await?;
+            db.insert(named("a")).await
+        });
+        let sibling = outer.transaction(async |db| db.insert(named("b")).await);
+        assert!(matches!(tokio::join!(failing, sibling), (Err(Error::Duplicate(_)), Ok(_))));
+        abandon(&outer).await;
+        outer.insert(named("c")).await?;
+        abandon(&outer).await;
+        Ok(())
+    });
+    outer.await.unwrap();
+    assert_eq!(names(&pool).await, ["a", "b", "c"]);
+}
+
+async fn cancelling_at_any_point_leaves_no_open_transaction(db: Db) {
+    for polls in 1..20 {
+        let mut transaction = Box::pin(db.transaction(async |db| {
+            db.insert(named(&format!("+{polls}")).with(SCORE.set(1))).await?;
+            db.insert(named(&format!("-{polls}")).with(SCORE.set(-1))).await
+        }));
+        let mut left = polls;
+        std::future::poll_fn(move |context| {
+            left -= 1;
+            let poll = transaction.as_mut().poll(context).map(|result| drop(result.unwrap()));
+            if left == 0 { ().into() } else { poll }
+        })
+        .await;
+        assert_eq!(db.list(user::all().select(SCORE.sum())).await.unwrap(), [0]);
+    }
+}
+
+#[tokio::test]
+async fn sums_are_right_with_64_tasks_on_8_connections() {
+    let (urls, _guard) = urls().await;
+    for url in urls {
+        let db = start(&url, &[("DB_POOL_SIZE", "8"), ("DB_WAIT_MS", "300000")]).await.unwrap();
+        db.insert_many(["a", "b"].map(|name| named(name).with(SCORE.set(0)))).await.unwrap();
+        let attempts = Arc::new(AtomicU32::new(0));
+        let mut tasks = tokio::task::JoinSet::new();
+        for amount in 0..64 {
+            let (db, attempts) = (db.clone(), Arc::clone(&attempts));
+            // Opposite lock orders provoke deadlocks.
+            let (from, to) = if amount % 2 == 0 { (1, 2) } else { (2, 1) };
+            tasks.spawn(async move {
+                db.transaction_with(Transaction::new().retries(1000), async |db| {
+                    attempts.fetch_add(1, Ordering::Relaxed);
+                    let seen = db.find(user::ID.eq(from).for_update()).await?.unwrap();
+                    db.patch(from, SCORE.set(seen.score.unwrap() - amount)).await?;
+                    db.patch(to, SCORE.increase(amount)).await
+                })
+                .await
+                .unwrap()
+            });
+        }
+        tasks.join_all().await;
+        assert_eq!(db.list(user::all().select(SCORE)).await.unwrap(), [Some(32), Some(-32)]);
+        assert_eq!(attempts.load(Ordering::Relaxed) > 64, url.starts_with("mysql"));
+    }
+}
+
+#[tokio::test]
+async fn an_ignored_deadlock_commits_nothing() {
+    let ([_, url], _guard) = urls().await;
+    let db = start(&url, &[]).await.unwrap();
+    db.insert_many(["a", "b"].map(named)).await.unwrap();
+    let barrier = Barrier::new(2);
+    let run = async |first: u64| {
+        db.transaction(async |db| -> Result<()> {
+            db.patch(first, SCORE.set(1)).await?;
+            barrier.wait().await;
+            let _ = db.patch(3 - first, SCORE.set(1)).await;
+            let _ = db.insert(named(&first.to_string())).await;
+            Ok(())
+        })
+        .await
+    };
+    let (one, other) = tokio::join!(run(1), run(2));
+    assert_ne!(one.is_ok(), other.is_ok());
+    assert_eq!(names(&db).await.len(), 3);
+}
+
+#[tokio::test]
+async fn the_isolation_level_decides_what_is_seen() {
+    let ([_, url], _guard) = urls().await;
+    let (db, other) = (start(&url, &[]).await.unwrap(), Db::connect(&url).await.unwrap());
+    for (level, expected) in [(Isolation::ReadCommitted, 1), (Isolation::RepeatableRead, 0)] {
+        let seen =
+            db.transaction_with(Transaction::new().isolation(level), async |db| -> Result<_> {
+                let before = db.count(user::all()).await?;
+                other.insert(named(&before.to_string())).await?;
+                Ok(db.count(user::all()).await? - before)
+            });
+        assert_eq!(seen.await.unwrap(), expected);
+    }
+}
+
+#[tokio::test]
+async fn a_killed_server_loses_nothing_that_was_acknowledged() {
+    let (server, home) = server::killable();
+    let schema = server.database("killed").await;
+    schema.run("SET GLOBAL innodb_flush_log_at_trx_commit = 1").await.unwrap();
+    let db = start(&schema.url, &[]).await.unwrap();
+    db.insert(named("alone")).await.unwrap();
+    db.transaction(async |db| db.insert(named("committed")).await).await.unwrap();
+    std::fs::write(home.join("again"), "").unwrap();
+    let interrupted = db.transaction(async |db| -> Result<()> {
+        db.insert(named("uncommitted")).await?;
+        let pid = std::fs::read_to_string(home.join("data/pid")).unwrap();
+        assert!(
+            std::process::Command::new("kill").args(["-9", pid.trim()]).status().unwrap().success()
+        );
+        loop {
+            db.ping().await?;
+        }
+    });
+    fails!(interrupted, Error::Connection(_));
+    let recovered = async {
+        while db.ready()().await.is_err() {
+            tokio::time::sleep(Duration::from_millis(600)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(300), recovered).await.unwrap();
+    assert_eq!(names(&db).await, ["alone", "committed"]);
+}

@@ -1,5 +1,7 @@
-//! Turns `src/svc.rs` into the server, the client and the OpenAPI document.
+//! Turns `src/svc.rs` into the server, the client and the OpenAPI document, and `src/domain/`
+//! into the data layer.
 
 fn main() {
     doudou_build::compile("svc.rs");
+    doudou_ddl::compile("domain");
 }

@@ -1,7 +1,7 @@
-//! Calls the users service without a pause, wherever its cluster says that it is, and tells every
-//! second how that went: until Ctrl-C, or for as many seconds as its argument says.
+//! Calls the users service continuously through its cluster and prints statistics every second.
+//! Runs until Ctrl-C, or for the number of seconds given as its argument.
 //!
-//! It ends with 1 if a call failed.
+//! Exits with 1 if a call failed.
 #![allow(clippy::print_stdout, reason = "it tells people")]
 
 use std::process::ExitCode;
@@ -14,7 +14,7 @@ use example_svc::usersvc::UsersvcClient;
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep};
 
-/// How many calls are under way at once.
+/// Number of concurrent calls.
 const CALLERS: usize = 8;
 
 static ANSWERED: AtomicU64 = AtomicU64::new(0);
@@ -48,7 +48,7 @@ async fn call(users: UsersvcClient) {
             Ok(_) => ANSWERED.fetch_add(1, Ordering::Relaxed),
             Err(error) => {
                 println!("a call failed: {error}");
-                // What fails at once would fill the screen.
+                // Without a pause, immediate failures would flood the screen.
                 sleep(Duration::from_millis(100)).await;
                 FAILED.fetch_add(1, Ordering::Relaxed)
             }
@@ -56,7 +56,7 @@ async fn call(users: UsersvcClient) {
     }
 }
 
-/// Says every second what the second was like.
+/// Prints the statistics of each second.
 async fn report() {
     let mut seconds = interval(Duration::from_secs(1));
     let mut before = ANSWERED.load(Ordering::Relaxed);

@@ -1,88 +1,133 @@
-//! Opens the SQLite database, and fills it when it is new.
+//! Opens the database, brings its tables up to date, and adds sample users to a new one.
 
 use std::path::PathBuf;
 
-use sqlx::SqlitePool;
-use sqlx::sqlite::{SqliteConnectOptions, SqlitePoolOptions};
+use chrono::{TimeZone as _, Utc};
+use doudou_rt::config;
+use doudou_rt::db::{self, Db, Options, SyncMode};
+use serde::de::value::{self, StrDeserializer};
+use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
+use sqlx::{FromRow, Row as _, SqlitePool};
 
-/// The database that is used when `DB_URL` isn't set: a file in the working directory.
+use crate::dao::{self, user};
+use crate::domain::Dept;
+use crate::svc;
+
+/// The default database: a file in the working directory.
 pub const DEFAULT_URL: &str = "sqlite://users.db?mode=rwc";
 
-/// Why there is no database to work with.
+/// Opens the database named by `DATABASE_URL`, `DB_URL` or `DB_HOST`, or else [`DEFAULT_URL`].
+///
+/// # Errors
+/// A setting is invalid, the database is unavailable, or updating its tables would lose data.
+pub async fn from_env() -> db::Result<Db> {
+    let var = |name: &str| config::var(name).filter(|value| !value.is_empty());
+    let default_url = || var("DB_HOST").is_none().then(|| DEFAULT_URL.to_owned());
+    let options = Options::from_variables(|name| match name {
+        "DATABASE_URL" => var(name).or_else(|| var("DB_URL")).or_else(default_url),
+        // The example also creates its tables in a release build.
+        "DB_SYNC" => var(name).or_else(|| Some("apply".to_owned())),
+        _ => var(name),
+    });
+    async { connect(options?).await }.await.map_err(|error| match error {
+        db::Error::Config(_) | db::Error::Connection(_) => db::Error::Config(format!(
+            "{error}\nDATABASE_URL or DB_URL selects the database; the default is {DEFAULT_URL}"
+        )),
+        other => other,
+    })
+}
+
+/// Connects, syncs the tables, and adds five users if there never were any.
+///
+/// # Errors
+/// As [`from_env`].
+pub async fn connect(options: Options) -> db::Result<Db> {
+    let db = Db::connect_with(options).await?;
+    db.sync(dao::TABLES).await?;
+    if !db.exists(user::all()).await? {
+        match db.transaction(seed).await {
+            // A conflict means that another process has just added the users.
+            Ok(()) | Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(db)
+}
+
+async fn seed(db: Db) -> db::Result<()> {
+    let row = |name: &str, dept: Dept, month, day| {
+        let created_at = Utc.with_ymd_and_hms(2026, month, day, 9, 0, 0).single();
+        user::New { name: name.to_owned() }
+            .with([user::DEPT.set(dept), user::CREATED_AT.set_some(created_at)])
+    };
+    let ada = db
+        .insert(row("Ada", Dept::Engineering, 1, 5).with(user::EMAIL.set("ada@example.com")))
+        .await?;
+    // Ids are never reused, so a higher one means that the table was emptied on purpose.
+    if ada.id > 1 {
+        return db.delete_where(user::ID.eq(ada.id)).await.map(drop);
+    }
+    let others = [
+        row("Grace", Dept::Engineering, 1, 12),
+        row("Katherine", Dept::Sales, 2, 2),
+        row("Margaret", Dept::Support, 3, 2),
+        row("Radia", Dept::Engineering, 3, 9),
+    ];
+    db.insert_many(others).await.map(drop)
+}
+
+/// A failure of [`open`].
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The URL names no SQLite database. It isn't shown: it may hold a password.
+    /// The URL is not a SQLite URL. It is not shown, since it may hold a password.
     #[error("can't use DB_URL: {0}; it needs to look like `{DEFAULT_URL}`")]
     Url(sqlx::Error),
-    /// SQLite can't read or write the file.
-    #[error(
-        "can't open the database file {}: {reason}; see that its folder exists and lets you \
-         write, or set DB_URL to another place, such as `{DEFAULT_URL}` (`mode=rwc` creates the \
-         file)",
-        file.display()
-    )]
+    /// SQLite cannot read or write the file.
+    #[error("can't use {}: {reason}; fix this, or set DB_URL to another file", file.display())]
     File {
-        /// The file that was tried, with its full path.
+        /// The absolute path of the file.
         file: PathBuf,
-        /// What SQLite says.
+        /// The cause.
         reason: sqlx::Error,
     },
 }
 
-/// Opens the database at a URL such as [`DEFAULT_URL`] or `sqlite::memory:`.
-///
-/// If there is no table of users yet, creates it and adds a handful of them.
+/// Like [`connect`], for a SQLite URL and for callers that need sqlx's pool.
 ///
 /// # Errors
-/// [`OpenError`] says which file, and what to do about it.
+/// The URL is invalid, or the file cannot be used.
 pub async fn open(url: &str) -> Result<SqlitePool, OpenError> {
-    // sqlx takes a URL of another scheme for the name of a file.
-    if !url.starts_with("sqlite:") {
-        let reason = "it doesn't start with `sqlite:`";
-        return Err(OpenError::Url(sqlx::Error::Configuration(reason.into())));
-    }
-    let options: SqliteConnectOptions = url.parse().map_err(OpenError::Url)?;
-    let file = options.get_filename();
-    let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
-    connect(options, url.contains(":memory:") || url.contains("mode=memory"))
-        .await
-        .map_err(|reason| OpenError::File { file, reason })
+    let not_sqlite = || OpenError::Url(sqlx::Error::Configuration("not a SQLite URL".into()));
+    let mut options =
+        Options::new(url).ok().filter(|_| url.starts_with("sqlite:")).ok_or_else(not_sqlite)?;
+    options.sync = SyncMode::Apply;
+    let file =
+        url.parse::<SqliteConnectOptions>().map_err(OpenError::Url)?.get_filename().to_owned();
+    let db = connect(options).await.map_err(|error| OpenError::File {
+        file: std::path::absolute(&file).unwrap_or(file),
+        reason: sqlx::Error::Configuration(error.into()),
+    })?;
+    db.sqlite_pool().cloned().ok_or_else(not_sqlite)
 }
 
-/// Sees whether the database answers.
+/// Checks that a pool from [`open`] answers.
 ///
 /// # Errors
-/// What SQLite says.
+/// The pool is closed or has no working connection.
 pub async fn check(pool: SqlitePool) -> Result<(), sqlx::Error> {
-    sqlx::query("SELECT 1").execute(&pool).await.map(drop)
+    sqlx::Connection::ping(&mut *pool.acquire().await?).await
 }
 
-async fn connect(
-    options: SqliteConnectOptions,
-    in_memory: bool,
-) -> Result<SqlitePool, sqlx::Error> {
-    let pool = SqlitePoolOptions::new()
-        // Connections to a database in memory get in each other's way, and with the last of them
-        // the database is gone. Hence one, for ever.
-        .max_connections(if in_memory { 1 } else { 4 })
-        .idle_timeout(None)
-        .max_lifetime(None)
-        .connect_with(options)
-        .await?;
-    fill(&pool).await?;
-    Ok(pool)
-}
-
-async fn fill(pool: &SqlitePool) -> Result<(), sqlx::Error> {
-    // IMMEDIATE: of two processes that start together, one waits here and finds the table.
-    let mut transaction = pool.begin_with("BEGIN IMMEDIATE").await?;
-    let filled: bool = sqlx::query_scalar(
-        "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = 'users')",
-    )
-    .fetch_one(&mut *transaction)
-    .await?;
-    if !filled {
-        sqlx::raw_sql(include_str!("schema.sql")).execute(&mut *transaction).await?;
+/// Reads a user from a handwritten query on the pool from [`open`].
+impl FromRow<'_, SqliteRow> for svc::User {
+    fn from_row(row: &SqliteRow) -> Result<Self, sqlx::Error> {
+        let dept = StrDeserializer::<value::Error>::new(row.try_get("dept")?);
+        Ok(Self {
+            id: row.try_get("id")?,
+            name: row.try_get("name")?,
+            email: row.try_get("email")?,
+            dept: serde::Deserialize::deserialize(dept).map_err(sqlx::Error::decode)?,
+            created_at: row.try_get("created_at")?,
+        })
     }
-    transaction.commit().await
 }

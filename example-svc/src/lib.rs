@@ -1,8 +1,8 @@
-//! A users service on SQLite: the example of doudou.
+//! A users service: the example of doudou.
 //!
 //! [`svc`] declares the service. The build script turns it into [`usersvc`]: the server, the
-//! client and the OpenAPI document. [`users`] implements it, and [`database`] gives that a place
-//! to keep the users in.
+//! client and the OpenAPI document. It also turns [`domain`] into [`dao`], the typed columns.
+//! [`users`] implements the service, and [`database`] opens its database.
 
 pub mod database;
 pub mod domain;
@@ -15,7 +15,13 @@ doudou_rt::include_service!(
     "svc"
 );
 
-// The Rust in the README compiles.
+doudou_rt::include_tables!(
+    /// The typed columns of the tables in [`domain`].
+    pub mod dao,
+    "domain"
+);
+
+// Compiles the Rust code in the README.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

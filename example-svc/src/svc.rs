@@ -1,4 +1,4 @@
-//! The people of a company, the department each of them works in, and ways to find them.
+//! Manages the employees of a company and their departments.
 
 mod user;
 
@@ -6,13 +6,13 @@ pub use user::{Dept, Direction, Filter, NewUser, Order, Page, PageQuery, PageRet
 
 /// Keeps the users of a company.
 ///
-/// A name belongs to one user at a time. Everything else may repeat.
+/// User names are unique.
 #[doudou_rt::service]
 pub trait Usersvc {
     /// Pages through the users that pass a filter.
     ///
-    /// The answer says how many users there are in all and whether a page follows. An empty JSON
-    /// object asks for the first page of everybody.
+    /// The response includes the total and whether a page follows. An empty JSON object requests
+    /// the first page of all users.
     async fn page_users(&self, query: PageQuery) -> Result<PageRet, UserError>;
 
     /// Finds the user with an id.
@@ -28,29 +28,29 @@ pub trait Usersvc {
         limit: Option<u32>,
     ) -> Result<Vec<User>, UserError>;
 
-    /// Adds a user and answers it with the id it got.
+    /// Adds a user and returns it with its new id.
     #[status(201)]
     async fn post_user(&self, user: NewUser) -> Result<User, UserError>;
 
-    /// Replaces everything of a user but the id and the time it was added.
+    /// Replaces all fields of a user except the id and the creation time.
     async fn put_user(&self, id: u64, user: NewUser) -> Result<User, UserError>;
 
     /// Moves a user to another department.
     #[put("/users/{id}/dept")]
     async fn move_user(&self, id: u64, dept: Dept) -> Result<User, UserError>;
 
-    /// Deletes a user. Its id isn't given out again.
+    /// Deletes a user. Its id is never reused.
     async fn delete_user(&self, id: u64) -> Result<(), UserError>;
 }
 
-/// What can go wrong with a request about users.
+/// The errors of the users service.
 #[derive(Debug, thiserror::Error, doudou_rt::Problem)]
 pub enum UserError {
     /// No user has this id.
     #[error("no user has the id {id}")]
     #[status(404)]
     NotFound {
-        /// The id that was asked for.
+        /// The requested id.
         id: u64,
     },
 
@@ -58,21 +58,21 @@ pub enum UserError {
     #[error("another user is named `{name}`")]
     #[status(409)]
     NameTaken {
-        /// The name that was asked for.
+        /// The requested name.
         name: String,
     },
 
-    /// The request can be read, but a value in it makes no sense.
+    /// The request is well-formed, but a value is invalid.
     #[error("`{field}` {reason}")]
     #[status(422)]
     Invalid {
-        /// The field or the parameter at fault.
+        /// The invalid field or parameter.
         field: String,
-        /// What it should have been.
+        /// The violated rule.
         reason: String,
     },
 
-    /// The database failed. Callers learn no more than status 500: the text goes to the log.
+    /// The database failed. Callers get status 500 only; the cause is logged.
     #[error("the database failed")]
     Storage(#[from] sqlx::Error),
 }

@@ -1,6 +1,4 @@
-//! The tables of a company, as `doudou-ddl` keeps them on MySQL and MariaDB.
-//!
-//! The service itself keeps its users in SQLite, which needs no server.
+//! The tables of a company. The same structs serve SQLite, MySQL and MariaDB.
 
 mod team;
 mod user;

@@ -1,36 +1,39 @@
 use chrono::{DateTime, Utc};
-use doudou_rt::Table;
+use doudou_rt::{Table, db};
 
-/// Users and where they work.
+/// An employee.
 #[derive(Debug, Clone, PartialEq, Eq, Table)]
+#[dd(name = "users", rename_from = "user")]
 #[dd(index(name = "dept_name_idx", columns(dept, name)))]
 pub struct User {
     /// The id of the user.
     #[dd(pk, auto)]
     pub id: u64,
-    /// A name belongs to one user at a time.
-    #[dd(unique)]
+    /// The name, unique and case-sensitive.
+    #[dd(unique, collation = "utf8mb4_bin")]
     pub name: String,
-    /// Where to write to.
+    /// The email address.
+    #[dd(type = "mediumtext")]
     pub email: Option<String>,
     /// The department that the user works in.
-    #[dd(default = "'Support'")]
+    #[dd(default = "'support'")]
     pub dept: Dept,
     /// The team of the user.
     #[dd(references(Team.id))]
     pub team_id: Option<u32>,
-    /// When the user was added.
+    /// The creation time.
     #[dd(default = "CURRENT_TIMESTAMP")]
     pub created_at: DateTime<Utc>,
 }
 
 /// A department.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, db::Value)]
+#[sqlx(rename_all = "lowercase")]
 pub enum Dept {
-    /// Builds it.
+    /// Product development.
     Engineering,
-    /// Sells it.
+    /// Sales and marketing.
     Sales,
-    /// Keeps it going.
+    /// Customer support.
     Support,
 }

@@ -1,34 +1,34 @@
-//! What the service is asked, and what it answers.
+//! The request and response types.
 
 use serde::{Deserialize, Serialize};
 
-/// A user as it is kept.
+/// A stored user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct User {
-    /// Given by the service, from 1 upwards.
+    /// Assigned by the service, starting at 1.
     pub id: u64,
     /// Unique among users.
     pub name: String,
-    /// Where to write to. Absent if nobody said.
+    /// The email address, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// Where the user works.
+    /// The department.
     pub dept: Dept,
-    /// When the user was added: RFC 3339, in UTC, to the second.
+    /// The creation time: RFC 3339, in UTC, to the second.
     pub created_at: String,
 }
 
-/// What a caller says of a user.
+/// The fields of a user that a caller sets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NewUser {
-    /// 1 to 64 characters, no white space around them, and no other user's name.
+    /// A unique name of 1 to 64 characters, without leading or trailing white space.
     pub name: String,
-    /// Where to write to. Taken as it is: no message is sent to find out whether it exists.
+    /// The email address. It is not validated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// Where the user works.
+    /// The department.
     pub dept: Dept,
 }
 
@@ -36,25 +36,25 @@ pub struct NewUser {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Dept {
-    /// Builds what is sold.
+    /// Product development.
     Engineering,
-    /// Sells what is built.
+    /// Sales and marketing.
     Sales,
-    /// Answers those who bought it.
+    /// Customer support.
     Support,
 }
 
-/// Which users to page through, and which page of them.
+/// A request for one page of users.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PageQuery {
-    /// Lets everybody pass when it is missing.
+    /// Default: all users.
     pub filter: Filter,
-    /// The first page of 20 when it is missing.
+    /// Default: the first page of 20.
     pub page: Page,
 }
 
-/// What a user must match: all that is given here.
+/// Search conditions. A user must match all that are given.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Filter {
@@ -66,14 +66,13 @@ pub struct Filter {
     pub dept: Option<Dept>,
 }
 
-/// A page, and the order that decides what is on it.
+/// The page number, page size and sort order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Page {
-    /// The first order decides, the next one decides among equals, and so on; the id has the last
-    /// word. At most 4.
+    /// Up to 4 sort keys, most significant first. The id breaks ties.
     pub orders: Vec<Order>,
-    /// Counts from 1, which is the default. Behind the last page there are no users, and no error.
+    /// Counts from 1, which is the default. A page past the end is empty.
     pub page_no: u32,
     /// Users on a page: 1 to 100, and 20 by default.
     pub size: u32,
@@ -91,7 +90,7 @@ impl Default for Page {
 pub struct Order {
     /// The column.
     pub sort_by: SortBy,
-    /// Upwards when it is missing.
+    /// Default: ascending.
     #[serde(default)]
     pub direction: Direction,
 }
@@ -110,7 +109,7 @@ pub enum SortBy {
     CreatedAt,
 }
 
-/// Upwards or downwards.
+/// A sort direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Direction {
@@ -125,13 +124,13 @@ pub enum Direction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PageRet {
-    /// The users of this page, in the order that was asked for.
+    /// The users of this page, in the requested order.
     pub items: Vec<User>,
-    /// The page that was asked for.
+    /// The requested page number.
     pub page_no: u32,
-    /// The size of a page that was asked for. The last page may hold fewer users.
+    /// The requested page size. The last page may hold fewer users.
     pub page_size: u32,
-    /// How many users pass the filter, on all pages together.
+    /// The number of matching users on all pages.
     pub total: u64,
     /// Whether a page with at least one user follows.
     pub has_next: bool,

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use example_svc::database::{DEFAULT_URL, OpenError, open};
+use example_svc::svc::{Dept, NewUser, PageQuery, User, Usersvc as _};
+use example_svc::users::Users;
 use sqlx::SqlitePool;
 
 /// An empty folder of this name.
@@ -70,5 +72,23 @@ async fn a_url_of_another_database_is_refused() {
         let error = open(url).await.unwrap_err();
         assert!(matches!(error, OpenError::Url(_)), "{error}");
         assert!(error.to_string().contains(DEFAULT_URL), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_database_of_version_0_1_0_keeps_every_row() {
+    let file = folder("released").join("users.db");
+    std::fs::write(&file, include_bytes!("users-0.1.0.sqlite")).unwrap();
+    let old = SqlitePool::connect(&url(&file)).await.unwrap();
+    let before: Vec<User> = sqlx::query_as("SELECT * FROM users").fetch_all(&old).await.unwrap();
+    assert_eq!(before.iter().map(|user| user.id).collect::<Vec<_>>(), [1, 3, 4, 5, 6, 7]);
+    old.close().await;
+
+    for next_id in [8, 9] {
+        let users = Users::new(open(&url(&file)).await.unwrap());
+        assert_eq!(users.page_users(PageQuery::default()).await.unwrap().items, before);
+        let hedy = NewUser { name: "Hedy".to_owned(), email: None, dept: Dept::Sales };
+        assert_eq!(users.post_user(hedy).await.unwrap().id, next_id);
+        users.delete_user(next_id).await.unwrap();
     }
 }

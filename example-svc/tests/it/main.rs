@@ -1,6 +1,6 @@
-//! The promises of the service: of its database, of its rules, and of the two as callers see them.
+//! Tests of the service: its database, its rules and its HTTP interface.
 
-// What a test needs and doesn't get is a failed test.
+// A failed `unwrap` is a failed test.
 #![allow(clippy::unwrap_used)]
 
 mod database;

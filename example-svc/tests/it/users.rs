@@ -45,7 +45,7 @@ async fn search(users: &Users, name: &str) -> Vec<String> {
     found.into_iter().map(|user| user.name).collect()
 }
 
-/// The field that an answer blames.
+/// Returns the field that a validation error names.
 fn invalid<T: std::fmt::Debug>(answer: Result<T, UserError>) -> String {
     match answer {
         Err(UserError::Invalid { field, .. }) => field,
@@ -195,7 +195,7 @@ async fn a_name_belongs_to_one_user() {
     assert!(matches!(error, UserError::NameTaken { name } if name == "Ada"));
     let error = users.put_user(2, new_user("Ada")).await.unwrap_err();
     assert!(matches!(error, UserError::NameTaken { name } if name == "Ada"));
-    // Its own name is no other user's.
+    // Keeping the same name is not a conflict.
     users.put_user(1, new_user("Ada")).await.unwrap();
     users.delete_user(1).await.unwrap();
     users.post_user(new_user("Ada")).await.unwrap();

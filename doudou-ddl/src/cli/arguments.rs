@@ -209,7 +209,7 @@ pub(crate) struct Sync {
     /// Maximum wait for another `sync` on this database (default: 30).
     #[arg(long, value_name = "SECONDS")]
     pub(crate) wait: Option<u32>,
-    /// Run without the advisory lock, for servers without GET_LOCK. Start only one `sync` at a time.
+    /// Run without the advisory lock, for servers without GET_LOCK. Run one `sync` at a time.
     #[arg(long, conflicts_with_all = ["wait", "reverse"])]
     pub(crate) no_advisory_lock: bool,
     /// Maximum wait for a table that another session uses (default: 10; at least 1 on MySQL).

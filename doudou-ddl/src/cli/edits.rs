@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stays_is_left_out() {
+    fn unchanged_lines_are_omitted() {
         let before = "1\n2\n3\na\nb\n4\n5\n6\n7\n8\nc\n";
         let after = "1\n2\n3\nb\nx\n4\n5\n6\n7\n8\nc\nd\n";
         let expected = "      …
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_is_told_in_words_and_lines() {
+    fn an_edit_has_a_summary_and_a_diff() {
         let edit = FileEdit {
             path: "src/domain/user.rs".into(),
             before: Some("a\n".to_owned()),

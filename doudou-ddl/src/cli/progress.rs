@@ -38,9 +38,7 @@ impl Interrupt {
         if !self.running.load(Ordering::Relaxed) {
             tell("stopped: nothing was changed");
         } else if self.asked.swap(true, Ordering::Relaxed) {
-            tell(
-                "aborted: the server may still finish the statement; the next plan shows the result",
-            );
+            tell("aborted: the server may still finish the statement; the next plan shows it");
         } else {
             tell("stopping before the next statement; Ctrl-C again ends at once");
             return;

@@ -17,7 +17,7 @@ pub(crate) struct Variables {
     process: HashMap<OsString, OsString>,
     file: HashMap<String, String>,
     path: PathBuf,
-    /// Variables of the file that lost text because a `$` expanded to nothing, with the line number.
+    /// Variables of the file in which a `$` expanded to nothing, with the line number.
     truncated: HashMap<String, usize>,
 }
 
@@ -215,10 +215,15 @@ pub(crate) fn connection(
 /// file and they come from the environment.
 fn from_variables(variables: &Variables) -> Result<(ConnectOptions, String), Failure> {
     let parts = || Ok((from_parts(variables)?, "the DB_* variables".to_owned()));
-    let Some(Variable { value, origin }) = variables.get("DATABASE_URL")? else { return parts() };
-    let mut options = read_url(&value, &origin)?;
     let overrides =
         |name: &str| variables.in_environment(name) && !variables.in_environment("DATABASE_URL");
+    let read = |url: Variable| Ok((read_url(&url.value, &url.origin)?, url.origin));
+    let (mut options, origin) =
+        match variables.get("DATABASE_URL").and_then(|url| url.map(read).transpose()) {
+            Ok(Some(url)) => url,
+            Err(failure) if !REQUIRED.into_iter().all(overrides) => return Err(failure),
+            _ => return parts(),
+        };
     let port = options.port.to_string();
     for (name, in_url) in
         [("DB_HOST", &options.host), ("DB_PORT", &port), ("DB_SCHEMA", &options.schema)]
@@ -349,7 +354,9 @@ mod tests {
         let run = |process: &[_]| {
             connect("", &variables(process, "DATABASE_URL=mysql://u:p@h/s?tls=required"))
         };
-        let other = run(&[("DB_HOST", "x"), ("DB_USER", "y"), ("DB_SCHEMA", "z")]).unwrap();
+        let complete = [("DB_HOST", "x"), ("DB_USER", "y"), ("DB_SCHEMA", "z")];
+        let other = run(&complete).unwrap();
+        assert_eq!(connect("", &variables(&complete, "DATABASE_URL=unusable")).unwrap(), other);
         assert_eq!((other.to_string(), other.password), ("y@x:3306/z".to_owned(), None));
         for part in [("DB_HOST", "x"), ("DB_PORT", "1"), ("DB_SCHEMA", "z")] {
             let error = run(&[part]).unwrap_err();

@@ -302,13 +302,14 @@ kept as it is:
             [
                 "biz_user: column `age`: int(11); rows that hold a value: 12; refused without \
                  --allow-drop",
-                "biz_user: unique index `no_idx`: (`no`, `name`); rows with a duplicate value: 2; refused regardless of flags: fix the rows first",
+                "biz_user: unique index `no_idx`: (`no`, `name`); rows with a duplicate value: 2; \
+                 refused regardless of flags: fix the rows first",
             ]
         );
     }
 
     #[test]
-    fn a_statement_is_told_in_a_few_words() {
+    fn a_statement_is_summarised() {
         let mut one = example().statements.remove(1);
         one.changes.push(change(Sign::Add, "column `x`", "", Risk::Safe));
         assert_eq!(

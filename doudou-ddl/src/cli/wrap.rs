@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_short_stays() {
+    fn short_statements_are_not_wrapped() {
         for sql in ["ALTER TABLE `a` DROP COLUMN `b`", "DROP TABLE `a`", "ALTER TABLE `broken"] {
             assert_eq!(wrap(sql), sql);
         }

@@ -61,7 +61,7 @@ macro_rules! words {
             fn from_str(text: &str) -> Result<Self, Error> {
                 $(if text.eq_ignore_ascii_case($word) { return Ok(Self::$variant); })*
                 let words = [$($word),*].join(", ");
-                Err(Error::Options(format!("`{text}` is not a valid {}: use one of {words}", $what)))
+                Err(Error::Options(format!("`{text}` is not a valid {}: one of {words}", $what)))
             }
         }
     };

@@ -211,9 +211,7 @@ fn advice(code: u16) -> Option<&'static str> {
         }
         1286 => "this server lacks the storage engine",
         1114 | 1021 | 3675 | 28 => "the disk is full; make room and run again",
-        1845 | 1846 | 1800 | 1221 => {
-            "this change doesn't support that ALGORITHM or LOCK; choose another algorithm or lock, or none"
-        }
+        1845 | 1846 | 1800 | 1221 => "choose another algorithm or lock, or none",
         1102 | 1103 | 1059 => "the name is too long or contains an invalid character",
         _ => return None,
     })
@@ -233,6 +231,10 @@ fn describe_io_error(error: &io::Error) -> String {
         | Kind::BrokenPipe
         | Kind::ConnectionReset
         | Kind::ConnectionAborted => "the connection was lost; run again".to_owned(),
+        Kind::InvalidData if error.to_string().contains("invalid peer certificate") => format!(
+            "the TLS handshake failed: {error}; the server needs a valid certificate issued by a \
+             trusted CA, and not the CA's own certificate"
+        ),
         Kind::InvalidData => format!("the TLS handshake failed: {error}"),
         _ if error.to_string().contains("lookup") => {
             format!("the host's name can't be resolved: {error}")

@@ -34,7 +34,7 @@ impl Link {
                     sql::identifier(&options.schema)
                 ),
                 Some(1045) if options.socket.is_some() && options.tls == Tls::Disabled => format!(
-                    "{}, or the account uses caching_sha2_password, which needs TLS on a socket too",
+                    "{}, or the account uses caching_sha2_password, which needs TLS on sockets",
                     error::describe(error)
                 ),
                 _ => error::describe(error),

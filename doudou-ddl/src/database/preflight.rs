@@ -33,6 +33,8 @@ pub(super) fn check(
     let is_unreadable =
         |name: &str| inspected.inexpressible.iter().any(|it| server.table_key(&it.table) == name);
 
+    let owners = key_owners(&tables, server);
+
     let mut conflicts = Vec::new();
     for (name, table) in &tables {
         let mut report = |message| conflicts.push(Conflict { table: name.clone(), message });
@@ -61,6 +63,11 @@ pub(super) fn check(
                         uniqueness_problem(key, parent).filter(|_| policy.unique_references)
                     }),
             };
+            let problem = problem.or_else(|| {
+                let owners = owners.get(&key.name.to_lowercase()).filter(|_| is_added)?;
+                let other = owners.iter().find(|other| **other != name)?;
+                Some(format!("`{other}` has a foreign key with this name: choose another name"))
+            });
             if let Some(problem) = problem {
                 report(format!("{object}: {problem}"));
             }
@@ -81,12 +88,28 @@ fn resulting_tables(
     for statement in plan.statements.iter().filter(|it| it.sql.starts_with("DROP TABLE")) {
         tables.remove(&statement.table);
     }
-    for (name, mut table) in declared.tables.iter().map(by_name) {
-        let old = tables.remove(&name).or_else(|| tables.remove(table.renamed_from.as_ref()?));
-        table.partitioning = table.partitioning.or_else(|| old?.partitioning);
-        tables.insert(name, table);
+    let mut declared: Vec<_> = declared.tables.iter().map(by_name).collect();
+    for (name, table) in &mut declared {
+        let old = tables.remove(name).or_else(|| tables.remove(table.renamed_from.as_ref()?));
+        table.partitioning = table.partitioning.take().or_else(|| old?.partitioning);
     }
+    tables.extend(declared);
     tables
+}
+
+/// Maps foreign key names to their tables. Empty on MariaDB 12.1+, where the names need not be
+/// unique in the database.
+fn key_owners<'a>(
+    tables: &'a BTreeMap<String, Table>,
+    server: &Server,
+) -> BTreeMap<String, Vec<&'a String>> {
+    let mut owners: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (name, table) in tables.iter().filter(|_| !server.mariadb(12, 1, 0)) {
+        for key in &table.foreign_keys {
+            owners.entry(key.name.to_lowercase()).or_default().push(name);
+        }
+    }
+    owners
 }
 
 fn lacks_primary_key(table: &Table, server: &Server) -> bool {

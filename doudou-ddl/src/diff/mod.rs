@@ -11,6 +11,7 @@ mod options;
 mod order;
 mod partitions;
 mod renames;
+mod statements;
 mod table;
 #[cfg(test)]
 mod tests;

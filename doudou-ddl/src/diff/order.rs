@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::counts::{Parent, orphans};
 use super::keys::{describe, same_foreign_key};
 use super::renames::{self, Rename};
+use super::statements::{add_key, create, drop_key, drop_keys_to, drops, object, rename_table};
 use super::table::{self, Clause, Delta, Group, Pair};
 use super::{Conflict, Options};
 use crate::model::{ForeignKey, Index, Server, Table, same_name};
-use crate::plan::{Allow, AtStake, Change, Kept, Plan, Risk, Sign, Statement};
-use crate::sql::{self, identifier};
+use crate::plan::{Change, Kept, Plan, Risk, Sign};
 
 /// The planned work for one declared table.
 enum TablePlan<'a> {
@@ -235,48 +235,6 @@ fn follow_column_renames(tables: &mut [TablePlan<'_>]) {
     }
 }
 
-fn rename_table(rename: &Rename) -> Statement {
-    let sql = format!("RENAME TABLE {} TO {}", identifier(&rename.from), identifier(&rename.to));
-    let reason = format!("renamed from `{}`", rename.from);
-    let change = Change::safe(Sign::Change, "table".to_owned(), reason);
-    Statement {
-        table: rename.to.clone(),
-        sql,
-        changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
-    }
-}
-
-fn create(declared: &Table, keys: Vec<ForeignKey>, server: &Server) -> Statement {
-    let mut table = declared.clone();
-    table.foreign_keys = keys;
-    let sql = sql::create_table(&table, true, server);
-    let reason = format!(
-        "{}, {}",
-        count(table.columns.len(), "column"),
-        count(table.indexes.len(), "index")
-    );
-    let change = Change::safe(Sign::Add, "table".to_owned(), reason);
-    Statement {
-        table: table.name,
-        sql,
-        changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
-    }
-}
-
-fn count(number: usize, noun: &str) -> String {
-    match (number, noun) {
-        (1, _) => format!("1 {noun}"),
-        (_, "index") => format!("{number} indexes"),
-        _ => format!("{number} {noun}s"),
-    }
-}
-
 /// Returns the (table, column) pairs whose foreign keys must be dropped during the change.
 fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, String)> {
     let mut touched = BTreeSet::new();
@@ -406,18 +364,9 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
     all
 }
 
-fn object(key: &ForeignKey) -> String {
-    format!("foreign key `{}`", key.name)
-}
-
 fn added(key: &ForeignKey) -> Change {
     let change = Change::safe(Sign::Add, object(key), describe(key));
     Change { risk: Risk::MayFail, ..change }
-}
-
-fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {
-    let clause = Clause::new(Group::AddForeignKey, format!("ADD {}", sql::foreign_key(key)));
-    Clause { changes: change.into_iter().collect(), ..clause }
 }
 
 /// Sorts the tables topologically, referenced tables first. Cycles are broken arbitrarily.
@@ -475,73 +424,12 @@ fn external_conflicts(
                 conflicts.push(Conflict {
                     table: key.table.clone(),
                     message: format!(
-                        "it can't be dropped while the foreign key `{name}` of `{other}` refers to it"
+                        "it can't be dropped while the foreign key `{name}` of `{other}` \
+                         refers to it"
                     ),
                 });
             }
         }
     }
     conflicts
-}
-
-/// Drops tables, referencing tables first.
-fn drops(dropped: &[&Table]) -> Vec<Statement> {
-    let mut statements = Vec::new();
-    let mut left: Vec<&Table> = dropped.to_vec();
-    while !left.is_empty() {
-        let referred = |table: &Table| {
-            let others = left.iter().filter(|other| other.name != table.name);
-            others.flat_map(|other| &other.foreign_keys).any(|key| key.table == table.name)
-        };
-        let next = left.iter().position(|table| !referred(table));
-        if next.is_none()
-            && let Some(table) = left.first()
-        {
-            // Break a cycle by dropping the keys that reference one of its tables.
-            statements.extend(left.iter().filter_map(|other| drop_keys_to(other, &table.name)));
-        }
-        let table = left.remove(next.unwrap_or(0));
-        statements.push(drop_table(table));
-    }
-    statements
-}
-
-/// Drops the foreign keys of `table` that reference `other`.
-fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
-    let keys = table.foreign_keys.iter().filter(|key| key.table == other && table.name != other);
-    let drop = |key: &ForeignKey| {
-        let change = Change::safe(Sign::Remove, object(key), describe(key));
-        drop_key(key).with(change)
-    };
-    table::alter(&table.name, keys.map(drop).collect())
-}
-
-fn drop_key(key: &ForeignKey) -> Clause {
-    let sql = format!("DROP FOREIGN KEY {}", identifier(&key.name));
-    Clause::new(Group::DropForeignKey, sql)
-}
-
-fn drop_table(table: &Table) -> Statement {
-    let name = identifier(&table.name);
-    let query = format!("SELECT COUNT(*) FROM {name}");
-    let reason = match table.triggers.is_empty() {
-        true => count(table.columns.len(), "column"),
-        false => format!("with its triggers {}", table.triggers.join(", ")),
-    };
-    let change = Change {
-        sign: Sign::Remove,
-        object: "table".to_owned(),
-        reason,
-        risk: Risk::LosesData,
-        allow: Some(Allow::Drop),
-        at_stake: Some(AtStake { query, what: "rows".to_owned(), rows: None }),
-    };
-    Statement {
-        table: table.name.clone(),
-        sql: format!("DROP TABLE {name}"),
-        changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
-    }
 }

@@ -114,7 +114,8 @@ fn is_swap_pending(desired: &Table, actual: &Table, cycle: &[Rename]) -> Result<
     Err(Conflict {
         table: desired.name.clone(),
         message: format!(
-            "can't tell whether {} are swapped already: put each field at its old column's position",
+            "can't tell whether {} are swapped already: put each field at its old column's \
+             position",
             names(cycle)
         ),
     })
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn two_that_trade_names_are_told_by_their_order() {
+    fn a_swap_is_detected_by_column_order() {
         let desired = [("b", Some("a")), ("a", Some("b"))];
         assert_eq!(pending(&desired, &["a", "b"]).len(), 2);
         assert_eq!(pending(&desired, &["b", "a"]), []);

@@ -1,4 +1,4 @@
-//! Runs of the program in folders of their own.
+//! Runs the program in temporary directories.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use super::executable;
 
-/// A folder of its own, gone when dropped.
+/// A temporary directory that is deleted on drop.
 pub(crate) struct Folder(pub(crate) PathBuf);
 
 impl Folder {
@@ -56,7 +56,7 @@ impl Drop for Folder {
     }
 }
 
-/// What a run said.
+/// The exit code and output of a run.
 #[derive(Debug)]
 pub(crate) struct Run {
     pub(crate) code: Option<i32>,

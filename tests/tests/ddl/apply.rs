@@ -105,7 +105,7 @@ async fn rows_at_stake_are_counted_and_nothing_runs() {
 }
 
 #[tokio::test]
-async fn what_the_server_refuses_is_known_before_anything_is_touched() {
+async fn a_rejected_definition_changes_nothing() {
     for server in servers() {
         let (database, mut desired) = pair(server, TWO, TWO_WIDER).await;
         let wide = desired.tables.iter_mut().find(|table| table.name == "b").unwrap();
@@ -142,7 +142,7 @@ async fn a_statement_that_fails_stops_and_the_next_run_goes_on() {
 }
 
 #[tokio::test]
-async fn two_runs_never_interleave_and_a_lost_connection_is_told() {
+async fn runs_never_interleave_and_a_lost_connection_is_reported() {
     for server in servers() {
         let (database, desired) = pair(server, TWO, TWO_WIDER).await;
         let mut connection = open(&database).await;
@@ -208,7 +208,7 @@ async fn an_interrupt_stops_between_statements() {
 }
 
 #[tokio::test]
-async fn what_came_in_since_the_confirmation_stops_a_run_when_it_is_graver() {
+async fn a_plan_that_became_riskier_after_confirmation_is_refused() {
     for server in servers() {
         let before = "CREATE TABLE a (id INT PRIMARY KEY, n INT); CREATE TABLE b (id INT)";
         let after = "CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT, m INT)";
@@ -264,7 +264,7 @@ async fn the_session_is_strict_again_after_a_loss_that_was_allowed() {
 }
 
 #[tokio::test]
-async fn an_algorithm_and_a_lock_that_the_server_refuses_are_told() {
+async fn an_unsupported_algorithm_is_reported() {
     for server in servers() {
         let before = "CREATE TABLE a (id INT PRIMARY KEY, n INT)";
         let after = "CREATE TABLE a (id INT PRIMARY KEY, n BIGINT)";

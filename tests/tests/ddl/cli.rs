@@ -199,7 +199,7 @@ async fn an_inspected_schema_is_a_script() {
 }
 
 #[tokio::test]
-async fn what_loses_a_value_is_refused_with_the_rows_and_the_flag() {
+async fn a_refusal_names_the_rows_and_the_flag() {
     for server in servers() {
         let project = Project::new(server.database("refused").await, USER);
         project.run("sync").ended(0);
@@ -269,7 +269,7 @@ async fn the_prefix_and_the_database_come_from_the_environment() {
 }
 
 #[tokio::test]
-async fn what_contradicts_the_database_is_told_with_its_place() {
+async fn a_conflict_has_a_source_location() {
     for server in servers() {
         let project = Project::new(server.database("view").await, USER);
         project.database.run("CREATE VIEW user AS SELECT 1").await.unwrap();

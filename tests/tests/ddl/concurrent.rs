@@ -43,7 +43,7 @@ async fn runs_at_once_take_turns_and_one_does_the_work() {
 }
 
 #[tokio::test]
-async fn who_does_not_wait_hears_who_holds_the_lock() {
+async fn a_lock_timeout_names_the_holder() {
     for server in servers() {
         let project = Project::new(server.database("impatient").await, STRUCTS);
         project.run("sync").ended(0);

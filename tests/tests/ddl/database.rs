@@ -16,7 +16,7 @@ fn options(database: &Database) -> ConnectOptions {
 }
 
 #[tokio::test]
-async fn a_server_says_who_it_is() {
+async fn server_properties_are_read() {
     for server in servers() {
         let database = server.database_with("facts", "CHARACTER SET latin1").await;
         let connection = open(&database).await;
@@ -32,7 +32,7 @@ async fn a_server_says_who_it_is() {
 }
 
 #[tokio::test]
-async fn whoever_is_not_let_in_hears_why() {
+async fn connection_errors_name_their_cause() {
     for server in servers() {
         let database = server.database("let_in").await;
         let options = options(&database);
@@ -97,7 +97,7 @@ async fn table_of(database: &Database, create: &str) -> Table {
 }
 
 #[tokio::test]
-async fn what_the_model_lacks_is_named_and_left_out() {
+async fn unsupported_tables_are_reported() {
     for server in servers().iter().filter(|server| server.mariadb) {
         let database = server.database("lacks").await;
         let sql = "CREATE SEQUENCE s; CREATE TABLE t (id INT); \
@@ -139,7 +139,7 @@ async fn tables_that_go_while_they_are_read_are_no_trouble() {
 }
 
 #[tokio::test]
-async fn a_server_says_how_it_reads_a_definition() {
+async fn a_trial_returns_the_servers_spelling() {
     for server in servers() {
         let database = server.database("ask").await;
         let create = "CREATE TABLE p (id INT PRIMARY KEY); \
@@ -184,7 +184,7 @@ async fn a_server_says_how_it_reads_a_definition() {
 }
 
 #[tokio::test]
-async fn who_may_make_no_temporary_table_hears_his_own_definition() {
+async fn a_denied_trial_returns_the_declared_table() {
     for server in servers() {
         let database = server.database("no_temporary").await;
         let table = table_of(&database, "CREATE TABLE t (id INT PRIMARY KEY, s TEXT)").await;

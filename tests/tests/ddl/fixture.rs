@@ -3,7 +3,7 @@
 use crate::server::servers;
 
 #[tokio::test]
-async fn what_a_database_holds_is_told_as_text() {
+async fn a_dump_has_definitions_triggers_and_rows() {
     for server in servers() {
         let database = server.database("fixture").await;
         let sql = "CREATE TABLE `a b` (id INT AUTO_INCREMENT PRIMARY KEY, t VARCHAR(9), b BLOB); \

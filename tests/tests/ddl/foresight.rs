@@ -29,16 +29,25 @@ async fn assert_refused(code: i32, cases: &[(&str, &str, &str)]) {
 async fn constraints_on_a_new_column_are_counted() {
     let one = "column `n`: 1; refused regardless of flags: add the column as an `Option`";
     let two = &*one.replace('1', "2");
-    assert_refused(1, &[
-        ("", "struct C { id: i32, #[dd(unique)] n: String }", one),
-        ("", "struct C { id: i32, #[dd(unique)] n: chrono::NaiveDate }", one),
-        ("", "struct C { id: i32, #[dd(unique, default = 5)] n: Option<i32> }", one),
-        ("", "struct C { id: i32, #[dd(pk)] n: i32 }", one),
-        ("", r#"struct C { id: i32, #[dd(check = "n > 0")] n: i32 }"#, two),
-        ("", r#"#[dd(check(expr = "n > id"))] struct C { id: i32, n: i32 }"#, two),
-        ("", r#"struct C { id: i32, #[dd(references("=p".id))] n: i32 }"#, two),
-        ("", "struct P { #[dd(pk)] id: i32 } struct C { id: i32, #[dd(references(P.id))] n: i32 }", two),
-    ]).await;
+    assert_refused(
+        1,
+        &[
+            ("", "struct C { id: i32, #[dd(unique)] n: String }", one),
+            ("", "struct C { id: i32, #[dd(unique)] n: chrono::NaiveDate }", one),
+            ("", "struct C { id: i32, #[dd(unique, default = 5)] n: Option<i32> }", one),
+            ("", "struct C { id: i32, #[dd(pk)] n: i32 }", one),
+            ("", r#"struct C { id: i32, #[dd(check = "n > 0")] n: i32 }"#, two),
+            ("", r#"#[dd(check(expr = "n > id"))] struct C { id: i32, n: i32 }"#, two),
+            ("", r#"struct C { id: i32, #[dd(references("=p".id))] n: i32 }"#, two),
+            (
+                "",
+                "struct P { #[dd(pk)] id: i32 }
+                 struct C { id: i32, #[dd(references(P.id))] n: i32 }",
+                two,
+            ),
+        ],
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -109,6 +118,11 @@ async fn invalid_definitions_are_found_in_advance() {
             ("ALTER TABLE p ENGINE=MyISAM", child, "`p` uses MyISAM"),
             ("ALTER TABLE p MODIFY id BIGINT", child, "make them equal"),
             ("ALTER TABLE p DROP PRIMARY KEY", child, "no index on (id)"),
+            (
+                "CREATE TABLE o (i INT, CONSTRAINT fk_id_p_id FOREIGN KEY (i) REFERENCES p (id))",
+                child,
+                "`o` has a foreign key with this name",
+            ),
             ("DROP TABLE p", child, "`p` does not exist"),
             (
                 "ALTER TABLE c ADD FOREIGN KEY (id) REFERENCES p (id)",

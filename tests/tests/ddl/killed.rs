@@ -89,7 +89,7 @@ fn wait_for(child: &mut Child, count: usize) -> String {
 }
 
 #[tokio::test]
-async fn a_run_that_is_killed_at_any_statement_is_gone_on_with() {
+async fn a_killed_run_can_be_resumed() {
     for (number, server) in servers().iter().enumerate() {
         let undisturbed = prepared(server).await;
         let run = undisturbed.run("sync").ended(0);
@@ -124,7 +124,7 @@ async fn killed(server: &'static TestServer, at: usize) -> Project {
 }
 
 #[tokio::test]
-async fn a_server_that_is_killed_is_told_of_in_one_sentence() {
+async fn a_killed_server_is_reported_in_one_sentence() {
     let (server, home) = killable();
     let undisturbed = prepared(server).await;
     undisturbed.run("sync").ended(0);

@@ -77,7 +77,7 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
     let answers = connection.query_each(DOING, &show).await?;
     for (name, answer) in tables.into_iter().zip(answers) {
         let table = match answer {
-            Ok(rows) if unicode::masks_expressions(&rows, connection.server()) => {
+            Ok(rows) if unicode::is_masked(&rows, connection.server()) => {
                 read_table(&unicode::show_unconverted(connection, &name).await?.unwrap_or(rows))
             }
             Ok(rows) => read_table(&rows),

@@ -114,7 +114,7 @@ async fn try_each(
             Ok(None)
         }
         [_, Err(error), _] => Err(refusal(table, &error::describe(error))),
-        [_, _, Ok(rows)] if !unicode::masks_expressions(rows, &server) => {
+        [_, _, Ok(rows)] if !unicode::is_masked(rows, &server) => {
             Ok(read_table(rows).ok().map(|shown| merge(table, shown, &server)))
         }
         _ => Ok(None),

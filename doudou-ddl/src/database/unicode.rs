@@ -59,13 +59,20 @@ pub(super) fn restore(shown: &mut Column, declared: &Column) {
     }
 }
 
-/// Whether a result of `SHOW CREATE TABLE` may have lost characters inside expressions, where MySQL
-/// prints one `?` per byte unless the conversion of results is off.
-pub(super) fn masks_expressions(rows: &[Row], server: &Server) -> bool {
-    !server.is_mariadb() && rows.first().is_some_and(|row| row.text(1).contains("????"))
+/// Whether MySQL may have replaced bytes with `?` while converting a result of `SHOW CREATE TABLE`:
+/// in expressions and, in older versions, in the defaults of binary columns.
+pub(super) fn is_masked(rows: &[Row], server: &Server) -> bool {
+    let masked =
+        |line: &str| line.contains("????") || line.contains('?') && has_binary_default(line);
+    !server.is_mariadb() && rows.iter().any(|row| row.text(1).lines().any(masked))
 }
 
-/// Repeats `SHOW CREATE TABLE` without charset conversion. `None` if the result is not UTF-8.
+fn has_binary_default(line: &str) -> bool {
+    line.contains("binary(") && line.contains(" DEFAULT '")
+}
+
+/// Repeats `SHOW CREATE TABLE` without charset conversion. `None` if anything other than a binary
+/// default is not UTF-8.
 pub(super) async fn show_unconverted(
     connection: &mut Connection,
     table: &str,
@@ -76,7 +83,11 @@ pub(super) async fn show_unconverted(
         "SET character_set_results = utf8mb4".to_owned(),
     ];
     let rows = connection.query_each(DOING, &statements).await?.into_iter().nth(1);
-    let is_text = |row: &Row| row.bytes(1).is_some_and(|bytes| std::str::from_utf8(bytes).is_ok());
+    let is_text = |row: &Row| {
+        row.text(1)
+            .lines()
+            .all(|line| !line.contains(char::REPLACEMENT_CHARACTER) || has_binary_default(line))
+    };
     Ok(rows.and_then(Result::ok).filter(|rows| rows.iter().all(is_text)))
 }
 

@@ -295,3 +295,16 @@ async fn the_servers_report_progress() {
         assert!(stages.0.iter().any(is_useful), "{}: {:?}", server.name, stages.0.last());
     }
 }
+
+#[tokio::test]
+async fn bytes_that_mysql_masks_are_read_without_conversion() {
+    let mysql = |sql: &str| {
+        let byte = if sql.contains("character_set_results = binary") { "x'ff'" } else { "'?'" };
+        let shown = format!(
+            r#"SELECT 't', CONCAT("CREATE TABLE t (`a` binary(1) DEFAULT '", {byte}, "')")"#
+        );
+        as_mysql(sql, "", "").replace("SHOW CREATE TABLE `t`", &shown)
+    };
+    let (project, proxy) = behind(mysql, "").await;
+    project.run_at(&proxy.url, "inspect").ended(0).prints("DEFAULT x'ff'");
+}

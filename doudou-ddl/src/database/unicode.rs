@@ -25,6 +25,15 @@ pub(super) async fn recover(
         if width.is_some_and(|width| *width < 4) {
             continue;
         }
+        // Recent MySQL prints such a default in hexadecimal.
+        if column.ty.has_charset()
+            && charset.is_some_and(|name| name == "utf8mb4")
+            && let Some(DefaultValue::Bytes(bytes)) = &column.default
+            && let Ok(text) = std::str::from_utf8(bytes)
+            && as_utf8mb3(text) != text
+        {
+            column.default = Some(DefaultValue::Literal(text.to_owned()));
+        }
         let members = read_members(connection, &table.name, column).await?;
         let default = read_default(connection, &table.name, column).await?;
         if members && default {
@@ -123,7 +132,7 @@ async fn read_default(
         return Ok(true);
     }
     let Some(DefaultValue::Literal(default)) = &mut column.default else { return Ok(true) };
-    if !default.contains('?') {
+    if !default.contains('?') || as_utf8mb3(default) != *default {
         return Ok(true);
     }
     // This needs only SELECT, but returns NULL for a NOT NULL column of an empty table.

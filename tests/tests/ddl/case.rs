@@ -71,10 +71,12 @@ impl Case {
         let Some(which) = &self.servers else {
             return true;
         };
-        let (flavor, least) = which.split_once(">=").unwrap_or((which, "0"));
-        let mut least = least.split('.').map(|number| number.parse().unwrap());
-        let least: (u16, u16) = (least.next().unwrap_or(0), least.next().unwrap_or(0));
-        flavor == server.flavor() && (server.version.0, server.version.1) >= least
+        which.split(',').any(|which| {
+            let (flavor, least) = which.split_once(">=").unwrap_or((which, "0"));
+            let mut numbers = least.split('.').map(|number| number.parse().unwrap());
+            let mut next = || numbers.next().unwrap_or(0);
+            flavor == server.flavor() && server.version >= (next(), next(), next())
+        })
     }
 
     /// Whether definitions must exactly equal those created in an empty database.

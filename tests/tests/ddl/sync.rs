@@ -116,5 +116,8 @@ fn refusal(text: &mut String, table: &str, change: &Change) {
 fn normalised(error: impl Display, database: &Database) -> String {
     let (major, minor, patch) = database.server.version;
     let version = format!("{major}.{minor}.{patch}");
-    format!("{error}\n").replace(&database.name, "DATABASE").replace(&version, "VERSION")
+    format!("{error}\n")
+        .replace("on the slave", "on the replica")
+        .replace(&database.name, "DATABASE")
+        .replace(&version, "VERSION")
 }

@@ -100,7 +100,8 @@ fn change_table(
         13 => {
             let column = any_column(random, &mut schema.tables[at]);
             column.comment = names::comment(random);
-            column.invisible ^= random.chance(30);
+            column.invisible ^=
+                random.chance(30) && (server.is_mariadb() || server.mysql(8, 0, 23));
         }
         14 => move_column(random, &mut schema.tables[at]),
         15 => {

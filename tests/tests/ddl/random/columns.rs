@@ -38,7 +38,7 @@ pub(super) fn column(
         column.on_update = Some(digits);
     }
     column.comment = names::comment(random);
-    column.invisible = random.chance(4);
+    column.invisible = random.chance(4) && (server.is_mariadb() || server.mysql(8, 0, 23));
     if matches!(column.ty, ColumnType::Geometry(_)) && !server.is_mariadb() && random.chance(40) {
         column.srid = Some(*random.pick(&[0, 4326]));
     }
@@ -148,8 +148,9 @@ pub(super) fn members(random: &mut Random) -> Vec<String> {
 
 /// A charset, a collation, or both.
 pub(super) fn charset(random: &mut Random, server: &Server) -> (Option<String>, Option<String>) {
+    let utf8 = if server.charsets.defaults.contains_key("utf8mb3") { "utf8mb3" } else { "utf8" };
     let charset: &str =
-        random.pick::<&str>(&["utf8mb4", "utf8mb4", "latin1", "ascii", "utf8mb3", "latin2"]);
+        random.pick::<&str>(&["utf8mb4", "utf8mb4", "latin1", "ascii", utf8, "latin2"]);
     let prefix = format!("{charset}_");
     // The servers are slow to initialise these collations.
     let is_usual = |name: &str| {

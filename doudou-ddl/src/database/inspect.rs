@@ -74,12 +74,9 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
     }
     let show: Vec<String> =
         tables.iter().map(|name| format!("SHOW CREATE TABLE {}", sql::identifier(name))).collect();
-    let answers = connection.query_each(DOING, &show).await?;
+    let answers = unicode::show_each(connection, DOING, show).await?;
     for (name, answer) in tables.into_iter().zip(answers) {
         let table = match answer {
-            Ok(rows) if unicode::is_masked(&rows, connection.server()) => {
-                read_table(&unicode::show_unconverted(connection, &name).await?.unwrap_or(rows))
-            }
             Ok(rows) => read_table(&rows),
             Err(error) if error::code(&error) == Some(NO_SUCH_TABLE) => return Ok(None),
             Err(error) => Err(format!("it can't be read: {}", error::describe(&error))),

@@ -103,7 +103,7 @@ async fn try_each(
     let show = format!("SHOW CREATE TABLE {TRIAL}");
     let trial = |table| [drop_trial(), create(as_temporary(table, &server), &server), show.clone()];
     let statements: Vec<_> = tables.iter().flat_map(trial).chain([drop_trial()]).collect();
-    let answers = connection.query_each(DOING, &statements).await?;
+    let answers = unicode::show_each(connection, DOING, statements).await?;
     let results = tables.iter().zip(answers.chunks(3)).map(|(table, answers)| match answers {
         [_, Err(error), _] if is_about_temporary(error) => {
             connection.warn(format!(
@@ -114,9 +114,7 @@ async fn try_each(
             Ok(None)
         }
         [_, Err(error), _] => Err(refusal(table, &error::describe(error))),
-        [_, _, Ok(rows)] if !unicode::is_masked(rows, &server) => {
-            Ok(read_table(rows).ok().map(|shown| merge(table, shown, &server)))
-        }
+        [_, _, Ok(rows)] => Ok(read_table(rows).ok().map(|shown| merge(table, shown, &server))),
         _ => Ok(None),
     });
     Ok(results.collect())

@@ -3,7 +3,7 @@
 //! The servers store them correctly in defaults and in enum and set members, but print definitions
 //! in utf8mb3.
 
-use super::link::Row;
+use super::link::{Each, Row};
 use super::{Connection, Error};
 use crate::model::{Column, ColumnType, DefaultValue, Server, Table};
 use crate::normalise::as_utf8mb3;
@@ -70,7 +70,7 @@ pub(super) fn restore(shown: &mut Column, declared: &Column) {
 
 /// Whether MySQL may have replaced bytes with `?` while converting a result of `SHOW CREATE TABLE`:
 /// in expressions and, in older versions, in the defaults of binary columns.
-pub(super) fn is_masked(rows: &[Row], server: &Server) -> bool {
+fn is_masked(rows: &[Row], server: &Server) -> bool {
     let masked =
         |line: &str| line.contains("????") || line.contains('?') && has_binary_default(line);
     !server.is_mariadb() && rows.iter().any(|row| row.text(1).lines().any(masked))
@@ -80,24 +80,31 @@ fn has_binary_default(line: &str) -> bool {
     line.contains("binary(") && line.contains(" DEFAULT '")
 }
 
-/// Repeats `SHOW CREATE TABLE` without charset conversion. `None` if anything other than a binary
-/// default is not UTF-8.
-pub(super) async fn show_unconverted(
+/// Runs a repeatable batch with `SHOW CREATE TABLE` statements. If a result is masked, runs the
+/// batch again without charset conversion and uses that result, unless its text is not UTF-8.
+pub(super) async fn show_each(
     connection: &mut Connection,
-    table: &str,
-) -> Result<Option<Vec<Row>>, Error> {
-    let statements = [
-        "SET character_set_results = binary".to_owned(),
-        format!("SHOW CREATE TABLE {}", identifier(table)),
-        "SET character_set_results = utf8mb4".to_owned(),
-    ];
-    let rows = connection.query_each(DOING, &statements).await?.into_iter().nth(1);
-    let is_text = |row: &Row| {
-        row.text(1)
-            .lines()
-            .all(|line| !line.contains(char::REPLACEMENT_CHARACTER) || has_binary_default(line))
-    };
-    Ok(rows.and_then(Result::ok).filter(|rows| rows.iter().all(is_text)))
+    doing: &str,
+    mut statements: Vec<String>,
+) -> Result<Each, Error> {
+    let mut answers = connection.query_each(doing, &statements).await?;
+    if !answers.iter().flatten().any(|rows| is_masked(rows, connection.server())) {
+        return Ok(answers);
+    }
+    statements.insert(0, "SET character_set_results = binary".to_owned());
+    statements.push("SET character_set_results = utf8mb4".to_owned());
+    let unconverted = connection.query_each(doing, &statements).await?;
+    let is_readable =
+        |line: &str| !line.contains(char::REPLACEMENT_CHARACTER) || has_binary_default(line);
+    for pair in answers.iter_mut().zip(unconverted.into_iter().skip(1)) {
+        if let (Ok(rows), Ok(raw)) = pair
+            && is_masked(rows, connection.server())
+            && raw.iter().all(|row| row.text(1).lines().all(is_readable))
+        {
+            *rows = raw;
+        }
+    }
+    Ok(answers)
 }
 
 /// Returns whether the members are known to be exact.

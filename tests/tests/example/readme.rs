@@ -9,8 +9,9 @@ use crate::process::{Example, home};
 /// The example's address in the READMEs.
 const ADDRESS: &str = "localhost:6060";
 
-/// Contains the timestamps of the seed data. All other timestamps vary between runs.
-const SCHEMA: &str = include_str!("../../../example-svc/src/schema.sql");
+/// The timestamps of the seed data. All other timestamps vary between runs.
+const SEEDED: &str = "2026-01-05T09:00:00Z 2026-01-12T09:00:00Z 2026-02-02T09:00:00Z \
+                      2026-03-02T09:00:00Z 2026-03-09T09:00:00Z";
 
 /// A README command and its expected output.
 #[derive(Debug, PartialEq)]
@@ -80,7 +81,7 @@ fn without_times(text: &str) -> String {
     let mut replaced = String::new();
     while let Some(first) = rest.chars().next() {
         match rest.get(..TIME.len()) {
-            Some(time) if is_time(time) && !SCHEMA.contains(time) => {
+            Some(time) if is_time(time) && !SEEDED.contains(time) => {
                 replaced += "<time>";
                 rest = &rest[TIME.len()..];
             }
@@ -212,7 +213,6 @@ $ curl no command
 
 #[test]
 fn only_times_of_the_moment_and_what_is_left_out_may_differ() {
-    assert!(SCHEMA.contains("2026-01-05T09:00:00Z"));
     assert_eq!(without_times("[2026-01-05T09:00:00Z]"), "[2026-01-05T09:00:00Z]");
     assert_eq!(without_times("ä2026-11-22T09:46:21Z,2x"), "ä<time>,2x");
     for (text, shown, expected) in [

@@ -48,7 +48,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::pin;
 
 use crate::client::Client;
-use crate::layer::Current;
+use crate::context::Current;
 use crate::{Body, Peer, Response, Service};
 
 /// The client address of in-memory calls.

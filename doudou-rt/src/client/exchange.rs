@@ -8,13 +8,12 @@ use std::time::{Duration, Instant};
 use http::header::{ACCEPT, HeaderMap, HeaderValue};
 use tokio::time::sleep;
 
-use super::answer;
 use super::call::Exchange;
 use super::idle_timeout::IdleTimeoutBody;
 use super::request::Request;
 use super::transport::{self, Direct, Transport};
-use super::{Answer, ClientError};
-use crate::layer::X_REQUEST_TIMEOUT;
+use super::{Answer, ClientError, answer};
+use crate::context::X_REQUEST_TIMEOUT;
 use crate::{Body, Problem};
 
 /// Stands in for "no timeout", which reqwest cannot express per request.

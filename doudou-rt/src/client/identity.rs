@@ -3,8 +3,8 @@
 use crate::Context;
 use crate::codec::Place;
 #[cfg(feature = "otel")]
-use crate::layer::Current;
-use crate::layer::{TraceContext, X_REQUEST_ID};
+use crate::context::Current;
+use crate::context::{TraceContext, X_REQUEST_ID};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};

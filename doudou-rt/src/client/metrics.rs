@@ -16,7 +16,7 @@ use prometheus::{
 use super::ClientError;
 use super::failure::Failure;
 use super::nodes::Nodes;
-use crate::{Problem, layer};
+use crate::{Problem, metrics};
 
 /// Maximum number of distinct `service` labels, in case a program generates names.
 const MAX_SERVICES: usize = 100;
@@ -25,7 +25,7 @@ const MAX_SERVICES: usize = 100;
 const OTHERS: &str = "others";
 
 static FAMILIES: LazyLock<prometheus::Result<Families>> =
-    LazyLock::new(|| Families::new(layer::shared()));
+    LazyLock::new(|| Families::new(metrics::shared()));
 
 struct Families {
     requests: IntCounterVec,

@@ -14,7 +14,7 @@ use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
 use super::{ClientError, exchange};
 use crate::Problem;
-use crate::layer::X_REQUEST_TIMEOUT;
+use crate::context::X_REQUEST_TIMEOUT;
 use crate::registry::Discover;
 
 /// Timeout, retry and hedge settings.

@@ -1,7 +1,7 @@
 //! The body of a request.
 
-use crate::codec::disposition;
-use crate::content::Stretch;
+use crate::body::content::Stretch;
+use crate::body::disposition;
 use bytes::Bytes;
 use http::header::HeaderValue;
 use http_body::{Body, Frame, SizeHint};

@@ -2,7 +2,8 @@
 
 use super::ClientError;
 use super::identity::HeaderNames;
-use crate::codec::{Shape, shape, text};
+use crate::body::shape;
+use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue};

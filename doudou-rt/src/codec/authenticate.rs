@@ -1,7 +1,7 @@
 //! Authentication and role checks, based on the request head.
 
 use super::{Rejection, cookie, pairs};
-use crate::auth::after_scheme;
+use crate::service::auth::after_scheme;
 use crate::{
     Authenticate, Caller, Credentials, Error, KeyPlace, Problem, ProblemType, Route, Scheme,
 };

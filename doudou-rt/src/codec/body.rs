@@ -1,8 +1,9 @@
 //! Request bodies: JSON, urlencoded forms, texts and bytes.
 
-use super::disposition::Disposition;
 use super::pointer::InBody;
-use super::{BodyError, Rejection, Shape, shorten, strict};
+use super::{Rejection, Shape, shorten, strict};
+use crate::body::BodyError;
+use crate::body::disposition::Disposition;
 use crate::{Body, BoxError, Problem};
 use bytes::{Bytes, BytesMut};
 use http::HeaderMap;

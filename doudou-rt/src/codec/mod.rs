@@ -8,10 +8,8 @@
 
 mod authenticate;
 mod body;
-pub(crate) mod disposition;
 mod download;
 mod events;
-pub(crate) mod file_name;
 pub(crate) mod header_out;
 mod lookup;
 mod multipart;
@@ -19,14 +17,18 @@ mod parameter;
 mod pointer;
 mod rejection;
 mod reply;
-mod route;
-pub(crate) mod shape;
 mod shorten;
 mod strict;
 pub(crate) mod text;
 #[cfg(feature = "garde")]
 mod valid;
 
+pub use crate::body::BodyError;
+#[doc(hidden)]
+pub use crate::body::shape::{Shape, member_limited};
+#[doc(hidden)]
+pub use crate::path::canonical;
+pub use crate::service::RouteError;
 #[doc(hidden)]
 pub use ::bytes::Bytes;
 #[doc(hidden)]
@@ -45,16 +47,11 @@ pub use lookup::Lookup;
 pub use multipart::{Multipart, Part, PartKind, multipart};
 #[doc(hidden)]
 pub use parameter::{Place, cookie, header, headers, list, optional, pairs, path, query, required};
+pub use rejection::Rejection;
 #[doc(hidden)]
 pub use rejection::failed;
-pub(crate) use rejection::other_methods;
-pub use rejection::{BodyError, Rejection, RouteError};
 #[doc(hidden)]
 pub use reply::{answer, answer_empty, empty, reply};
-#[doc(hidden)]
-pub use route::canonical;
-#[doc(hidden)]
-pub use shape::{Shape, member_limited};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
 pub use valid::{Findings, Name, Names};
@@ -68,4 +65,4 @@ pub type Failure = Rejection;
 pub type Takes = BodyKind;
 
 /// The former name of [`RouteError`]. A type alias would break `use Miss::NotFound`.
-pub use rejection::RouteError as Miss;
+pub use crate::service::RouteError as Miss;

@@ -1,8 +1,9 @@
 //! Decodes path, query, form, header and cookie parameters.
 
+use super::Rejection;
 use super::text::{self, TextError};
-use super::{Rejection, RouteError};
 use crate::Problem;
+use crate::service::RouteError;
 use http::HeaderMap;
 use http::header::COOKIE;
 use percent_encoding::percent_decode_str;

@@ -4,7 +4,6 @@ mod dotenv;
 mod host;
 mod network;
 mod parse;
-mod root;
 mod secret;
 mod setting;
 mod unknown;
@@ -18,7 +17,6 @@ pub use dotenv::var;
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
 pub(crate) use parse::{duration, secret_keys};
-pub use root::{RootPath, RootPathError};
 pub use secret::Secret;
 pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};
 pub(crate) use setting::{Origin, Setting, cluster_variables, settings};
@@ -27,6 +25,7 @@ pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
 
 use crate::escape::OneLine;
+pub use crate::path::{RootPath, RootPathError};
 use doudou_cluster::OnConflict;
 
 /// The settings of a server.
@@ -546,7 +545,10 @@ mod tests {
         for wrong in ["api", "/api?x=1", "/go-doudou"] {
             assert_eq!(
                 read(&[("GDD_ROUTE_ROOT_PATH", wrong)]).unwrap_err().to_string(),
-                format!("GDD_ROUTE_ROOT_PATH is `{wrong}`, but must be {}", root::ACCEPTS)
+                format!(
+                    "GDD_ROUTE_ROOT_PATH is `{wrong}`, but must be {}",
+                    crate::path::root::ACCEPTS
+                )
             );
         }
     }

@@ -8,9 +8,8 @@ use std::time::Duration;
 use tracing::Level;
 
 use super::secret::may_hold_a_secret;
-use super::{
-    Config, LogFormat, MemProfile, Mode, Network, RootPath, Secret, VARIABLES, Variable, dotenv,
-};
+use super::{Config, LogFormat, MemProfile, Mode, Network, Secret, VARIABLES, Variable, dotenv};
+use crate::path::RootPath;
 use doudou_cluster::OnConflict;
 
 /// A variable with its effective value.

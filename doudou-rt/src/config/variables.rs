@@ -5,7 +5,8 @@ use std::fmt::Debug;
 use std::path::PathBuf;
 
 use super::setting::Show;
-use super::{Config, parse, root};
+use super::{Config, parse};
+use crate::path::root;
 
 /// A variable that the runtime reads.
 #[derive(Debug)]

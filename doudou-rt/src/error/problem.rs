@@ -1,7 +1,7 @@
 //! Problem details for HTTP APIs (RFC 9457).
 
 use super::Chain;
-use crate::layer::Current;
+use crate::context::Current;
 use crate::{Body, Response};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{Response as HttpResponse, StatusCode};

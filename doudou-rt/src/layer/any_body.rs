@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::Request;
 use http_body::{Frame, SizeHint};
 
-use crate::server::Incoming;
+use crate::body::Incoming;
 use crate::{Body, BoxError, Peer, RequestBody};
 
 /// Returns the request if a [`Server`](crate::Server) received it.

@@ -9,7 +9,7 @@ use http::{Method, Uri};
 pub use tower_http::cors::CorsLayer;
 use tower_http::cors::{AllowHeaders, AllowOrigin, Any};
 
-use super::X_REQUEST_ID;
+use crate::context::X_REQUEST_ID;
 
 /// Time for which a browser may cache a preflight response.
 const MAX_AGE: Duration = Duration::from_secs(600);

@@ -17,8 +17,7 @@ use tower_layer::Layer;
 use tower_service::Service;
 
 use super::{Answer, any_body};
-use crate::codec::BodyError;
-use crate::server::Incoming;
+use crate::body::{BodyError, Incoming};
 use crate::{Body, BoxError, Problem, RequestBody};
 
 /// Base-2 logarithm of the largest zstd window that RFC 9659 allows in HTTP.

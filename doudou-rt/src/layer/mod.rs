@@ -96,7 +96,6 @@
 //! To replace the built-in processing, use [`Server::bare`](crate::Server::bare) with layers such
 //! as `SetRequestIdLayer` and `TraceLayer` of tower-http.
 
-mod access;
 mod answer;
 mod any_body;
 #[cfg(feature = "compression")]
@@ -104,23 +103,13 @@ mod compression;
 mod concurrency;
 #[cfg(feature = "cors")]
 mod cors;
-mod current;
-mod deadline;
 #[cfg(feature = "compression")]
 mod decompression;
-mod forwarded;
-mod front;
-mod metrics;
 #[cfg(feature = "otel")]
 mod otel;
 mod rate;
-mod redact;
-mod request_id;
-mod secrets;
 mod timeout;
-mod trace;
 
-pub(crate) use access::Tee;
 pub use answer::Answer;
 #[cfg(feature = "compression")]
 pub use compression::{Compressed, Compression, CompressionLayer, ShouldCompress, compression};
@@ -129,24 +118,16 @@ pub use concurrency::{
 };
 #[cfg(feature = "cors")]
 pub use cors::{CorsLayer, OriginError, cors};
-pub(crate) use current::Current;
-#[cfg(feature = "client")]
-pub(crate) use deadline::X_REQUEST_TIMEOUT;
 #[cfg(feature = "compression")]
 pub use decompression::{Decompression, DecompressionLayer, decompression};
-pub use forwarded::Forwarded;
-pub(crate) use front::{Front, ID_NAME, Watch};
-pub(crate) use metrics::{Metrics, shared};
 #[cfg(feature = "otel")]
 pub use otel::{Otel, OtelLayer, Traced, TracedBody, otel};
 pub use rate::{
     Rate, RateLimit, RateLimitLayer, rate_limit, rate_limit_per, rate_limit_per_client,
 };
-pub(crate) use request_id::X_REQUEST_ID;
 pub use timeout::{Timeout, TimeoutFuture, TimeoutLayer, timeout};
-#[cfg(feature = "client")]
-pub(crate) use trace::TRACEPARENT;
-pub use trace::{SpanId, TraceContext, TraceId};
+
+pub use crate::context::{Forwarded, SpanId, TraceContext, TraceId};
 
 /// Switches for the built-in steps that run before all layers. [`Config`](crate::Config) has their
 /// settings.

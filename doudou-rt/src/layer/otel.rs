@@ -20,9 +20,10 @@ use pin_project_lite::pin_project;
 use tower_layer::Layer;
 use tower_service::Service;
 
-use super::{Current, Forwarded, TraceContext, any_body};
+use super::any_body;
 use crate::BoxError;
-use crate::server::Incoming;
+use crate::body::Incoming;
+use crate::context::{Current, Forwarded, TraceContext};
 
 /// Creates a span for every request, following OpenTelemetry's
 /// [conventions](https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server).

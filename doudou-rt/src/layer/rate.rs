@@ -16,7 +16,7 @@ use tower_layer::Layer;
 use tower_service::Service;
 
 use super::{Answer, any_body};
-use crate::server::Incoming;
+use crate::body::Incoming;
 use crate::{Body, BoxError, Problem};
 
 /// Number of separately locked maps, to reduce contention.

@@ -9,7 +9,7 @@ use http::header::{AUTHORIZATION, HOST, HeaderValue, WWW_AUTHENTICATE};
 use http::request::Parts;
 use subtle::ConstantTimeEq;
 
-use crate::auth::after_scheme;
+use crate::service::auth::after_scheme;
 use crate::{Problem, Response};
 
 /// The Basic challenge. No service uses this realm, because a browser reuses a password for every

@@ -1,6 +1,5 @@
 //! The OpenAPI documents of the services, as this server serves them.
 
-use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
@@ -12,7 +11,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::with_type;
-use crate::config::RootPath;
+use crate::path::RootPath;
 use crate::{Description, Problem, Response};
 
 /// All characters except the unreserved ones of RFC 3986.
@@ -50,24 +49,6 @@ impl Document {
         };
         with_type("application/yaml", yaml)
     }
-}
-
-/// Returns the version in the service's OpenAPI document, or an empty string.
-pub(crate) fn version(service: &Description) -> Cow<'static, str> {
-    #[derive(Deserialize)]
-    struct Top<'a> {
-        #[serde(borrow)]
-        info: Info<'a>,
-    }
-
-    #[derive(Deserialize)]
-    struct Info<'a> {
-        #[serde(borrow)]
-        version: Cow<'a, str>,
-    }
-
-    let top = service.openapi.and_then(|text| serde_json::from_str::<Top<'_>>(text).ok());
-    top.map(|top| top.info.version).unwrap_or_default()
 }
 
 /// The documents of the services that have one. A name that is used again gets a number.
@@ -186,17 +167,6 @@ mod tests {
             "openapi/..%2Fx.json",
         ];
         assert_eq!(paths, expected);
-    }
-
-    #[test]
-    fn the_version_of_a_service_is_that_of_its_document() {
-        let version =
-            |openapi| version(&Description { name: "Users", routes: &[], openapi, peer: false });
-        assert_eq!(version(Some(r#"{"info":{"title":"A","version":"1.2"},"paths":{}}"#)), "1.2");
-        assert_eq!(version(Some(r#"{"info":{"version":"\"1\""}}"#)), "\"1\"");
-        for none in [None, Some("{}"), Some("not a document"), Some(r#"{"info":{"version":1}}"#)] {
-            assert_eq!(version(none), "", "{none:?}");
-        }
     }
 
     #[test]

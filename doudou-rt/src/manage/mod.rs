@@ -22,7 +22,6 @@ use std::sync::Arc;
 use access::Access;
 use cluster::Cluster;
 use document::Document;
-pub(crate) use document::version;
 use documentation::TryOut;
 use frame::Frame;
 pub(crate) use health::{Check, Health};
@@ -34,12 +33,11 @@ use http::header::{
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use node::Node;
-pub(crate) use node::{DOUDOU, RUST};
 use serde_json::Value;
 
-use crate::codec::canonical;
-use crate::config::{RootPath, Setting};
-use crate::layer::Metrics;
+use crate::config::Setting;
+use crate::metrics::Metrics;
+use crate::path::{RootPath, canonical};
 use crate::registry::Registry;
 use crate::{Body, Config, Description, Problem, Response, Route, config};
 

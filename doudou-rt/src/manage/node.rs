@@ -6,18 +6,12 @@ use std::time::{Instant, SystemTime};
 
 use serde_json::{Value, json};
 
-use super::document;
 use super::health::State;
 use super::html::Html;
 use super::times::{self, Span};
 use crate::config::host_name;
+use crate::service::version::{self, DOUDOU, RUST};
 use crate::{Config, Description};
-
-/// The version of the compiler that built the runtime.
-pub(crate) const RUST: &str = env!("DOUDOU_RUSTC_VERSION");
-
-/// The version of the runtime.
-pub(crate) const DOUDOU: &str = env!("CARGO_PKG_VERSION");
 
 /// A service of this node.
 struct App {
@@ -42,7 +36,7 @@ impl Node {
     pub(super) fn new(config: &Config, services: &[Description], address: SocketAddr) -> Self {
         let apps: Vec<App> = services
             .iter()
-            .map(|service| App { name: service.name, version: document::version(service) })
+            .map(|service| App { name: service.name, version: version::of(service) })
             .collect();
         let names: Vec<&str> = apps.iter().map(|app| app.name).collect();
         let service = match &*config.service_name {

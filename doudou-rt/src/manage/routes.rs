@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::html::Html;
-use crate::config::RootPath;
+use crate::path::RootPath;
 use crate::{Description, Route, Scheme};
 
 const COLUMNS: [&str; 6] = ["Method", "Path", "Name", "Security", "Roles", "Annotations"];

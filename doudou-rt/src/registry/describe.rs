@@ -6,7 +6,8 @@ use doudou_cluster::node::NodeConfig;
 use doudou_cluster::{Record, ServedService};
 
 use super::node_config::weight;
-use crate::{Config, Description, manage};
+use crate::service::version;
+use crate::{Config, Description};
 
 /// Record fields that come from the program rather than from its settings.
 #[derive(Debug, Clone, Default)]
@@ -32,7 +33,7 @@ pub(crate) fn describe(
         name => name.to_owned(),
     };
     let served =
-        services.iter().map(|service| ServedService::new(service.name, &manage::version(service)));
+        services.iter().map(|service| ServedService::new(service.name, &version::of(service)));
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let mut record = Record::default();
     record.service = service;
@@ -45,8 +46,8 @@ pub(crate) fn describe(
     record.weight = weight(config);
     record.zone = config.mem_zone.clone();
     record.registered_at = now.as_millis().try_into().unwrap_or(u64::MAX);
-    record.doudou_version = manage::DOUDOU.to_owned();
-    record.rust_version = manage::RUST.to_owned();
+    record.doudou_version = version::DOUDOU.to_owned();
+    record.rust_version = version::RUST.to_owned();
     record.build_user = about.build_user;
     record.build_time = about.build_time;
     record.data = about.data;

@@ -1,4 +1,4 @@
-//! Connects the etcd provider to the settings and to the lifecycle of a server.
+//! Connects the etcd provider to the settings.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,11 +6,8 @@ use std::time::Duration;
 use doudou_cluster::discover::{self, EtcdError, Registration};
 use doudou_cluster::{Discover, Endpoint, Endpoints};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 
-use super::Registry;
 use crate::config::{Config, Secret};
-use crate::server::Handle;
 
 /// Discovers services in etcd v3, and registers [a server](Self::announce) or [any
 /// endpoint](Self::register) there.
@@ -55,7 +52,7 @@ use crate::server::Handle;
 /// }
 /// ```
 #[derive(Clone)]
-pub struct Etcd(discover::Etcd);
+pub struct Etcd(pub(crate) discover::Etcd);
 
 impl Etcd {
     /// Creates a provider from etcd addresses: `http://host:port` or `host:port`. The default port
@@ -117,27 +114,6 @@ impl Etcd {
     #[must_use]
     pub fn with_lease(self, lease: Duration) -> Self {
         Self(self.0.with_lease(lease))
-    }
-
-    /// Registers a server under each of its service names and under `GDD_SERVICE_NAME`. Pass the
-    /// same `registry` as to [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST` and
-    /// `GDD_MEM_NAME` also apply with `GDD_MODE=mono`. The node name in etcd is `<name>-<port>`.
-    ///
-    /// The registration starts when the server is ready, follows changes, and ends when the server
-    /// drains or stops. Await the returned task to complete the withdrawal before exiting. Set
-    /// `GDD_SHUTDOWN_DELAY` to give clients time to see it.
-    ///
-    /// # Errors
-    ///
-    /// Fails outside a tokio runtime.
-    pub fn announce(
-        &self,
-        server: Handle,
-        registry: Registry,
-    ) -> Result<JoinHandle<()>, EtcdError> {
-        let starting = server.clone();
-        let ready = async move { starting.ready().await };
-        self.0.announce(ready, async move { server.stopping().await }, registry.0)
     }
 
     /// Keeps a node registered in the background until the [`Registration`] is withdrawn or

@@ -19,14 +19,15 @@ use super::cores::Workers;
 use super::handle::{Command, EndGuard, Handle, Stage};
 use super::listen::{self, Listeners, Sockets};
 use super::panic::catch_panic;
+use super::pipeline::Front;
 use super::services::{self, Services};
 use super::ticks::Ticks;
 use super::tls::Tls;
 use super::{Options, ServeError, Stack, banner, worker};
 use crate::Config;
 use crate::config::{self, Mode};
-use crate::layer::{Front, Metrics};
 use crate::manage::{self, Health, Manage};
+use crate::metrics::Metrics;
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -27,14 +27,17 @@ use tokio::time::sleep;
 
 use super::activity::Activity;
 use super::panic::catch_panic_now;
+use super::pipeline::{Front, ID_NAME, Watch};
 use super::root_path::RootStripper;
 use super::socket::Socket;
 use super::tls::Tls;
 use super::worker::ConnectionLimit;
-use super::{Incoming, Stack, framing};
-use crate::codec::{Rejection, RouteError};
-use crate::layer::{Current, Front, ID_NAME, Watch, X_REQUEST_ID};
+use super::{Stack, framing};
+use crate::body::{Incoming, ServerConnection};
+use crate::codec::Rejection;
+use crate::context::{Current, X_REQUEST_ID};
 use crate::manage::{Health, Manage};
+use crate::service::RouteError;
 use crate::{BoxError, Config, Peer, Problem};
 
 /// Polling interval while the HTTP/2 preface is incomplete.
@@ -137,6 +140,34 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
     root_path: RootStripper,
+}
+
+impl ServerConnection for Connection {
+    fn peer(&self) -> SocketAddr {
+        self.peer
+    }
+
+    fn config(&self) -> &Config {
+        &self.shared.config
+    }
+
+    fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
+        self.shared.front.timeout(method, path)
+    }
+
+    #[cfg(feature = "otel")]
+    fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route> {
+        self.shared.front.route(method, path)
+    }
+
+    #[cfg(feature = "otel")]
+    fn scheme(&self) -> &'static str {
+        self.shared.scheme()
+    }
+
+    fn leave_unread(&self) {
+        self.activity.leave_unread();
+    }
 }
 
 impl Connection {

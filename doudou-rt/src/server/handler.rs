@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http::Request;
 use pin_project_lite::pin_project;
 
-use super::Incoming;
+use crate::body::Incoming;
 use crate::{Body, BoxError, RequestBody, Response, Service};
 
 /// A service wrapped in its layers. Implemented for every cloneable tower HTTP service.

@@ -2,18 +2,20 @@
 
 mod activity;
 mod banner;
-mod body;
 mod bound;
 mod cluster;
 mod connection;
 mod cores;
 mod error;
+#[cfg(feature = "etcd")]
+mod etcd;
 mod framing;
 mod handle;
 mod handler;
 mod listen;
 mod logging;
 mod panic;
+mod pipeline;
 mod root_path;
 mod services;
 mod signals;
@@ -35,7 +37,6 @@ use http::Request;
 use serde::Serialize;
 use tower_layer::Layer;
 
-pub use body::Incoming;
 pub use bound::Bound;
 use bound::Hook;
 use cluster::NodeMetadata;
@@ -45,6 +46,7 @@ pub use handle::Handle;
 pub use handler::Stack;
 use services::Services;
 
+pub use crate::body::Incoming;
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;

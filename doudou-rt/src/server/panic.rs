@@ -10,7 +10,7 @@ use std::pin::Pin;
 use std::sync::Once;
 use std::task::Poll;
 
-use crate::layer::Current;
+use crate::context::Current;
 
 thread_local! {
     /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.

@@ -6,7 +6,7 @@ use bytes::{BufMut, BytesMut};
 use http::Uri;
 use http::uri::PathAndQuery;
 
-use crate::config::RootPath;
+use crate::path::RootPath;
 
 /// Removes the root path, so that layers and services see paths as `svc.rs` declares them.
 ///

@@ -6,7 +6,8 @@ use std::time::Duration;
 use http::Method;
 
 use super::{Conflict, ServeError, WrongAnnotation};
-use crate::config::{RootPath, duration};
+use crate::config::duration;
+use crate::path::RootPath;
 use crate::{Description, Route, Service};
 
 /// Maps a method and a path to a route index.

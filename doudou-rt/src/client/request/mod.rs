@@ -9,7 +9,7 @@ use super::payload::{Payload, Source};
 use super::transport::Transport;
 use crate::codec::text::{self, TextError};
 use crate::codec::{Place, header_out};
-use crate::layer::{Current, TRACEPARENT, X_REQUEST_ID};
+use crate::context::{Current, TRACEPARENT, X_REQUEST_ID};
 use doudou_cluster::syntax::redact_url;
 use http::Method;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, COOKIE, HeaderMap, HeaderValue};

@@ -2,10 +2,9 @@
 
 use super::{JSON, Request};
 use crate::Upload;
+use crate::body::content::Stretch;
 use crate::client::payload::{Parts, Payload};
-use crate::codec::Place;
-use crate::codec::text;
-use crate::content::Stretch;
+use crate::codec::{Place, text};
 use bytes::Bytes;
 use serde::Serialize;
 

@@ -5,7 +5,7 @@ mod range;
 
 use super::Rejection;
 use super::reply::with_status;
-use crate::download::Source;
+use crate::body::download::Source;
 use crate::{Body, Download, Problem, Response};
 use conditions::{Validators, Verdict};
 use http::header::{

@@ -7,8 +7,9 @@ use std::sync::OnceLock;
 
 use http::Method;
 
-use super::{RouteError, canonical};
 use crate::Route;
+use crate::path::canonical;
+use crate::service::RouteError;
 
 /// Number of path segments that are handled without allocating.
 const FEW: usize = 8;

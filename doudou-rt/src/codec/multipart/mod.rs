@@ -3,10 +3,10 @@
 mod reader;
 
 use super::body::{check_encoding, content_type, unsupported};
-use super::disposition::Disposition;
 use super::parameter::{invalid, missing, not_utf8, refuse};
 use super::{Place, Rejection, Shape, strict};
-use crate::content::Spool;
+use crate::body::content::Spool;
+use crate::body::disposition::Disposition;
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
 use http::HeaderMap;

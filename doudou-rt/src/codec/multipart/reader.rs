@@ -2,9 +2,9 @@
 //!
 //! The crate multer isn't used because it doesn't bound its buffer or the headers of a part.
 
+use crate::body::disposition::Disposition;
 use crate::codec::Rejection;
 use crate::codec::body::unreadable;
-use crate::codec::disposition::Disposition;
 use crate::{Body, Problem};
 use bytes::{Buf, Bytes, BytesMut};
 use http_body_util::BodyExt;

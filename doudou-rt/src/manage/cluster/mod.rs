@@ -17,10 +17,10 @@ use http::{HeaderMap, StatusCode};
 
 use super::frame::Frame;
 use super::html::Html;
-use super::node::DOUDOU;
 use super::times::{Span, Utc};
 use super::{with_headers, with_type};
 use crate::registry::{Event, Member, Members, Registry};
+use crate::service::version::DOUDOU;
 use crate::{Problem, Response};
 
 /// Content security policy: only our style sheet and the update script.

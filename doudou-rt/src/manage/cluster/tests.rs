@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::super::{Health, Manage};
 use super::*;
-use crate::layer::Metrics;
+use crate::metrics::Metrics;
 use crate::registry::{EventKind, MemberState, Record, ServedService};
 use crate::{Config, Description};
 

@@ -1,6 +1,6 @@
 //! Files that are sent to a service.
 
-use crate::content::{self, Content};
+use super::content::{self, Content};
 use bytes::Bytes;
 use futures_util::Stream;
 use std::io;

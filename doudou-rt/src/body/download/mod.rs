@@ -4,8 +4,8 @@
 mod received;
 mod save;
 
-use crate::codec::disposition;
-use crate::content::{self, Content};
+use super::content::{self, Content};
+use super::disposition;
 use crate::{Body, BoxError};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};

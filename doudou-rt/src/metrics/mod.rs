@@ -15,7 +15,8 @@ use prometheus::{
 };
 pub(crate) use shared::shared;
 
-use crate::{Config, Description, Route, manage};
+use crate::service::version;
+use crate::{Config, Description, Route};
 
 /// Labels of unmatched requests. They share one series to bound the cardinality.
 const UNMATCHED: [&str; 2] = ["unmatched", "any"];
@@ -127,8 +128,8 @@ fn app_info(services: &[Description]) -> prometheus::Result<IntGaugeVec> {
     let labels = ["service", "version", "doudou_version", "rust_version"];
     let info = IntGaugeVec::new(info, &labels)?;
     for service in services {
-        let version = manage::version(service);
-        info.with_label_values(&[service.name, &version, manage::DOUDOU, manage::RUST]).set(1);
+        let version = version::of(service);
+        info.with_label_values(&[service.name, &version, version::DOUDOU, version::RUST]).set(1);
     }
     Ok(info)
 }
@@ -192,7 +193,7 @@ mod tests {
         let openapi = Some(r#"{"info":{"title":"Users","version":"1.2"}}"#);
         let service = Description { name: "Users", routes: &[], openapi, peer: false };
         let metrics = Metrics::new(&Config::default(), &[service], [].into_iter()).unwrap();
-        let (doudou, rust) = (manage::DOUDOU, manage::RUST);
+        let (doudou, rust) = (version::DOUDOU, version::RUST);
         let expected = format!(
             "go_doudou_app_info{{doudou_version=\"{doudou}\",rust_version=\"{rust}\",\
              service=\"Users\",version=\"1.2\"}} 1"

@@ -2,7 +2,7 @@
 
 use super::parser::{Event, Parser};
 use super::{EventStream, StreamError};
-use crate::codec::shape::{Shape, decode};
+use crate::body::shape::{Shape, decode};
 use crate::{Body, BoxError, Problem};
 use futures_util::stream;
 use http_body_util::BodyExt;

@@ -22,23 +22,23 @@ pub(crate) struct Redactor {
 }
 
 impl Redactor {
-    pub(super) fn new(names: Arc<SecretNames>) -> Self {
+    pub(crate) fn new(names: Arc<SecretNames>) -> Self {
         Self { names, values: SecretValues::default() }
     }
 
     /// The secret values seen so far.
-    pub(super) fn values(&self) -> &SecretValues {
+    pub(crate) fn values(&self) -> &SecretValues {
         &self.values
     }
 
     /// Redacts text of any format by name. A declared content type may be wrong, so JSON members,
     /// `name=value` and URL passwords are all looked for.
-    pub(super) fn text(&self, text: &str) -> String {
+    pub(crate) fn text(&self, text: &str) -> String {
         hide_url_passwords(&self.assignments(&self.json(text)))
     }
 
     /// Redacts a query or a urlencoded form.
-    pub(super) fn pairs(&self, text: &str) -> String {
+    pub(crate) fn pairs(&self, text: &str) -> String {
         let redact = |pair: &str| match pair.split_once('=') {
             Some((name, value))
                 if self.names.contains(&decoded(name)) || self.has_secret(&decoded(value)) =>
@@ -52,7 +52,7 @@ impl Redactor {
     }
 
     /// Redacts the path parameters and the query of a request target.
-    pub(super) fn target(&self, target: &str, root: &str, route: Option<&Route>) -> String {
+    pub(crate) fn target(&self, target: &str, root: &str, route: Option<&Route>) -> String {
         let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
         let template = format!("{root}{}", route.map_or("", |route| route.path));
         let mut patterns = template.split('/');
@@ -76,7 +76,7 @@ impl Redactor {
     }
 
     /// Remembers the values of secret headers, and the tokens, cookies and passwords in them.
-    pub(super) fn remember_headers(&self, headers: &HeaderMap) {
+    pub(crate) fn remember_headers(&self, headers: &HeaderMap) {
         for (name, value) in headers {
             if !value.is_sensitive() && !self.names.contains(name.as_str()) {
                 continue;
@@ -102,7 +102,7 @@ impl Redactor {
     }
 
     /// Formats redacted headers, one per line.
-    pub(super) fn headers(&self, headers: &HeaderMap) -> String {
+    pub(crate) fn headers(&self, headers: &HeaderMap) -> String {
         self.remember_headers(headers);
         let lines = headers.iter().map(|(name, value)| {
             if value.is_sensitive() || self.names.contains(name.as_str()) {
@@ -116,7 +116,7 @@ impl Redactor {
 
     /// Hides the `detail` members of problem details if they may quote a secret. Looking for known
     /// values is not enough, since a message can shorten or reformat a value.
-    pub(super) fn problem(&self, text: &str) -> String {
+    pub(crate) fn problem(&self, text: &str) -> String {
         if self.values.body_is_sensitive()
             || text.split(['`', '"']).any(|word| self.names.contains(word))
         {

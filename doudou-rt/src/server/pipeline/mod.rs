@@ -1,5 +1,7 @@
 //! The built-in steps before all layers: request id, client address, metrics and logs.
 
+mod access;
+
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,28 +11,31 @@ use http::header::{HeaderMap, HeaderName, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
-use super::access::{ACCESS, BODIES, Direction, Record, Tee};
-use super::deadline::{self, X_REQUEST_TIMEOUT};
-use super::forwarded::{Forwarded, Origin};
-use super::metrics::OpenConnection;
-use super::redact::Redactor;
-use super::request_id::{RequestIds, X_REQUEST_ID, random};
-use super::secrets::SecretNames;
-use super::trace::{TRACEPARENT, TraceContext};
-use super::{Current, Defaults, Metrics};
-use crate::config::{Network, RootPath};
+use self::access::{ACCESS, Record};
+use crate::body::tee::{BODIES, Direction, Tee};
+use crate::config::Network;
+use crate::context::Current;
+use crate::context::deadline::{self, X_REQUEST_TIMEOUT};
+use crate::context::forwarded::{Forwarded, Origin};
+use crate::context::redact::Redactor;
+use crate::context::request_id::{RequestIds, X_REQUEST_ID, random};
+use crate::context::secrets::SecretNames;
+use crate::context::trace::{TRACEPARENT, TraceContext};
+use crate::layer::Defaults;
 use crate::manage::{self, Manage};
+use crate::metrics::{Metrics, OpenConnection};
+use crate::path::RootPath;
 use crate::{Config, Route};
 
 /// A static, so that comparisons need no temporary.
-pub(crate) static ID_NAME: HeaderName = X_REQUEST_ID;
+pub(super) static ID_NAME: HeaderName = X_REQUEST_ID;
 static TRACE_NAME: HeaderName = TRACEPARENT;
 static TIMEOUT_NAME: HeaderName = X_REQUEST_TIMEOUT;
 
 /// Runs the built-in steps for each request.
 ///
 /// A disabled step costs one comparison. Ids and timing need no allocation per request.
-pub(crate) struct Front {
+pub(super) struct Front {
     metrics: Option<Arc<Metrics>>,
     ids: Option<RequestIds>,
     /// Whether a generated id is added to the request headers.
@@ -78,28 +83,28 @@ impl Logs {
 }
 
 /// State of a request from its arrival to its response.
-pub(crate) struct Arrival {
+pub(super) struct Arrival {
     start: Option<Instant>,
-    pub(crate) current: Current,
-    pub(crate) notes: Option<Box<Notes>>,
+    pub(super) current: Current,
+    pub(super) notes: Option<Box<Notes>>,
 }
 
 /// State needed only with trusted proxies or logging.
 #[derive(Default)]
-pub(crate) struct Notes {
+pub(super) struct Notes {
     origin: Option<Origin>,
     record: Option<Record>,
     bodies: Option<Arc<Redactor>>,
 }
 
 /// Counts and copies a response body for the logs.
-pub(crate) struct Watch {
+pub(super) struct Watch {
     record: Option<Record>,
     tee: Option<Tee>,
 }
 
 impl Front {
-    pub(crate) fn new(
+    pub(super) fn new(
         config: &Config,
         defaults: Defaults,
         metrics: Option<Arc<Metrics>>,
@@ -126,12 +131,12 @@ impl Front {
     }
 
     /// Stops adding ids to request headers, for servers in which no code reads them.
-    pub(crate) fn keep_ids_from_requests(&mut self) {
+    pub(super) fn keep_ids_from_requests(&mut self) {
         self.shows_ids = false;
     }
 
     /// Starts tracking a request from `peer`.
-    pub(crate) fn arrive<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Arrival {
+    pub(super) fn arrive<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Arrival {
         let current = self.current(request.headers_mut());
         let mut arrival = Arrival { start: None, current, notes: None };
         if !self.trusted.is_empty() {
@@ -201,7 +206,7 @@ impl Front {
 
     /// Logs a panic or a layer's error, with the request that it belongs to.
     #[cold]
-    pub(crate) fn log_failure(
+    pub(super) fn log_failure(
         &self,
         request: &Current,
         method: &Method,
@@ -244,12 +249,12 @@ impl Front {
     }
 
     /// Counts a connection for as long as the value lives.
-    pub(crate) fn connection(&self) -> Option<OpenConnection> {
+    pub(super) fn connection(&self) -> Option<OpenConnection> {
         self.metrics.as_ref().map(|metrics| metrics.connection())
     }
 
     /// Records the metrics of a request once its response head is ready.
-    pub(crate) fn observe(
+    pub(super) fn observe(
         &self,
         arrival: &Arrival,
         method: &Method,
@@ -262,7 +267,7 @@ impl Front {
     }
 
     /// Returns the `timeout` annotation of the matching route. `path` excludes the root path.
-    pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
+    pub(super) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
         if self.timeouts.is_empty() {
             return None;
         }
@@ -271,7 +276,7 @@ impl Front {
 
     /// Returns the matching route. `path` excludes the root path.
     #[cfg(feature = "otel")]
-    pub(crate) fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
+    pub(super) fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
         self.routes[..self.services].get((self.route)(method, path)?).copied()
     }
 
@@ -296,24 +301,24 @@ impl Front {
 impl Arrival {
     /// Returns the client address derived from forwarding headers, if there were any.
     #[inline]
-    pub(crate) fn peer(&self) -> Option<SocketAddr> {
+    pub(super) fn peer(&self) -> Option<SocketAddr> {
         self.notes.as_ref()?.origin.as_ref().map(|origin| origin.peer)
     }
 
     /// Returns the address to use for access control, if the request was forwarded.
-    pub(crate) fn address(&self) -> Option<IpAddr> {
+    pub(super) fn address(&self) -> Option<IpAddr> {
         self.notes.as_ref()?.origin.as_ref().map(Origin::address)
     }
 
     /// Returns a tee for the request body, if it is sampled.
     #[inline]
-    pub(crate) fn tee(&self, headers: &HeaderMap) -> Option<Tee> {
+    pub(super) fn tee(&self, headers: &HeaderMap) -> Option<Tee> {
         let redact = self.notes.as_ref()?.bodies.clone()?;
         Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redact))
     }
 
     /// Returns the observer of the response body, if the request is logged.
-    pub(crate) fn watch(
+    pub(super) fn watch(
         &mut self,
         status: StatusCode,
         headers: &HeaderMap,
@@ -334,7 +339,7 @@ impl Arrival {
 
 impl Watch {
     /// Records bytes passed to the connection.
-    pub(crate) fn pass(&mut self, bytes: &bytes::Bytes) {
+    pub(super) fn pass(&mut self, bytes: &bytes::Bytes) {
         if let Some(record) = &mut self.record {
             record.bytes += bytes.len() as u64;
         }
@@ -344,7 +349,7 @@ impl Watch {
     }
 
     /// Records that the response is complete.
-    pub(crate) fn end(&mut self) {
+    pub(super) fn end(&mut self) {
         if let Some(record) = &mut self.record {
             record.is_whole = true;
         }

@@ -8,13 +8,36 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::Method;
 use http_body::{Body, Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
-use super::connection::Connection;
-use crate::BoxError;
-use crate::codec::BodyError;
-use crate::layer::Tee;
+use super::BodyError;
+use super::tee::Tee;
+use crate::{BoxError, Config};
+
+/// The connection that a request arrived on, as its body and the layers need it.
+pub(crate) trait ServerConnection: Send + Sync {
+    /// The address of the other end of the socket.
+    fn peer(&self) -> SocketAddr;
+
+    /// The settings of the server.
+    fn config(&self) -> &Config;
+
+    /// The `timeout` annotation of the matching route.
+    fn timeout(&self, method: &Method, path: &str) -> Option<Duration>;
+
+    /// The matching route.
+    #[cfg(feature = "otel")]
+    fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route>;
+
+    /// `http` or `https`.
+    #[cfg(feature = "otel")]
+    fn scheme(&self) -> &'static str;
+
+    /// Records that a request body was dropped before its end.
+    fn leave_unread(&self);
+}
 
 /// The body of a request as the server hands it to the layers and the service.
 ///
@@ -30,7 +53,7 @@ pub struct Incoming {
     /// Whether the body has ended or failed.
     ended: bool,
     /// `None` for a body that another server received.
-    connection: Option<Arc<Connection>>,
+    connection: Option<Arc<dyn ServerConnection>>,
     extra: Option<Box<Extra>>,
 }
 
@@ -53,13 +76,13 @@ struct Extra {
 
 impl Incoming {
     #[inline]
-    pub(super) fn new(
+    pub(crate) fn new(
         body: hyper::body::Incoming,
-        connection: Arc<Connection>,
+        connection: Arc<impl ServerConnection + 'static>,
         client: Option<SocketAddr>,
         tee: Option<Tee>,
     ) -> Self {
-        let remaining = connection.shared.config.body_limit;
+        let remaining = connection.config().body_limit;
         let extra = (client.is_some() || tee.is_some()).then(|| Box::new(Extra { client, tee }));
         let source = Source::Wire(body);
         Self {
@@ -104,36 +127,36 @@ impl Incoming {
     /// `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy did not report it.
     pub fn peer(&self) -> SocketAddr {
         let told = self.extra.as_ref().and_then(|extra| extra.client);
-        told.or_else(|| Some(self.connection.as_ref()?.peer)).unwrap_or(([0; 4], 0).into())
+        told.or_else(|| Some(self.connection.as_ref()?.peer())).unwrap_or(([0; 4], 0).into())
     }
 
     /// Returns the `timeout` annotation of the matching route.
-    pub(crate) fn timeout(&self, method: &http::Method, path: &str) -> Option<Duration> {
-        self.connection.as_ref()?.shared.front.timeout(method, path)
+    pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
+        self.connection.as_ref()?.timeout(method, path)
     }
 
     /// Returns the matching route.
     #[cfg(feature = "otel")]
-    pub(crate) fn route(&self, method: &http::Method, path: &str) -> Option<&'static crate::Route> {
-        self.connection.as_ref()?.shared.front.route(method, path)
+    pub(crate) fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route> {
+        self.connection.as_ref()?.route(method, path)
     }
 
     /// Returns the server's path prefix.
     #[cfg(feature = "otel")]
-    pub(crate) fn root(&self) -> Option<&crate::config::RootPath> {
-        Some(&self.connection.as_ref()?.shared.config.route_root_path)
+    pub(crate) fn root(&self) -> Option<&crate::path::RootPath> {
+        Some(&self.connection.as_ref()?.config().route_root_path)
     }
 
     /// Returns `http` or `https`.
     #[cfg(feature = "otel")]
     pub(crate) fn scheme(&self) -> Option<&'static str> {
-        Some(self.connection.as_ref()?.shared.scheme())
+        Some(self.connection.as_ref()?.scheme())
     }
 
     fn too_large(&self) -> BodyError {
         let limit = match &self.source {
             Source::Wire(_) => {
-                self.connection.as_ref().map_or(u64::MAX, |it| it.shared.config.body_limit)
+                self.connection.as_ref().map_or(u64::MAX, |it| it.config().body_limit)
             }
             Source::Layer { limit, .. } => *limit,
         };
@@ -142,7 +165,7 @@ impl Incoming {
 
     fn poll_deadline(&mut self, context: &mut Context<'_>) -> Poll<BodyError> {
         let Some(connection) = &self.connection else { return Poll::Pending };
-        let timeout = connection.shared.config.read_timeout;
+        let timeout = connection.config().read_timeout;
         // The wrapped body enforces the timeout itself.
         if timeout.is_zero() || matches!(self.source, Source::Layer { .. }) {
             return Poll::Pending;
@@ -241,7 +264,7 @@ impl Drop for Incoming {
             && !body.is_end_stream()
             && let Some(connection) = &self.connection
         {
-            connection.activity.leave_unread();
+            connection.leave_unread();
         }
     }
 }

@@ -17,10 +17,10 @@ const MAX_VALUES: usize = 256;
 const SHORT: usize = 4;
 
 /// The names in `GDD_LOG_REDACT`, and those of the credentials that routes declare.
-pub(super) struct SecretNames(Vec<Vec<u8>>);
+pub(crate) struct SecretNames(Vec<Vec<u8>>);
 
 impl SecretNames {
-    pub(super) fn new(configured: &[String], routes: &[&Route]) -> Self {
+    pub(crate) fn new(configured: &[String], routes: &[&Route]) -> Self {
         let declared = routes.iter().flat_map(|route| route.security).map(|scheme| match scheme {
             Scheme::ApiKey { name, .. } => *name,
             _ => "authorization",
@@ -49,7 +49,7 @@ fn normalized(name: &str) -> impl Iterator<Item = u8> {
 
 /// The secret values of one request and its response.
 #[derive(Default)]
-pub(super) struct SecretValues {
+pub(crate) struct SecretValues {
     spellings: Mutex<Vec<String>>,
     sensitive_body: AtomicBool,
 }
@@ -74,16 +74,16 @@ impl SecretValues {
     }
 
     /// Records that the request body has a secret, or a part that was not searched.
-    pub(super) fn mark_body_sensitive(&self) {
+    pub(crate) fn mark_body_sensitive(&self) {
         self.sensitive_body.store(true, Relaxed);
     }
 
-    pub(super) fn body_is_sensitive(&self) -> bool {
+    pub(crate) fn body_is_sensitive(&self) -> bool {
         self.sensitive_body.load(Relaxed)
     }
 
     /// Replaces every remembered value in `text`. A truncated text may also end inside a value.
-    pub(super) fn hide(&self, text: &str, is_truncated: bool) -> String {
+    pub(crate) fn hide(&self, text: &str, is_truncated: bool) -> String {
         let spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
         if spellings.len() > MAX_VALUES {
             return HIDDEN.to_owned();

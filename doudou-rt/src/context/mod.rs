@@ -1,7 +1,25 @@
-//! Request metadata for service methods.
+//! Request metadata: the id, trace, deadline and client address, and the secrets to keep out of
+//! logs.
 
-use crate::layer::{Current, Forwarded, TraceContext, X_REQUEST_ID};
-use crate::{Route, auth};
+mod current;
+pub(crate) mod deadline;
+pub(crate) mod forwarded;
+pub(crate) mod redact;
+pub(crate) mod request_id;
+pub(crate) mod secrets;
+pub(crate) mod trace;
+
+pub(crate) use current::Current;
+#[cfg(feature = "client")]
+pub(crate) use deadline::X_REQUEST_TIMEOUT;
+pub use forwarded::Forwarded;
+pub(crate) use request_id::X_REQUEST_ID;
+#[cfg(feature = "client")]
+pub(crate) use trace::TRACEPARENT;
+pub use trace::{SpanId, TraceContext, TraceId};
+
+use crate::Route;
+use crate::service::auth;
 use http::request::Parts;
 use http::{HeaderMap, Method, Uri};
 use std::fmt;

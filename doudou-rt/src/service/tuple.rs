@@ -5,7 +5,7 @@ use std::future::ready;
 use futures_util::future::Either;
 use http::{Method, Request};
 
-use crate::codec::{RouteError, other_methods};
+use super::{RouteError, other_methods};
 use crate::{Body, Description, Response, Route, Service};
 
 /// The HTTP methods that routes can have, probed to build the `allow` header.

@@ -40,7 +40,7 @@ impl Origin {
     ///
     /// If `peer` is not trusted, its forwarding headers are removed and the client counts as
     /// unknown.
-    pub(super) fn find(
+    pub(crate) fn find(
         headers: &mut HeaderMap,
         peer: SocketAddr,
         trusted: &[Network],

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-use crate::codec::canonical;
+use super::canonical;
 
 /// The accepted form, worded to follow "must be".
-pub(super) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, outside `/go-doudou`, \
+pub(crate) const ACCEPTS: &str = "a path like `/api` or `/shop/v1`, outside `/go-doudou`, \
     without empty, `.` or `..` segments and without characters that need percent-encoding";
 
 /// The prefix of all paths of a server, such as `/api` (`GDD_ROUTE_ROOT_PATH`).

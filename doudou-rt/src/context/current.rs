@@ -87,7 +87,7 @@ impl Current {
 
     /// Replaces the trace context of the current request.
     #[cfg(feature = "otel")]
-    pub(super) fn join(trace: TraceContext) {
+    pub(crate) fn join(trace: TraceContext) {
         let mut current = Self::get();
         current.trace = Some(Box::new(trace));
         current.swap();

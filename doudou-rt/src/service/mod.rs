@@ -1,5 +1,13 @@
 //! The interface between the server and a service: description, routing and request handling.
 
+pub(crate) mod auth;
+mod route_error;
+mod tuple;
+pub(crate) mod version;
+
+pub use route_error::RouteError;
+use route_error::other_methods;
+
 use crate::{Body, BoxError, Scheme};
 use bytes::Bytes;
 use std::convert::Infallible;

@@ -8,9 +8,9 @@ use futures_util::StreamExt;
 use tempfile::NamedTempFile;
 
 use super::Download;
-use crate::codec::file_name;
+use crate::body::content::blocking;
+use crate::body::file_name;
 use crate::config;
-use crate::content::blocking;
 
 /// File name of a download without a usable name.
 const UNNAMED: &str = "download";

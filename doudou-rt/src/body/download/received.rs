@@ -2,7 +2,7 @@
 
 use super::{Download, Source};
 use crate::Body;
-use crate::codec::disposition::Disposition;
+use crate::body::disposition::Disposition;
 use http::HeaderMap;
 use http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 

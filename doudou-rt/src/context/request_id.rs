@@ -25,14 +25,14 @@ const BITS: u64 = (1 << 62) - 1;
 /// Generates ids in the form of a version 4 UUID (RFC 9562), without a random number per request.
 /// One half is random per server, the other a scrambled counter. Ids are unique within a server but
 /// guessable.
-pub(super) struct RequestIds {
+pub(crate) struct RequestIds {
     /// `xxxxxxxx-xxxx-4xxx-`.
     server: [u8; 19],
     next: AtomicU64,
 }
 
 impl RequestIds {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let bits = random();
         let (first, second) = (hex((bits >> 32) as u32), hex(bits as u32));
         let mut server = *b"00000000-0000-4000-";
@@ -44,7 +44,7 @@ impl RequestIds {
 
     /// Returns the client's id if it is a single header of 1 to 128 visible ASCII characters.
     /// Otherwise replaces it.
-    pub(super) fn keep(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
+    pub(crate) fn keep(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
         let mut ids = headers.get_all(X_REQUEST_ID).iter();
         if let (Some(id), None) = (ids.next(), ids.next())
             && is_valid(id)
@@ -56,7 +56,7 @@ impl RequestIds {
     }
 
     /// Generates an id and adds it to `headers`.
-    pub(super) fn give(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
+    pub(crate) fn give(&self, headers: &mut HeaderMap) -> Option<HeaderValue> {
         let id = self.new_id()?;
         // Fails only if the map is full, which the header limits prevent.
         headers.try_append(X_REQUEST_ID, id.clone()).ok()?;
@@ -64,7 +64,7 @@ impl RequestIds {
     }
 
     /// A new id.
-    pub(super) fn new_id(&self) -> Option<HeaderValue> {
+    pub(crate) fn new_id(&self) -> Option<HeaderValue> {
         hold(&self.make())
     }
 

@@ -1,82 +1,17 @@
-//! The access log, and the log of bodies.
+//! The body log.
 
-use std::fmt;
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Instant;
 
 use bytes::Bytes;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue};
-use http::{Method, StatusCode};
 
-use super::redact::Redactor;
-use super::trace::TraceId;
-use crate::Route;
-use crate::config::RootPath;
-
-/// The target of the access log.
-pub(super) const ACCESS: &str = "doudou_rt::access";
+use crate::context::redact::Redactor;
 
 /// The target of the log of bodies.
-pub(super) const BODIES: &str = "doudou_rt::bodies";
+pub(crate) const BODIES: &str = "doudou_rt::bodies";
 
 /// Maximum number of bytes logged per body.
 const MAX_LOGGED_BYTES: usize = 4096;
-
-/// An access log entry. It is written on drop, when the response is complete or aborted.
-#[derive(Debug)]
-pub(crate) struct Record {
-    pub(super) start: Instant,
-    pub(super) route: Option<&'static Route>,
-    pub(super) root: RootPath,
-    pub(super) method: Method,
-    /// Path and query, already redacted.
-    pub(super) target: String,
-    pub(super) peer: SocketAddr,
-    pub(super) request_id: Option<HeaderValue>,
-    pub(super) trace_id: Option<TraceId>,
-    pub(super) user_agent: Option<HeaderValue>,
-    pub(super) status: Option<StatusCode>,
-    pub(super) bytes: u64,
-    /// Whether the whole response was passed to the connection.
-    pub(super) is_whole: bool,
-}
-
-impl Drop for Record {
-    fn drop(&mut self) {
-        tracing::info!(
-            target: ACCESS,
-            request_id = self.request_id.as_ref().and_then(text),
-            trace_id = self.trace_id.map(tracing::field::display),
-            peer = %Peer(self.peer),
-            method = %self.method,
-            route = self.route.map(|route| self.root.join(route.path)).as_deref(),
-            operation = self.route.map(|route| route.name),
-            path = self.target,
-            status = self.status.map(|status| status.as_u16()),
-            ms = self.start.elapsed().as_secs_f64() * 1_000.0,
-            bytes = self.bytes,
-            user_agent = self.user_agent.as_ref().and_then(text),
-            aborted = (!self.is_whole).then_some(true),
-        );
-    }
-}
-
-fn text(value: &HeaderValue) -> Option<&str> {
-    value.to_str().ok()
-}
-
-/// An address, with its port if that is known.
-struct Peer(SocketAddr);
-
-impl fmt::Display for Peer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.port() {
-            0 => self.0.ip().fmt(f),
-            _ => self.0.fmt(f),
-        }
-    }
-}
 
 /// Copies the start of a body and logs it on drop.
 pub(crate) struct Tee {
@@ -90,7 +25,7 @@ pub(crate) struct Tee {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Direction {
+pub(crate) enum Direction {
     Request,
     Response,
 }
@@ -110,7 +45,7 @@ impl Content {
         if headers.contains_key(CONTENT_ENCODING) {
             return Self::Other;
         }
-        let value = headers.get(CONTENT_TYPE).and_then(text).unwrap_or_default();
+        let value = headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok()).unwrap_or_default();
         let essence = value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         match essence.as_str() {
             "application/problem+json" => Self::Problem,
@@ -126,7 +61,7 @@ impl Content {
 }
 
 impl Tee {
-    pub(super) fn new(
+    pub(crate) fn new(
         direction: Direction,
         request_id: Option<HeaderValue>,
         headers: &HeaderMap,
@@ -188,7 +123,7 @@ impl Drop for Tee {
             .then(|| values.hide(&self.redacted(), self.is_truncated()));
         tracing::debug!(
             target: BODIES,
-            request_id = self.request_id.as_ref().and_then(text),
+            request_id = self.request_id.as_ref().and_then(|it| it.to_str().ok()),
             headers = values.hide(&self.headers, false),
             bytes = self.total,
             body,

@@ -61,7 +61,7 @@ impl TraceContext {
 
     /// Creates the context of a locally recorded span; `None` if an id is zero.
     #[cfg(feature = "otel")]
-    pub(super) fn of_a_span(
+    pub(crate) fn of_a_span(
         trace: [u8; 16],
         span: [u8; 8],
         flags: u8,
@@ -80,7 +80,7 @@ impl TraceContext {
 
     /// Returns the supported trace flags.
     #[cfg(feature = "otel")]
-    pub(super) fn flags(&self) -> u8 {
+    pub(crate) fn flags(&self) -> u8 {
         self.flags
     }
 

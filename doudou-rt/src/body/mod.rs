@@ -1,7 +1,22 @@
-//! Request and response bodies.
+//! Request and response bodies, and the types that travel in them: files, events and bytes.
+
+pub mod base64;
+pub(crate) mod content;
+pub(crate) mod disposition;
+pub(crate) mod download;
+mod error;
+pub(crate) mod events;
+pub(crate) mod file_name;
+mod incoming;
+pub(crate) mod shape;
+pub(crate) mod tee;
+pub(crate) mod upload;
+
+pub use error::BodyError;
+pub use incoming::Incoming;
+pub(crate) use incoming::ServerConnection;
 
 use crate::BoxError;
-use crate::server::Incoming;
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
 use http_body_util::BodyExt;

@@ -1,0 +1,33 @@
+//! The errors of reading a request body.
+
+use std::time::Duration;
+
+use crate::Problem;
+
+/// A limit that was exceeded while reading a request body.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum BodyError {
+    /// The body exceeds the size limit: 413.
+    #[error("the body is larger than the limit of {limit} bytes")]
+    TooLarge {
+        /// The limit in bytes.
+        limit: u64,
+    },
+    /// The body took too long to arrive: 408.
+    #[error("the body didn't arrive within {} s", .timeout.as_secs_f64())]
+    TooSlow {
+        /// The read timeout.
+        timeout: Duration,
+    },
+}
+
+impl From<&BodyError> for Problem {
+    fn from(error: &BodyError) -> Self {
+        let status = match error {
+            BodyError::TooLarge { .. } => 413,
+            BodyError::TooSlow { .. } => 408,
+        };
+        Self::new(status).with_detail(error)
+    }
+}

@@ -1,0 +1,69 @@
+//! The access log.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use http::{HeaderValue, Method, StatusCode};
+
+use crate::Route;
+use crate::context::trace::TraceId;
+use crate::path::RootPath;
+
+/// The target of the access log.
+pub(super) const ACCESS: &str = "doudou_rt::access";
+
+/// An access log entry. It is written on drop, when the response is complete or aborted.
+#[derive(Debug)]
+pub(super) struct Record {
+    pub(super) start: Instant,
+    pub(super) route: Option<&'static Route>,
+    pub(super) root: RootPath,
+    pub(super) method: Method,
+    /// Path and query, already redacted.
+    pub(super) target: String,
+    pub(super) peer: SocketAddr,
+    pub(super) request_id: Option<HeaderValue>,
+    pub(super) trace_id: Option<TraceId>,
+    pub(super) user_agent: Option<HeaderValue>,
+    pub(super) status: Option<StatusCode>,
+    pub(super) bytes: u64,
+    /// Whether the whole response was passed to the connection.
+    pub(super) is_whole: bool,
+}
+
+impl Drop for Record {
+    fn drop(&mut self) {
+        tracing::info!(
+            target: ACCESS,
+            request_id = self.request_id.as_ref().and_then(text),
+            trace_id = self.trace_id.map(tracing::field::display),
+            peer = %Peer(self.peer),
+            method = %self.method,
+            route = self.route.map(|route| self.root.join(route.path)).as_deref(),
+            operation = self.route.map(|route| route.name),
+            path = self.target,
+            status = self.status.map(|status| status.as_u16()),
+            ms = self.start.elapsed().as_secs_f64() * 1_000.0,
+            bytes = self.bytes,
+            user_agent = self.user_agent.as_ref().and_then(text),
+            aborted = (!self.is_whole).then_some(true),
+        );
+    }
+}
+
+fn text(value: &HeaderValue) -> Option<&str> {
+    value.to_str().ok()
+}
+
+/// An address, with its port if that is known.
+struct Peer(SocketAddr);
+
+impl fmt::Display for Peer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0.port() {
+            0 => self.0.ip().fmt(f),
+            _ => self.0.fmt(f),
+        }
+    }
+}

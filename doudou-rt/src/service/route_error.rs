@@ -1,0 +1,62 @@
+//! Responses to requests that match no route.
+
+use std::borrow::Cow;
+
+use http::header::{ALLOW, HeaderValue};
+use http::{Method, StatusCode};
+
+use crate::{Body, Problem, Response};
+
+/// The reason why no route matches a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RouteError {
+    /// No route has the path: 404.
+    NotFound,
+    /// The path has no route for the method: 405.
+    Method {
+        /// The methods that the path has, as the `allow` header lists them.
+        allow: &'static str,
+    },
+    /// A request with the method OPTIONS: 204.
+    Options {
+        /// The methods that the path has, as the `allow` header lists them.
+        allow: &'static str,
+    },
+}
+
+impl RouteError {
+    /// Returns the error for a path that has routes, but none for this method.
+    pub fn method(method: &Method, allow: &'static str) -> Self {
+        if *method == Method::OPTIONS { Self::Options { allow } } else { Self::Method { allow } }
+    }
+
+    pub(crate) fn into_response(self) -> Response {
+        match self {
+            Self::NotFound => {
+                Problem::new(404).with_detail("no route matches this path").into_response()
+            }
+            Self::Method { allow } => other_methods(false, allow.into()),
+            Self::Options { allow } => other_methods(true, allow.into()),
+        }
+    }
+}
+
+/// Builds the response that lists the allowed methods: 204 for OPTIONS, otherwise 405.
+pub(crate) fn other_methods(to_options: bool, allow: Cow<'static, str>) -> Response {
+    let mut response = if to_options {
+        let mut response = Response::new(Body::empty());
+        *response.status_mut() = StatusCode::NO_CONTENT;
+        response
+    } else {
+        Problem::new(405).with_detail(format_args!("this path takes {allow}")).into_response()
+    };
+    let allow = match allow {
+        Cow::Borrowed(text) => Ok(HeaderValue::from_static(text)),
+        Cow::Owned(text) => HeaderValue::try_from(text),
+    };
+    // Method names are always valid in a header.
+    if let Ok(allow) = allow {
+        response.headers_mut().insert(ALLOW, allow);
+    }
+    response
+}

@@ -1,0 +1,47 @@
+//! The versions that a node reports: of its services, the runtime and the compiler.
+
+use std::borrow::Cow;
+
+use serde::Deserialize;
+
+use super::Description;
+
+/// The version of the compiler that built the runtime.
+pub(crate) const RUST: &str = env!("DOUDOU_RUSTC_VERSION");
+
+/// The version of the runtime.
+pub(crate) const DOUDOU: &str = env!("CARGO_PKG_VERSION");
+
+/// Returns the version in the service's OpenAPI document, or an empty string.
+pub(crate) fn of(service: &Description) -> Cow<'static, str> {
+    #[derive(Deserialize)]
+    struct Top<'a> {
+        #[serde(borrow)]
+        info: Info<'a>,
+    }
+
+    #[derive(Deserialize)]
+    struct Info<'a> {
+        #[serde(borrow)]
+        version: Cow<'a, str>,
+    }
+
+    let top = service.openapi.and_then(|text| serde_json::from_str::<Top<'_>>(text).ok());
+    top.map(|top| top.info.version).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_version_of_a_service_is_that_of_its_document() {
+        let version =
+            |openapi| of(&Description { name: "Users", routes: &[], openapi, peer: false });
+        assert_eq!(version(Some(r#"{"info":{"title":"A","version":"1.2"},"paths":{}}"#)), "1.2");
+        assert_eq!(version(Some(r#"{"info":{"version":"\"1\""}}"#)), "\"1\"");
+        for none in [None, Some("{}"), Some("not a document"), Some(r#"{"info":{"version":1}}"#)] {
+            assert_eq!(version(none), "", "{none:?}");
+        }
+    }
+}

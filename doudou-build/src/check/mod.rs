@@ -16,8 +16,8 @@ const CLIENT_FUNCTIONS: [&str; 7] =
 /// Names of schemas that every document has.
 const OWN_SCHEMAS: [&str; 1] = ["Problem"];
 
-/// Runs all checks. `client` is whether a client is generated.
-pub(crate) fn check(service: &Service, client: bool) -> Vec<Diagnostic> {
+/// Runs all checks. `server` and `client` select the sides that are generated.
+pub(crate) fn check(service: &Service, server: bool, client: bool) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     routes(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
@@ -41,7 +41,7 @@ pub(crate) fn check(service: &Service, client: bool) -> Vec<Diagnostic> {
     }
     callers(service, &mut diagnostics);
     types::check(service, &mut diagnostics);
-    usage::check(service, client, &mut diagnostics);
+    usage::check(service, server, client, &mut diagnostics);
     diagnostics
 }
 

@@ -3,8 +3,13 @@
 use crate::diagnostics::Diagnostic;
 use crate::model::{Direction, Field, Service, Type, TypeDef, TypeRef, Wrapper, types};
 
-/// Checks the request and response types. `client` is whether a client is generated.
-pub(super) fn check(service: &Service, client: bool, diagnostics: &mut Vec<Diagnostic>) {
+/// Checks the request and response types for the sides that are generated.
+pub(super) fn check(
+    service: &Service,
+    server: bool,
+    client: bool,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     let methods = service.methods.iter();
     let requests: Vec<_> =
         methods.clone().flat_map(|method| &method.params).map(|param| &param.ty).collect();
@@ -15,6 +20,21 @@ pub(super) fn check(service: &Service, client: bool, diagnostics: &mut Vec<Diagn
 
     let mut found = Vec::new();
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
+        // The server deserializes requests and serializes responses; the client does the opposite.
+        let traits = match direction {
+            Direction::Request => ["Deserialize", "Serialize"],
+            Direction::Response => ["Serialize", "Deserialize"],
+        };
+        for (side, is_generated, needed) in
+            [("server", server, traits[0]), ("client", client, traits[1])]
+        {
+            // Rustc reports nested types at the derive of the type that contains them.
+            for root in roots.iter().filter(|_| is_generated) {
+                root.ty.each_named(&mut |id| {
+                    found.extend(missing_derive(service.type_def(id), side, needed))
+                });
+            }
+        }
         for def in reachable(service, roots) {
             let (parts, fields) = (def.kind.parts(), def.kind.fields());
             found.extend(parts.iter().filter_map(|ty| one_way_format(ty, direction, client)));
@@ -66,6 +86,14 @@ fn one_way_format(ty: &TypeRef, direction: Direction, client: bool) -> Option<Di
     let message = "this value is written in one format and read in another";
     let help = format!("add `{missing}`, or write `with = \"…\"` for both directions");
     Some(Diagnostic::error(message, ty.span, "").with_help(help))
+}
+
+fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {
+    def.missing_derives.contains(&needed).then(|| {
+        let message = format!("the generated {side} needs `{needed}` for this type");
+        let help = format!("derive `{}`", def.missing_derives.join("` and `"));
+        Diagnostic::error(message, def.span, "").with_help(help)
+    })
 }
 
 fn not_send(ty: &TypeRef) -> Option<Diagnostic> {

@@ -1,14 +1,15 @@
 //! Tables that map the Rust field names in garde's reports to wire names.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::code::{Code, lines};
 use crate::model::{
-    Data, Enum, Fields, Rule, RuleKind, Rules, Service, Tagging, Type, TypeId, TypeKind,
+    Data, Enum, Field, Fields, Rule, RuleKind, Rules, Service, Tagging, Type, TypeId, TypeKind,
 };
 
 const NAME: &str = "::doudou_rt::codec::Name";
 const NAMES: &str = "::doudou_rt::codec::Names";
+const END: &str = "::doudou_rt::codec::Names::END";
 
 /// Emits a static table for each type with rules that a parameter contains.
 pub(super) fn emit(service: &Service, code: &mut Code) {
@@ -23,7 +24,7 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
         }
         let def = service.type_def(id);
         let entries = match &def.kind {
-            TypeKind::Struct(fields) => tables.fields(fields),
+            TypeKind::Struct(fields) => tables.fields(&[("", fields)]),
             TypeKind::Newtype(inner, rules) => vec![tables.field("*", "", rules, &inner.ty)],
             TypeKind::Enum(item) => tables.variants(item),
             TypeKind::Reply(_) => Vec::new(),
@@ -65,19 +66,37 @@ impl Tables<'_> {
                     TypeKind::Newtype(inner, _) => {
                         self.reference(&inner.ty).unwrap_or_else(|| format!("{NAMES}::EMPTY"))
                     }
-                    _ => format!("{NAMES}::END"),
+                    _ => END.to_owned(),
                 })
             }
             _ => None,
         }
     }
 
-    fn fields(&mut self, fields: &Fields) -> Vec<String> {
-        let validated =
-            fields.fields.iter().filter(|field| !field.rules.all.is_empty() || field.rules.dive);
-        let entries = validated.map(|field| {
-            let wire = if field.flatten { "" } else { &*field.wire };
-            self.field(&field.name, wire, &field.rules, &field.ty.ty)
+    /// Returns the entries for validated fields, each given with the key that encloses it.
+    ///
+    /// If one Rust name stands for different wire locations, the pointer ends before it.
+    fn fields(&mut self, groups: &[(&str, &Fields)]) -> Vec<String> {
+        let mut by_name: BTreeMap<&str, Vec<(String, &Field)>> = BTreeMap::new();
+        for (key, fields) in groups {
+            for field in fields.fields.iter().filter(|it| !it.rules.all.is_empty() || it.rules.dive)
+            {
+                let levels = [*key, if field.flatten { "" } else { &field.wire }];
+                let levels: Vec<_> = levels.into_iter().filter(|level| !level.is_empty()).collect();
+                by_name.entry(&field.name).or_default().push((levels.join("\0"), field));
+            }
+        }
+        let entries = by_name.iter().map(|(name, uses)| {
+            let (wire, field) = &uses[0];
+            if uses.len() == 1 {
+                self.field(name, wire, &field.rules, &field.ty.ty)
+            } else if uses.iter().any(|(other, _)| other != wire) {
+                entry(name, "", &[], Some(END.to_owned()))
+            } else if uses.iter().any(|(_, other)| other.ty.ty != field.ty.ty) {
+                entry(name, wire, &[], Some(END.to_owned()))
+            } else {
+                self.field(name, wire, &Rules::default(), &field.ty.ty)
+            }
         });
         entries.collect()
     }
@@ -94,40 +113,40 @@ impl Tables<'_> {
 
     /// Garde's paths do not name the variant, so all variants share one table.
     fn variants(&mut self, item: &Enum) -> Vec<String> {
-        let end = format!("{NAMES}::END");
-        if matches!(item.tagging, Tagging::External | Tagging::Adjacent { .. }) {
-            return vec![entry("*", "", &[], Some(end))];
-        }
-        let (mut entries, mut values) = (Vec::new(), Vec::new());
+        let (mut structs, mut values) = (Vec::new(), Vec::new());
         for variant in &item.variants {
+            let key: &str = match &item.tagging {
+                Tagging::External => &variant.wire,
+                Tagging::Adjacent { content, .. } => content,
+                Tagging::Internal { .. } | Tagging::Untagged => "",
+            };
             match &variant.data {
-                Data::Fields(fields) => entries.extend(self.fields(fields)),
-                Data::Value(value) if self.service.has_rules(&value.ty) => values.push(&value.ty),
+                Data::Fields(fields) => structs.push((key, fields)),
+                Data::Value(value) if self.service.has_rules(&value.ty) => {
+                    values.push((key, &value.ty))
+                }
                 Data::Value(_) | Data::None => {}
             }
         }
-        let inner = match values[..] {
-            [] => return entries,
-            [only] => self.reference(only),
-            _ => self.merged(&values).or(Some(end)),
-        };
-        entries.push(entry("0", "", &[], inner));
+        let mut entries = self.fields(&structs);
+        entries.extend(match values[..] {
+            [] => None,
+            [(key, ty)] => Some(entry("0", key, &[], self.reference(ty))),
+            _ => Some(entry("0", "", &[], self.merged(&values).or_else(|| Some(END.to_owned())))),
+        });
         entries
     }
 
-    /// Returns one table for the fields of several types, if all of them are structs.
-    fn merged(&mut self, types: &[&Type]) -> Option<String> {
+    /// Returns one table for the values of several variants, if all of them are structs.
+    fn merged(&mut self, values: &[(&str, &Type)]) -> Option<String> {
         let service = self.service;
-        let structs = types.iter().map(|ty| match ty {
-            Type::Named(id) => match &service.type_def(*id).kind {
-                TypeKind::Struct(fields) => Some(fields),
-                _ => None,
-            },
-            _ => None,
+        let structs = values.iter().map(|(key, ty)| {
+            let Type::Named(id) = ty else { return None };
+            let TypeKind::Struct(fields) = &service.type_def(*id).kind else { return None };
+            Some((*key, fields))
         });
-        let structs: Vec<&Fields> = structs.collect::<Option<_>>()?;
-        let entries: Vec<_> = structs.iter().flat_map(|fields| self.fields(fields)).collect();
-        Some(format!("&{}", table(&entries)))
+        let structs: Vec<_> = structs.collect::<Option<_>>()?;
+        Some(format!("&{}", table(&self.fields(&structs))))
     }
 }
 

@@ -69,7 +69,7 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     };
     modules
         .diagnostics
-        .extend(service.iter().flat_map(|it| check::check(it, settings.products.client)));
+        .extend(service.iter().flat_map(|it| check::check(it, settings.products.server, settings.products.client)));
     modules.forbidden.extend(manifest.forbidden_lints());
     let products =
         service.as_ref().map(|service| settings.checked_products(service)).transpose()?;

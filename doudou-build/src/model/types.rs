@@ -320,6 +320,8 @@ pub struct TypeDef {
     /// The type's structure.
     pub kind: TypeKind,
     pub(crate) garde: GardeOptions,
+    /// The serde traits that the type is known to lack.
+    pub(crate) missing_derives: Vec<&'static str>,
 }
 
 /// The effect of the `#[garde(…)]` attributes on a type itself.

@@ -162,7 +162,7 @@ impl Types<'_> {
                     {
                         let message = "this attribute isn't supported on the fields of an error";
                         let help = "remove it, or move the field into a struct";
-                        return self.refuse(module, span, message, Some(help.into()));
+                        self.refuse::<()>(module, span, message, Some(help.into()));
                     }
                 }
                 (true, self.read_fields(module, &named, &of_variant(&serde, container)).fields)

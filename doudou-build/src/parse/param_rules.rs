@@ -210,9 +210,11 @@ fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
         ("custom" | "pattern", _) => "write the full path, starting with `crate::`",
         ("matches" | "if", _) => "put the parameters into a struct, and the rule on its field",
         ("alphanumeric" | "credit_card" | "phone_number", _) => return None,
-        ("length" | "range", RuleKind::Other) => {
-            "give `min`, `max` or `equal` as a number, or as a `const` defined as one; \
-             a length is an unsigned integer"
+        ("length", RuleKind::Other) => {
+            "write `length(chars, min = 1, max = 9)` with unsigned literals or `const`s"
+        }
+        ("range", RuleKind::Other) => {
+            "write `range(min = 1, max = 9)` with number literals or `const`s"
         }
         (_, RuleKind::Other) => "write a string literal, or a `const` defined as one",
         _ => return None,

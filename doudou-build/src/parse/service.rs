@@ -139,7 +139,8 @@ fn read_method(
         hidden: said.hidden,
         context,
         security: said.security.clone().unwrap_or_default(),
-        roles: said.roles.clone().unwrap_or_default(),
+        // A method with `#[security(none)]` does not inherit the roles of its trait.
+        roles: said.roles.clone().filter(|_| said.security != Some(Vec::new())).unwrap_or_default(),
         annotations: said.annotations.clone(),
         deprecated: attributes::is_deprecated(&syntax.function.attrs),
         verb,

@@ -9,10 +9,25 @@ use super::modules::{ItemId, Resolved, segments_of};
 use super::types::{Impls, Types, derives, last_name};
 use crate::model::{Type, TypeId, TypeRef, ident_text};
 
+const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
+
+/// Common derives and attributes that do not implement serde's traits.
+const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialOrd Schema Table \
+                         Validate allow dd deprecated derive doc example garde serde";
+
 impl Types<'_> {
+    /// Returns the serde traits that a type's derive list omits and nothing else could supply.
+    pub(super) fn missing_derives(&mut self, id: TypeId, attrs: &[Attribute]) -> Vec<&'static str> {
+        let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
+        let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
+        if derives(attrs).next().is_none() || !names.all(is_known) {
+            return Vec::new();
+        }
+        SERDE.into_iter().filter(|name| !self.may_implement(id, &[name])).collect()
+    }
+
     /// Rejects a type whose wire format does not follow from serde's own derives.
     pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) {
-        const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
         let name = ident_text(ident);
         let conditional = attrs.iter().filter(|attribute| attribute.path().is_ident("cfg_attr"));
         let derived: Vec<String> = derives(attrs)

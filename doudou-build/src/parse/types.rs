@@ -344,6 +344,7 @@ impl<'a> Types<'a> {
             deprecated: attributes::is_deprecated(attrs),
             example: None,
             ruled: false,
+            missing_derives: Vec::new(),
             garde: super::garde::options(attrs),
             validates: derives(attrs).any(|name| name == "Validate"),
             kind,
@@ -381,6 +382,7 @@ impl<'a> Types<'a> {
         self.refuse_lost(id.0, attrs, &["schema", "header", "body"]);
         if !matches!(self.defs[number.0].kind, TypeKind::Reply(_)) {
             self.check_derives(id, ident, attrs);
+            self.defs[number.0].missing_derives = self.missing_derives(number, attrs);
         }
         let kind = match &*item {
             Item::Struct(item) if super::reply::is_reply(item) => self.read_reply(id.0, item),

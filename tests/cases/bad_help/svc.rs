@@ -28,4 +28,8 @@ pub trait Service {
     async fn m19(&self, #[header("x tenant")] tenant: String) -> Result<()>;
     async fn m20(&self, #[cookie("a=b")] a: String) -> Result<()>;
     async fn m21(&self, #[query("")] a: String) -> Result<()>;
+    async fn m22(&self, a: Vec<Input>) -> Result<()>;
 }
+
+#[derive(Debug, Deserialize)]
+pub struct Input {}

@@ -77,3 +77,30 @@ fn the_summary_is_the_attribute_or_a_short_first_paragraph() {
         assert_eq!(json!([operation["summary"], operation["description"]]), expected);
     }
 }
+
+#[test]
+fn a_public_method_does_not_inherit_roles() {
+    let source = r#"#[doudou_rt::service] #[security(bearer)] #[roles("A")]
+        pub trait T { #[security(none)] async fn m(&self) -> Result<()>; }"#;
+    let operation = &crate::generate(configure(), source).unwrap()["paths"]["/m"]["post"];
+    assert!(operation["responses"]["204"].is_object() && operation["x-roles"].is_null());
+}
+
+#[test]
+fn a_type_needs_the_derives_of_the_sides_that_are_generated() {
+    for (method, derive, server, client, accepted) in [
+        (REQUEST, "Deserialize", true, true, false),
+        (REQUEST, "Deserialize", true, false, true),
+        (REQUEST, "Serialize", true, false, false),
+        (REQUEST, "Serialize", false, true, true),
+        (RESPONSE, "Serialize", true, true, false),
+        (RESPONSE, "Serialize", true, false, true),
+        (RESPONSE, "Debug", true, false, false),
+        (RESPONSE, "SomeOtherMacro", true, true, true),
+    ] {
+        let item = format!("#[derive({derive})] pub struct S {{}}");
+        let source = format!("#[doudou_rt::service] pub trait T {{ {method} }} {item}");
+        let result = crate::generate(configure().server(server).client(client), &source);
+        assert_eq!(result.is_ok(), accepted, "{source}, server: {server}, client: {client}");
+    }
+}

@@ -27,6 +27,8 @@ pub struct Name {
     pub rust: &'static str,
     /// The wire name. Empty if the field adds no nesting level, like a flattened or newtype field.
     /// If both names are `*`, the index or key is kept.
+    ///
+    /// `\0` separates nested keys, such as a variant's name and its field.
     pub wire: &'static str,
     /// The names of the field's rules. If empty, any rule may apply.
     pub rules: &'static [&'static str],
@@ -306,7 +308,7 @@ fn on_the_wire<'p>(
         match (name.rust, name.wire) {
             (_, "") => {}
             (EVERY, EVERY) => segments.push(component),
-            (_, wire) => segments.push(wire),
+            (_, wire) => segments.extend(wire.split('\0')),
         }
         rules = name.rules;
         names = name.inner.unwrap_or(&NONE);

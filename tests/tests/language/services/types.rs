@@ -111,3 +111,18 @@ pub enum Either {
     Link(#[garde(dive)] Link),
     Score(#[garde(dive)] Score),
 }
+
+#[derive(Debug, Serialize, Deserialize, Validate)]
+pub enum External {
+    Link(#[garde(dive)] Link),
+    Score(#[garde(dive)] Score),
+    A { #[garde(dive)] n: Level },
+    B { #[garde(dive)] n: Level },
+}
+
+#[derive(Debug, Serialize, Deserialize, Validate)]
+#[serde(tag = "t", content = "c")]
+pub enum Adjacent {
+    A { #[garde(dive)] n: Level },
+    B { #[garde(dive)] n: Level },
+}

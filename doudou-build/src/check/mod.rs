@@ -50,22 +50,6 @@ fn routes(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     for method in &service.methods {
         let others = by_length.entry(method.path.segments.len()).or_default();
         let mut same_path = others.iter().filter(|first| first.path.collides_with(&method.path));
-        if let Some(first) = same_path.clone().find(|first| first.path != method.path) {
-            diagnostics.push(
-                Diagnostic::error(
-                    format!(
-                        "`{}` and `{}` are the same path with different parameter names",
-                        first.path, method.path
-                    ),
-                    method.route_span,
-                    "",
-                )
-                .with_secondary(first.route_span, "the first name")
-                .with_help(
-                    "use the same parameter names: OpenAPI allows only one spelling of a path",
-                ),
-            );
-        }
         if let Some(first) = same_path.find(|first| first.verb == method.verb) {
             let route = format!("{} {}", method.verb.as_str(), method.path);
             diagnostics.push(

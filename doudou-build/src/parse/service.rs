@@ -1,5 +1,7 @@
 //! Builds the model's methods from the service trait.
 
+use std::collections::BTreeMap;
+
 use syn::spanned::Spanned;
 use syn::{Item, ItemTrait, TraitItem};
 
@@ -81,13 +83,33 @@ pub(crate) fn read_methods(
         TraitItem::Fn(function) if cfg::hold(&function.attrs) => Some(function),
         _ => None,
     });
-    functions
+    let mut methods: Vec<Method> = functions
         .filter_map(|function| contract::read_method(function, &around).ok())
         .filter_map(|mut syntax| {
             syntax.params.retain(|param| cfg::hold(param.attrs));
             read_method(types, module, &ident_text(&item.ident), &syntax, options)
         })
-        .collect()
+        .collect();
+    unify_paths(&mut methods);
+    methods
+}
+
+/// Gives routes on the same path the parameter names of the first one.
+///
+/// OpenAPI allows one spelling per path, and the names do not appear in requests.
+fn unify_paths(methods: &mut [Method]) {
+    let mut spellings = BTreeMap::new();
+    for method in methods {
+        let unnamed = method.path.clone().renamed(|_| Some(String::new())).to_string();
+        let first = spellings.entry(unnamed).or_insert_with(|| method.path.clone());
+        for param in method.params.iter_mut().filter(|param| param.place == Place::Path) {
+            let mut names = method.path.params().zip(first.params());
+            if let Some((_, name)) = names.find(|(own, _)| *own == param.wire) {
+                param.wire = name.to_owned();
+            }
+        }
+        method.path = first.clone();
+    }
 }
 
 fn read_method(

@@ -67,3 +67,12 @@ fn the_document_has_valid_component_keys_and_serdes_field_names() {
     // The mock follows the document's references and gives the result to serde.
     api::服务Mock::new().unwrap();
 }
+
+#[tokio::test]
+async fn routes_on_one_path_may_name_its_parameters_differently() {
+    let raw = doudou_rt::testing::client(api::服务Server::new(Defaults, AnyKey));
+    let call = raw.request(http::Method::PUT).literal("/pairs/1/2");
+    assert_eq!(call.send::<[u8; 2], doudou_rt::Error>().await.unwrap(), [2, 1]);
+    assert_eq!(client().swapped_pair(1, 2).await.unwrap(), [1, 2]);
+    assert!(api::OPENAPI.contains("/pairs/{a}/{b}") && !api::OPENAPI.contains("/pairs/{b}/{a}"));
+}

@@ -49,6 +49,11 @@ pub trait 服务 {
         Ok(Future { r#ref: 0, r#mod: [body, form, multipart_file, encode_file] })
     }
 
+    #[get("/pairs/{a}/{b}")]
+    async fn pair(&self, a: u8, b: u8) -> Result<[u8; 2]> { Ok([a, b]) }
+    #[put("/pairs/{b}/{a}")]
+    async fn swapped_pair(&self, a: u8, b: u8) -> Result<[u8; 2]> { Ok([a, b]) }
+
     async fn file_header_0(&self) -> Result<u8> { Ok(0) }
     async fn form_of_file(&self, client: u8) -> Result<u8> { Ok(client) }
     async fn from(&self) -> Result<u8> { Ok(1) }

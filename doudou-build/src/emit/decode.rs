@@ -19,10 +19,12 @@ fn parts_of_form(method: &Method) -> Vec<&Param> {
 /// Returns an expression for a sole body or path parameter without rules, which needs no function.
 fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
-    let sound = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
+    let has_no_rules = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
     match param.place {
-        Place::Body if sound => Some(super::shapes::read_body(service, &param.ty.ty, "bytes")),
-        Place::Path if sound => {
+        Place::Body if has_no_rules => {
+            Some(super::shapes::read_body(service, &param.ty.ty, "bytes"))
+        }
+        Place::Path if has_no_rules => {
             Some(format!("::doudou_rt::codec::path({:?}, captures[0])?", param.wire))
         }
         _ => None,

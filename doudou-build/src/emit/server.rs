@@ -27,7 +27,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     server.push_operations(code);
     server.push_type(products, code);
     server.push_service(products, code);
-    push_takes(service, code);
+    push_body_kinds(service, code);
     server.push_serve(code);
     wire_names::emit(service, code);
     for (number, methods) in service.methods.chunks(GROUP).enumerate() {
@@ -80,7 +80,7 @@ fn scheme(scheme: &Scheme) -> String {
     }
 }
 
-fn push_takes(service: &Service, code: &mut Code) {
+fn push_body_kinds(service: &Service, code: &mut Code) {
     if service.methods.iter().any(takes_body) {
         lines!(
             code,
@@ -88,7 +88,7 @@ fn push_takes(service: &Service, code: &mut Code) {
             service.methods.len()
         );
         for method in &service.methods {
-            lines!(code, "::doudou_rt::codec::BodyKind::{},", takes(method));
+            lines!(code, "::doudou_rt::codec::BodyKind::{},", body_kind(method));
         }
         code.push("];");
     }
@@ -96,10 +96,10 @@ fn push_takes(service: &Service, code: &mut Code) {
 
 /// Whether the body is buffered before the parameters are decoded.
 fn takes_body(method: &Method) -> bool {
-    takes(method) != "NOTHING"
+    body_kind(method) != "NOTHING"
 }
 
-fn takes(method: &Method) -> String {
+fn body_kind(method: &Method) -> String {
     let taken = method.params.iter().find_map(|param| match param.place {
         Place::Body => Some(("JSON", param.limit)),
         Place::Form => Some(("FORM", None)),

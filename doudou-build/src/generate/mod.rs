@@ -67,9 +67,11 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         Some(module) => parse::parse(modules, module, cargo::package(), &settings.options),
         None => (modules, None),
     };
-    modules
-        .diagnostics
-        .extend(service.iter().flat_map(|it| check::check(it, settings.products.server, settings.products.client)));
+    modules.diagnostics.extend(
+        service
+            .iter()
+            .flat_map(|it| check::check(it, settings.products.server, settings.products.client)),
+    );
     modules.forbidden.extend(manifest.forbidden_lints());
     let products =
         service.as_ref().map(|service| settings.checked_products(service)).transpose()?;

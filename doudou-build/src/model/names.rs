@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_of_the_finger_is_recognised() {
+    fn typos_get_a_suggestion() {
         let known = ["get", "post", "put", "delete", "header", "status"];
         assert_eq!(closest("gte", known), Some("get"));
         assert_eq!(closest("haeder", known), Some("header"));

@@ -21,7 +21,7 @@ pub enum Segment {
 
 /// A syntax error in a path, with the byte range that caused it.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct PathProblem {
+pub(crate) struct PathError {
     pub(crate) message: String,
     pub(crate) range: Range<usize>,
     pub(crate) help: Option<String>,
@@ -36,8 +36,8 @@ impl PathTemplate {
     }
 
     /// Reads a path; every parameter is a whole segment.
-    pub(crate) fn parse(text: &str) -> Result<Self, PathProblem> {
-        let problem = |message: String, range| Err(PathProblem { message, range, help: None });
+    pub(crate) fn parse(text: &str) -> Result<Self, PathError> {
+        let problem = |message: String, range| Err(PathError { message, range, help: None });
         if !text.starts_with('/') {
             return problem("a path must start with `/`".into(), 0..text.len());
         }
@@ -56,7 +56,7 @@ impl PathTemplate {
                 );
             }
             if let Some((message, help)) = foreign_syntax(text, segment) {
-                return Err(PathProblem { message: message.into(), range, help: Some(help) });
+                return Err(PathError { message: message.into(), range, help: Some(help) });
             }
             if let Some(name) = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
                 if !is_name(name) {
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_is_written_as_requests_have_it() {
+    fn literals_are_percent_encoded() {
         for (text, path) in [
             ("/größe", "/gr%C3%B6%C3%9Fe"),
             ("/a b", "/a%20b"),
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_path_tells_where_it_is_bad() {
+    fn errors_have_byte_ranges() {
         for (text, range) in [
             ("users", 0..5),
             ("", 0..0),

@@ -225,11 +225,11 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         return Some(Finding::new(attribute.path().span(), message, "").with_help(help));
     }
     let here = ATTRIBUTES.iter().filter(|spec| spec.targets.contains(&target));
-    let meant = closest(&name, here.map(|spec| spec.name))?;
+    let suggestion = closest(&name, here.map(|spec| spec.name))?;
     let finding = Finding::new(
         attribute.path().span(),
         format!("unknown attribute `#[{name}]`"),
-        format!("did you mean `{meant}`?"),
+        format!("did you mean `{suggestion}`?"),
     );
     (!is_rustc(&name)).then_some(finding)
 }

@@ -46,12 +46,12 @@ pub(crate) struct PlaceSyntax {
 /// Returns all errors that can be found without resolving types.
 #[must_use]
 pub fn check(item: &ItemTrait) -> Vec<Finding> {
-    let mut findings = check_header(item);
-    let around = OperationSyntax::read(&item.attrs, &mut Vec::new());
+    let mut findings = check_trait(item);
+    let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
     for item in &item.items {
         match item {
             TraitItem::Fn(function) => {
-                findings.extend(read_method(function, &around).err().unwrap_or_default());
+                findings.extend(read_method(function, &inherited).err().unwrap_or_default());
             }
             other => findings.push(Finding::over(
                 other,
@@ -64,7 +64,7 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
 }
 
 /// Checks the trait's own attributes, generics and qualifiers.
-pub(crate) fn check_header(item: &ItemTrait) -> Vec<Finding> {
+pub(crate) fn check_trait(item: &ItemTrait) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !item.generics.params.is_empty() {
         findings.push(
@@ -105,15 +105,15 @@ fn strip(attrs: &mut Vec<Attribute>, target: Target) {
 
 /// Parses a method or returns all of its errors.
 ///
-/// `around` holds the attributes inherited from the trait.
+/// `inherited` holds the attributes inherited from the trait.
 pub(crate) fn read_method<'a>(
     function: &'a TraitItemFn,
-    around: &OperationSyntax,
+    inherited: &OperationSyntax,
 ) -> Result<MethodSyntax<'a>, Vec<Finding>> {
     let mut findings = Vec::new();
     check_signature(function, &mut findings);
     let (route, status) = read_method_attributes(function, &mut findings);
-    let operation = OperationSyntax::read(&function.attrs, &mut findings).within(around);
+    let operation = OperationSyntax::read(&function.attrs, &mut findings).within(inherited);
     operation.check(&mut findings);
     let params: Vec<_> =
         function.sig.inputs.iter().filter_map(|input| read_param(input, &mut findings)).collect();
@@ -271,9 +271,9 @@ fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Find
         }
         let message = format!("no parameter is named `{name}`");
         let finding = Finding::new(route.span, message, format!("`{{{name}}}` has no value"));
-        let meant = closest(name, names.iter().map(|name| &**name));
-        findings.push(match meant {
-            Some(meant) => finding.with_help(format!("did you mean `{{{meant}}}`?")),
+        let suggestion = closest(name, names.iter().map(|name| &**name));
+        findings.push(match suggestion {
+            Some(suggestion) => finding.with_help(format!("did you mean `{{{suggestion}}}`?")),
             None => finding.with_help(format!("add the parameter: `{name}: u64`")),
         });
     }

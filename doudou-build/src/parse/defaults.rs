@@ -10,24 +10,24 @@ use super::types::{Types, derives};
 use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, ident_text};
 
 /// Maximum depth of constants that refer to other constants.
-const DEEPEST: usize = 16;
+const MAX_DEPTH: usize = 16;
 
 /// Maximum number of values in a default. Larger defaults are not documented.
-const LONGEST: usize = 100;
+const MAX_LENGTH: usize = 100;
 
 /// The source of a type's `Default` implementation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum OfItem {
+pub(crate) enum DefaultImpl {
     /// Derived on a struct.
     Derived,
     /// Derived on an enum, with the `#[default]` variant.
     Variant(String),
     /// Implemented manually or not at all.
-    Unseen,
+    Unknown,
 }
 
 /// The source of a field's default value.
-pub(crate) enum Source {
+pub(crate) enum DefaultSource {
     /// From the type's `Default`.
     Type(Type),
     /// From an expression in a module.
@@ -35,16 +35,20 @@ pub(crate) enum Source {
 }
 
 /// Returns the source of an item's `Default` implementation.
-pub(super) fn of_item(item: &Item) -> OfItem {
+pub(super) fn of_item(item: &Item) -> DefaultImpl {
     match item {
-        Item::Struct(item) if derives(&item.attrs).any(|name| name == "Default") => OfItem::Derived,
+        Item::Struct(item) if derives(&item.attrs).any(|name| name == "Default") => {
+            DefaultImpl::Derived
+        }
         Item::Enum(item) if derives(&item.attrs).any(|name| name == "Default") => {
             let default = item.variants.iter().find(|variant| {
                 variant.attrs.iter().any(|attribute| attribute.path().is_ident("default"))
             });
-            default.map_or(OfItem::Unseen, |default| OfItem::Variant(default.ident.to_string()))
+            default.map_or(DefaultImpl::Unknown, |default| {
+                DefaultImpl::Variant(default.ident.to_string())
+            })
         }
-        _ => OfItem::Unseen,
+        _ => DefaultImpl::Unknown,
     }
 }
 
@@ -75,7 +79,7 @@ impl Types<'_> {
         expression: &Expr,
         depth: usize,
     ) -> Option<Value> {
-        if depth > DEEPEST {
+        if depth > MAX_DEPTH {
             return None;
         }
         match expression {
@@ -99,19 +103,19 @@ impl Types<'_> {
     }
 
     /// Evaluates a default as JSON.
-    pub(super) fn default_value(&mut self, source: &Source) -> Option<Value> {
-        let mut room = LONGEST;
+    pub(super) fn default_value(&mut self, source: &DefaultSource) -> Option<Value> {
+        let mut budget = MAX_LENGTH;
         match source {
-            Source::Type(ty) => self.default_of(ty, &mut room),
-            Source::Expression(ty, module, expression) => {
-                self.evaluate(*module, expression, ty, &mut room)
+            DefaultSource::Type(ty) => self.default_of(ty, &mut budget),
+            DefaultSource::Expression(ty, module, expression) => {
+                self.evaluate(*module, expression, ty, &mut budget)
             }
         }
     }
 
-    /// Returns a type's `Default` as JSON. `room` is the remaining number of values allowed.
-    fn default_of(&self, ty: &Type, room: &mut usize) -> Option<Value> {
-        *room = room.checked_sub(1)?;
+    /// Returns a type's `Default` as JSON. `budget` is the remaining number of values allowed.
+    fn default_of(&self, ty: &Type, budget: &mut usize) -> Option<Value> {
+        *budget = budget.checked_sub(1)?;
         match ty {
             Type::Bool => Some(Value::Bool(false)),
             Type::Integer(integer) if !integer.nonzero => Some(Value::from(0)),
@@ -121,33 +125,37 @@ impl Types<'_> {
             Type::Option(_) => Some(Value::Null),
             Type::List(_, None) => Some(Value::Array(Vec::new())),
             Type::List(item, Some(length)) => {
-                let items = (0..*length).map(|_| self.default_of(item, room));
+                let items = (0..*length).map(|_| self.default_of(item, budget));
                 items.collect::<Option<Vec<_>>>().map(Value::Array)
             }
             Type::Map(..) => Some(Value::Object(Map::new())),
-            Type::Named(id) => self.default_of_named(*id, room),
+            Type::Named(id) => self.default_of_named(*id, budget),
             _ => None,
         }
     }
 
-    fn default_of_named(&self, id: TypeId, room: &mut usize) -> Option<Value> {
+    fn default_of_named(&self, id: TypeId, budget: &mut usize) -> Option<Value> {
         let default = &self.origins[id.0].default;
         match (&self.defs[id.0].kind, default) {
-            (TypeKind::Struct(fields), OfItem::Derived) => self.default_of_fields(fields, room),
-            (TypeKind::Newtype(inner, _), OfItem::Derived) => self.default_of(&inner.ty, room),
-            (TypeKind::Enum(item), OfItem::Variant(variant)) => variant_value(item, variant),
+            (TypeKind::Struct(fields), DefaultImpl::Derived) => {
+                self.default_of_fields(fields, budget)
+            }
+            (TypeKind::Newtype(inner, _), DefaultImpl::Derived) => {
+                self.default_of(&inner.ty, budget)
+            }
+            (TypeKind::Enum(item), DefaultImpl::Variant(variant)) => variant_value(item, variant),
             _ => None,
         }
     }
 
-    fn default_of_fields(&self, fields: &Fields, room: &mut usize) -> Option<Value> {
+    fn default_of_fields(&self, fields: &Fields, budget: &mut usize) -> Option<Value> {
         let mut members = Map::new();
         for field in &fields.fields {
             if field.flatten {
                 return None;
             }
             if !field.read_only {
-                members.insert(field.wire.clone(), self.default_of(&field.ty.ty, room)?);
+                members.insert(field.wire.clone(), self.default_of(&field.ty.ty, budget)?);
             }
         }
         Some(Value::Object(members))
@@ -159,14 +167,14 @@ impl Types<'_> {
         module: ModuleId,
         expression: &Expr,
         ty: &Type,
-        room: &mut usize,
+        budget: &mut usize,
     ) -> Option<Value> {
-        *room = room.checked_sub(1)?;
+        *budget = budget.checked_sub(1)?;
         if let Type::Option(inner) = ty {
             return match expression {
                 Expr::Path(path) if path.path.is_ident("None") => Some(Value::Null),
                 Expr::Call(call) if is_path(&call.func, &["Some"]) && call.args.len() == 1 => {
-                    self.evaluate(module, &call.args[0], inner, room)
+                    self.evaluate(module, &call.args[0], inner, budget)
                 }
                 _ => None,
             };
@@ -176,12 +184,12 @@ impl Types<'_> {
                 if call.args.is_empty()
                     && ["into", "to_owned", "to_string"].iter().any(|name| call.method == name) =>
             {
-                self.evaluate(module, &call.receiver, ty, room)
+                self.evaluate(module, &call.receiver, ty, budget)
             }
             Expr::Call(call)
                 if is_path(&call.func, &["String", "from"]) && call.args.len() == 1 =>
             {
-                self.evaluate(module, &call.args[0], ty, room)
+                self.evaluate(module, &call.args[0], ty, budget)
             }
             Expr::Call(call) if call.args.is_empty() => match &*call.func {
                 Expr::Path(path)
@@ -189,7 +197,7 @@ impl Types<'_> {
                         last.ident == "default" || (last.ident == "new" && !is_named(ty))
                     }) =>
                 {
-                    self.default_of(ty, room)
+                    self.default_of(ty, budget)
                 }
                 _ => None,
             },
@@ -200,7 +208,7 @@ impl Types<'_> {
                     .parse_body_with(Punctuated::<Expr, syn::Token![,]>::parse_terminated)
                     .ok()?;
                 let items =
-                    items.iter().map(|expression| self.evaluate(module, expression, item, room));
+                    items.iter().map(|expression| self.evaluate(module, expression, item, budget));
                 items.collect::<Option<Vec<_>>>().map(Value::Array)
             }
             Expr::Path(path) if is_named(ty) => {

@@ -109,7 +109,7 @@ impl Types<'_> {
         });
         self.error_items.push(id);
         let container = self.read_serde(module, &item.attrs, On::Container);
-        let around = std::mem::replace(&mut self.in_signature, false);
+        let previous = std::mem::replace(&mut self.in_signature, false);
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             for attribute in &variant.attrs {
                 // Other attributes belong to derives. Report only misspellings of ours.
@@ -130,7 +130,7 @@ impl Types<'_> {
                 }
             }
         }
-        self.in_signature = around;
+        self.in_signature = previous;
         number
     }
 
@@ -155,7 +155,7 @@ impl Types<'_> {
             syn::Fields::Named(named) => {
                 let named: Vec<_> = named.named.iter().collect();
                 for field in &named {
-                    self.refuse_lost(module, &field.attrs, &["garde"]);
+                    self.reject_attributes(module, &field.attrs, &["garde"]);
                     let own = super::serde::read(&field.attrs, On::Field, &mut Vec::new());
                     if let Some(span) =
                         own.custom_format().or(own.skip_serializing).or(own.skip_deserializing)

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_is_no_value() {
+    fn invalid_json_is_rejected() {
         for text in ["", "x", "(1)", "[,]", "{1: 2}", "{\"a\" 1}", "--1", "-true", "1 2", "b\"x\""]
         {
             assert_eq!(read(text), None, "{text}");

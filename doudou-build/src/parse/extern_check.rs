@@ -62,7 +62,7 @@ fn check_schema(schema: &Value) -> Result<(), String> {
 
 /// Checks the structure of an ECMA-262 pattern. `regex-syntax` would reject look-around and
 /// backreferences, which are valid here.
-fn check_pattern(pattern: &str) -> Result<(), &'static str> {
+pub(super) fn check_pattern(pattern: &str) -> Result<(), &'static str> {
     let mut rest = pattern.chars();
     let (mut open_groups, mut repeatable) = (0_usize, false);
     while let Some(character) = rest.next() {

@@ -47,11 +47,11 @@ fn of_schema(schema: &Value) -> ExternType {
 /// The schema of `Decimal`. Crate features decide whether it is written as a string or a number;
 /// both are accepted up to 96 bits.
 fn decimal() -> Value {
-    const MOST: f64 = 79_228_162_514_264_337_593_543_950_335.0;
+    const MAX: f64 = 79_228_162_514_264_337_593_543_950_335.0;
     json!({
         "anyOf": [
             {"type": "string", "format": "decimal"},
-            {"type": "number", "minimum": -MOST, "maximum": MOST}
+            {"type": "number", "minimum": -MAX, "maximum": MAX}
         ]
     })
 }
@@ -82,11 +82,11 @@ impl Types<'_> {
         let name = canonical(full);
         // `extern_type` may use the written path or the canonical one.
         let rust = full.join("::");
-        let told = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
+        let declared = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
         let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
-        if let Some(told) = told.cloned().or_else(built_in) {
+        if let Some(declared) = declared.cloned().or_else(built_in) {
             let arguments = self.spell_arguments(module, path)?;
-            let ty = self.extern_type(module, path, &told, &last)?;
+            let ty = self.extern_type(module, path, &declared, &last)?;
             return made(ty, format!("::{rust}{arguments}"));
         }
         if let Some(scalar) = scalar(&name) {
@@ -170,9 +170,9 @@ impl Types<'_> {
             // `Upload` may be nested in these two containers.
             (false, _) => {
                 let read = self.read_any(module, held)?;
-                let as_it_is =
+                let is_allowed =
                     read.ty == Type::Upload || (self.as_base64 && read.ty == Type::Bytes);
-                match self.only_whole(&read.ty).filter(|_| !as_it_is) {
+                match self.nesting_error(&read.ty).filter(|_| !is_allowed) {
                     None => read,
                     Some((message, help)) => {
                         return self.refuse(module, held.span(), message, Some(help));
@@ -250,20 +250,20 @@ impl Types<'_> {
         &mut self,
         module: ModuleId,
         path: &syn::Path,
-        told: &ExternType,
+        declared: &ExternType,
         name: &str,
     ) -> Option<Type> {
-        if let Some(Err(problem)) = told.schema.as_deref() {
+        if let Some(Err(problem)) = declared.schema.as_deref() {
             let message =
                 format!("the schema that build.rs gives for `{name}` isn't one: {problem}");
             let help =
                 "write it as a JSON object: `ExternType::schema(r#\"{\"type\": \"string\"}\"#)`";
             return self.refuse(module, path.span(), message, Some(help.into()));
         }
-        if let Some((message, help)) = super::extern_check::problem(told, name) {
+        if let Some((message, help)) = super::extern_check::problem(declared, name) {
             return self.refuse(module, path.span(), message, Some(help.into()));
         }
-        Some(Type::Extern(ExternType { name: name.to_owned(), ..told.clone() }))
+        Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
     }
 
     /// Spells the type arguments of an external type. They need no schema: `Utc` in `DateTime<Utc>`

@@ -2,7 +2,7 @@
 
 use syn::spanned::Spanned;
 
-use super::defaults::{OfItem, Source};
+use super::defaults::{DefaultImpl, DefaultSource};
 use super::externs::scalar;
 use super::generics::types_of;
 use super::modules::{ModuleId, Resolved};
@@ -80,7 +80,7 @@ impl Types<'_> {
     /// Parses a struct that is serialized as its only field.
     fn read_newtype(&mut self, module: ModuleId, field: &syn::Field) -> Option<TypeKind> {
         let serde = self.read_serde(module, &field.attrs, On::Field);
-        self.refuse_lost(module, &field.attrs, &["header", "body", "example"]);
+        self.reject_attributes(module, &field.attrs, &["header", "body", "example"]);
         if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing).or(serde.flatten) {
             let message = "this attribute has no meaning on the only field of a type";
             return self.refuse(module, span, message, Some("remove it".into()));
@@ -150,7 +150,7 @@ impl Types<'_> {
     ) -> Option<Field> {
         let ident = field.ident.as_ref()?;
         let serde = self.read_serde(module, &field.attrs, On::Field);
-        self.refuse_lost(module, &field.attrs, &["header", "body"]);
+        self.reject_attributes(module, &field.attrs, &["header", "body"]);
         if serde.skips() {
             return None;
         }
@@ -215,18 +215,20 @@ impl Types<'_> {
         serde: &SerdeAttributes,
         container: &SerdeAttributes,
         ty: &Type,
-    ) -> Option<Source> {
+    ) -> Option<DefaultSource> {
         match (&serde.default, &container.default) {
-            (Some(Default::Type), _) => Some(Source::Type(ty.clone())),
-            (Some(Default::Function(function)), _) => self
-                .function_body(module, function)
-                .map(|(module, body)| Source::Expression(ty.clone(), module, Box::new(body))),
+            (Some(Default::Type), _) => Some(DefaultSource::Type(ty.clone())),
+            (Some(Default::Function(function)), _) => {
+                self.function_body(module, function).map(|(module, body)| {
+                    DefaultSource::Expression(ty.clone(), module, Box::new(body))
+                })
+            }
             // A struct's default equals its fields' defaults only if it is derived.
             (None, Some(Default::Type)) => {
                 let origin = self.current.map(|current| &self.origins[current.0]);
                 origin
-                    .is_some_and(|origin| matches!(origin.default, OfItem::Derived))
-                    .then(|| Source::Type(ty.clone()))
+                    .is_some_and(|origin| matches!(origin.default, DefaultImpl::Derived))
+                    .then(|| DefaultSource::Type(ty.clone()))
             }
             _ => None,
         }
@@ -239,21 +241,21 @@ impl Types<'_> {
         field: &syn::Field,
         serde: &SerdeAttributes,
     ) -> Option<TypeRef> {
-        let told = match schema::read(&field.attrs) {
-            Ok(told) => told,
+        let declared = match schema::read(&field.attrs) {
+            Ok(declared) => declared,
             Err(finding) => {
                 self.modules.found(module, finding, Reporter::Build);
                 return None;
             }
         };
-        match (serde.custom_format(), told) {
+        match (serde.custom_format(), declared) {
             (None, None) => self.read_part(module, &field.ty),
             (None, Some((_, span))) => {
                 let message = "`#[schema]` is only for fields with a custom serializer";
                 let help = "remove `#[schema]`: without `#[serde(with = \"…\")]`, the schema follows from the type";
                 self.refuse(module, span, message, Some(help.into()))
             }
-            (Some(_), Some((told, _))) => {
+            (Some(_), Some((declared, _))) => {
                 let ty = &field.ty;
                 let span = self.modules.span(module, ty.span());
                 let rust = quote::quote!(#ty).to_string();
@@ -261,13 +263,13 @@ impl Types<'_> {
                     if path.path.segments.last().is_some_and(|last| last.ident == "Option"));
                 let only_in = match (serde.serializer, serde.deserializer) {
                     // A function that keeps the JSON type, such as trimming, needs no counterpart.
-                    _ if told.kind.is_some() && told.kind == json_type(ty) => None,
+                    _ if declared.kind.is_some() && declared.kind == json_type(ty) => None,
                     (Some(_), None) => Some(Direction::Response),
                     (None, Some(_)) => Some(Direction::Request),
                     _ => None,
                 };
-                let told = Type::Extern(told);
-                let ty = if is_option { Type::Option(Box::new(told)) } else { told };
+                let declared = Type::Extern(declared);
+                let ty = if is_option { Type::Option(Box::new(declared)) } else { declared };
                 Some(TypeRef { only_in, ..TypeRef::new(ty, rust, span) })
             }
             (Some(span), None) => {

@@ -44,7 +44,7 @@ const RULES: [&str; 25] = [
 ];
 
 /// A rule with unparsed arguments.
-struct Written {
+struct RuleSyntax {
     name: Ident,
     arguments: TokenStream,
 }
@@ -71,7 +71,13 @@ impl Types<'_> {
         rules
     }
 
-    fn add_rules(&mut self, module: ModuleId, written: Vec<Written>, ty: &Type, rules: &mut Rules) {
+    fn add_rules(
+        &mut self,
+        module: ModuleId,
+        written: Vec<RuleSyntax>,
+        ty: &Type,
+        rules: &mut Rules,
+    ) {
         // An adapter can redefine any rule, so adapted rules have no known schema.
         let adapted = written.iter().any(|written| written.name == "adapt");
         for written in written {
@@ -103,7 +109,7 @@ impl Types<'_> {
         &mut self,
         module: ModuleId,
         name: &str,
-        written: &Written,
+        written: &RuleSyntax,
         ty: &Type,
     ) -> Option<RuleKind> {
         let held = ty.without_option();
@@ -136,8 +142,8 @@ impl Types<'_> {
             _ => {
                 let span = written.name.span();
                 let mut finding = Finding::new(span, format!("garde has no rule `{name}`"), "");
-                if let Some(meant) = closest(name, RULES) {
-                    finding = finding.with_help(format!("did you mean `{meant}`?"));
+                if let Some(suggestion) = closest(name, RULES) {
+                    finding = finding.with_help(format!("did you mean `{suggestion}`?"));
                 }
                 self.modules.found(module, finding, Reporter::Build);
                 return None;
@@ -145,7 +151,7 @@ impl Types<'_> {
         })
     }
 
-    fn read_length_rule(&mut self, module: ModuleId, written: &Written, ty: &Type) -> RuleKind {
+    fn read_length_rule(&mut self, module: ModuleId, written: &RuleSyntax, ty: &Type) -> RuleKind {
         let Some(arguments) = self.read_bounds(module, &written.arguments) else {
             return RuleKind::Other;
         };
@@ -212,7 +218,7 @@ impl Types<'_> {
         Some(bounds)
     }
 
-    fn read_pattern(&mut self, module: ModuleId, written: &Written) -> RuleKind {
+    fn read_pattern(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
         let Ok(literal) = syn::parse2::<syn::LitStr>(written.arguments.clone()) else {
             return RuleKind::Pattern(None);
         };
@@ -267,7 +273,7 @@ fn parse_bounds(input: ParseStream<'_>) -> syn::Result<Vec<(String, Option<Expr>
     Ok(bounds)
 }
 
-fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<Written>> {
+fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<RuleSyntax>> {
     let mut rules = Vec::new();
     while !input.is_empty() {
         let name = Ident::parse_any(input)?;
@@ -283,7 +289,7 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<Written>> {
         if input.parse::<Option<Token![=]>>()?.is_some() {
             input.parse::<Expr>()?;
         }
-        rules.push(Written { name, arguments });
+        rules.push(RuleSyntax { name, arguments });
         if input.parse::<Option<Token![,]>>()?.is_none() && !input.is_empty() {
             return Err(input.error("a comma is missing"));
         }
@@ -294,7 +300,7 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<Written>> {
 /// Parses the `#[garde(…)]` attributes of a struct or enum. Garde reports syntax errors itself.
 pub(super) fn options(attributes: &[Attribute]) -> GardeOptions {
     let attributes = attributes.iter().filter(|attribute| attribute.path().is_ident("garde"));
-    let options: Vec<Written> =
+    let options: Vec<RuleSyntax> =
         attributes.flat_map(|attribute| attribute.parse_args_with(parse_rules)).flatten().collect();
     let has = |name: &str| options.iter().any(|option| option.name == name);
     GardeOptions { transparent: has("transparent"), has_rules: has("custom") }

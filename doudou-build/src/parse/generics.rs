@@ -16,13 +16,13 @@ use super::types::{Types, last_name};
 use crate::model::{Integer, Type, TypeId, TypeRef, ident_text, pascal};
 
 /// Maximum nesting depth of lists, maps and options.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// Maximum number of times a generic type may contain itself with different arguments.
-const MOST_TURNS: usize = 8;
+const MAX_RECURSIONS: usize = 8;
 
 /// Maximum length of a type in generated code, in bytes.
-const LONGEST: usize = 2_000;
+const MAX_LENGTH: usize = 2_000;
 
 /// The declaration and type arguments behind a `TypeDef`.
 pub(crate) struct Origin {
@@ -34,7 +34,7 @@ pub(crate) struct Origin {
     pub(super) parent: Option<TypeId>,
     /// Whether the type has `#[serde(transparent)]`, so a wrapped `Option` may be absent.
     pub(super) transparent: bool,
-    pub(super) default: defaults::OfItem,
+    pub(super) default: defaults::DefaultImpl,
 }
 
 /// A type whose body has not been parsed yet.
@@ -92,7 +92,7 @@ impl Types<'_> {
         let given = types_of(path);
         let mut given = given.into_iter();
         let mut arguments = Arguments::default();
-        let mut sound = true;
+        let mut is_valid = true;
         for param in &generics.params {
             let refused = match param {
                 GenericParam::Lifetime(param) => Some((
@@ -135,10 +135,10 @@ impl Types<'_> {
                     arguments.bound.insert(ident_text(&param.ident), read.clone());
                     arguments.types.push(read);
                 }
-                None => sound = false,
+                None => is_valid = false,
             }
         }
-        sound.then_some(arguments)
+        is_valid.then_some(arguments)
     }
 
     /// Rejects a generic type with infinitely many instantiations.
@@ -162,7 +162,7 @@ impl Types<'_> {
             turns += usize::from(outer.item == id);
             around = outer.parent;
         }
-        if turns <= MOST_TURNS && rust.len() <= LONGEST {
+        if turns <= MAX_RECURSIONS && rust.len() <= MAX_LENGTH {
             return Some(());
         }
         self.endless.insert(id);
@@ -180,7 +180,7 @@ impl Types<'_> {
             depth += 1;
             inner = next;
         }
-        if depth <= DEEPEST {
+        if depth <= MAX_DEPTH {
             return Some(ty);
         }
         let help = "write a struct for a part of it";

@@ -27,16 +27,16 @@ pub(crate) struct OperationSyntax {
 impl OperationSyntax {
     /// Parses the attributes and appends errors to `findings`.
     pub(crate) fn read(attributes: &[Attribute], findings: &mut Vec<Finding>) -> Self {
-        let mut said = Self::default();
+        let mut parsed = Self::default();
         for attribute in attributes {
             let Some(name) = attribute.path().get_ident().map(ToString::to_string) else {
                 continue;
             };
-            if let Err(finding) = said.take(&name, attribute) {
+            if let Err(finding) = parsed.take(&name, attribute) {
                 findings.push(finding);
             }
         }
-        said
+        parsed
     }
 
     fn take(&mut self, name: &str, attribute: &Attribute) -> Result<(), Finding> {
@@ -78,16 +78,16 @@ impl OperationSyntax {
         }
     }
 
-    /// Merges a method's attributes with those of its trait, `around`.
-    pub(crate) fn within(self, around: &Self) -> Self {
-        let mut annotations = around.annotations.clone();
+    /// Merges a method's attributes with those of its trait, `inherited`.
+    pub(crate) fn within(self, inherited: &Self) -> Self {
+        let mut annotations = inherited.annotations.clone();
         annotations.retain(|(key, _)| self.annotations.iter().all(|(own, _)| own != key));
         annotations.extend(self.annotations);
         Self {
-            security: self.security.or_else(|| around.security.clone()),
-            roles: self.roles.or_else(|| around.roles.clone()),
+            security: self.security.or_else(|| inherited.security.clone()),
+            roles: self.roles.or_else(|| inherited.roles.clone()),
             roles_at: self.roles_at,
-            tags: if self.tags.is_empty() { around.tags.clone() } else { self.tags },
+            tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
             annotations,
             ..self
         }
@@ -126,8 +126,8 @@ fn text(attribute: &Attribute) -> Result<String, Finding> {
 fn texts(attribute: &Attribute) -> Result<Vec<String>, Finding> {
     let texts = attribute.parse_args_with(Punctuated::<LitStr, Token![,]>::parse_terminated);
     let texts: Vec<String> = texts.iter().flatten().map(LitStr::value).collect();
-    let sound = !texts.is_empty() && texts.iter().all(|text| !text.trim().is_empty());
-    sound.then_some(texts).ok_or_else(|| in_quotes(attribute, "names"))
+    let is_valid = !texts.is_empty() && texts.iter().all(|text| !text.trim().is_empty());
+    is_valid.then_some(texts).ok_or_else(|| in_quotes(attribute, "names"))
 }
 
 fn in_quotes(attribute: &Attribute, what: &str) -> Finding {
@@ -248,12 +248,12 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
             Err(Finding::new(name.span(), "`none` can't be combined with other schemes", ""))
         }
         _ => {
-            let meant = closest(&text, ["basic", "bearer", "api_key", "none"]);
+            let suggestion = closest(&text, ["basic", "bearer", "api_key", "none"]);
             let finding =
                 Finding::new(name.span(), format!("`{text}` isn't an authentication scheme"), "");
-            Err(finding.with_help(meant.map_or_else(
+            Err(finding.with_help(suggestion.map_or_else(
                 || "expected one of `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
-                |meant| format!("did you mean `{meant}`?"),
+                |suggestion| format!("did you mean `{suggestion}`?"),
             )))
         }
     }
@@ -277,10 +277,10 @@ mod tests {
     fn read(attributes: &str) -> Result<OperationSyntax, String> {
         let item: syn::ItemTrait = syn::parse_str(&format!("{attributes} trait T {{}}")).unwrap();
         let mut findings = Vec::new();
-        let said = OperationSyntax::read(&item.attrs, &mut findings);
-        said.check(&mut findings);
+        let parsed = OperationSyntax::read(&item.attrs, &mut findings);
+        parsed.check(&mut findings);
         match findings.pop() {
-            None => Ok(said),
+            None => Ok(parsed),
             Some(finding) => {
                 Err(format!("{}; {}", finding.message, finding.help.unwrap_or_default()))
             }
@@ -289,9 +289,9 @@ mod tests {
 
     #[test]
     fn security_is_a_choice() {
-        let said = read("#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]").unwrap();
+        let parsed = read("#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]").unwrap();
         let key = Scheme::ApiKey { place: "header", name: "X-Api-Key".into() };
-        assert_eq!(said.security, Some(vec![Scheme::Basic, Scheme::Bearer, key]));
+        assert_eq!(parsed.security, Some(vec![Scheme::Basic, Scheme::Bearer, key]));
         assert_eq!(read("#[security(none)]").unwrap().security, Some(Vec::new()));
         for (wrong, expected) in [
             ("#[security]", "takes authentication schemes"),
@@ -319,16 +319,16 @@ mod tests {
     }
 
     #[test]
-    fn a_method_says_more_than_its_trait() {
-        let around = read(
+    fn a_method_overrides_its_trait() {
+        let inherited = read(
             "#[security(bearer)] #[roles(\"A\")] #[tag(\"t\")] #[annotation(a = \"1\", b = \"2\")]",
         );
-        let around = around.unwrap();
-        let own = read("#[annotation(b = \"3\")]").unwrap().within(&around);
+        let inherited = inherited.unwrap();
+        let own = read("#[annotation(b = \"3\")]").unwrap().within(&inherited);
         assert_eq!((own.security, own.roles), (Some(vec![Scheme::Bearer]), Some(vec!["A".into()])));
         assert_eq!(own.tags, ["t"]);
         assert_eq!(own.annotations, [("a".into(), "1".into()), ("b".into(), "3".into())]);
-        let own = read("#[security(none)] #[tag(\"u\")]").unwrap().within(&around);
+        let own = read("#[security(none)] #[tag(\"u\")]").unwrap().within(&inherited);
         assert_eq!((own.security, own.tags), (Some(Vec::new()), vec!["u".into()]));
     }
 

@@ -6,6 +6,8 @@
 
 use serde_json::Number;
 
+use super::extern_check::check_pattern;
+use super::pattern::to_ecma;
 use super::types::Types;
 use crate::diagnostics::Diagnostic;
 use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, TypeRef, Wrapper, pascal};
@@ -57,6 +59,7 @@ impl Types<'_> {
             let (message, help) = self
                 .wrong_type(rule, subject, ty, wrappers)
                 .or_else(|| wrong_arguments(rule))
+                .or_else(|| invalid_pattern(rule))
                 .or_else(|| wrong_bounds(rule, ty.without_option()))?;
             Some(Diagnostic::error(message, rule.span, "").with_help(help))
         })
@@ -221,6 +224,22 @@ fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
     };
     let message = format!("these arguments of `{}` aren't supported on a parameter", rule.name);
     Some((message, help.to_owned()))
+}
+
+/// Rejects common mistakes in a pattern, which would otherwise panic at the first request.
+fn invalid_pattern(rule: &Rule) -> Option<Mismatch> {
+    let literal =
+        syn::parse_str::<syn::LitStr>(&rule.arguments).ok().filter(|_| rule.name == "pattern")?;
+    let reason = match to_ecma(&literal.value()) {
+        Ok(pattern) => check_pattern(&pattern).err()?,
+        Err((construct, _)) => match &*construct {
+            "(?=" | "(?!" => "look-ahead isn't supported",
+            "[" => "a `[` is never closed",
+            _ => return None,
+        },
+    };
+    let help = "use the syntax of the `regex` crate, or write `custom(crate::function)`";
+    Some((format!("invalid pattern: {reason}"), help.to_owned()))
 }
 
 fn wrong_bounds(rule: &Rule, ty: &Type) -> Option<Mismatch> {

@@ -1,10 +1,10 @@
 //! Translates patterns from the syntax of the `regex` crate to ECMA-262, which JSON Schema uses.
 
 /// A construct without an ECMA-262 equivalent, and a suggested replacement.
-pub(super) type Otherwise = (String, Option<&'static str>);
+pub(super) type Untranslatable = (String, Option<&'static str>);
 
 /// Translates a pattern to ECMA-262 with the `u` flag.
-pub(super) fn to_ecma(pattern: &str) -> Result<String, Otherwise> {
+pub(super) fn to_ecma(pattern: &str) -> Result<String, Untranslatable> {
     let mut out = String::with_capacity(pattern.len());
     let mut chars = pattern.chars().peekable();
     let mut in_class = false;
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_both_understand_stays_or_is_rewritten() {
+    fn portable_patterns_are_translated() {
         for (rust, ecma) in [
             ("^[a-z]+$", "^[a-z]+$"),
             ("^.{1,3}$", "^[^\\n]{1,3}$"),
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn what_means_something_else_is_named() {
+    fn untranslatable_constructs_are_reported() {
         for (rust, what) in [
             ("\\d+", "\\d"),
             ("\\bx", "\\b"),

@@ -22,18 +22,18 @@ pub(super) fn place_params(
 ) -> Option<Vec<Param>> {
     let body = Body::of(verb, path, params, &types.defs);
     let mut placed = Vec::new();
-    let mut sound = true;
+    let mut is_valid = true;
     for (param, ty) in params {
         let name = ident_text(param.ident);
         let place = place(param, &ty.ty, path, body, &types.defs);
         let span = types.modules.span(module, param.ident.span());
         let wrong = misplaced(place, ty, &name, verb, &types.defs)
-            .or_else(|| unlimited(place, param, span));
+            .or_else(|| misplaced_limit(place, param, span));
         let rules = types.read_rules(module, param.attrs, &ty.ty);
         let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
         if let Some(diagnostic) = wrong {
             types.modules.diagnostics.push(diagnostic);
-            sound = false;
+            is_valid = false;
         }
         let given = param.place.as_ref().and_then(|place| place.name.as_ref());
         let wire = match (given, place) {
@@ -55,7 +55,7 @@ pub(super) fn place_params(
             deprecated: attributes::is_deprecated(param.attrs),
         });
     }
-    sound.then_some(placed)
+    is_valid.then_some(placed)
 }
 
 /// The kind of request body that a method's parameters imply.
@@ -84,12 +84,14 @@ impl Body {
         let free = |param: &ParamSyntax<'_>| {
             param.place.is_none() && !path.params().any(|name| name == param.path_name())
         };
-        if params.iter().any(|(_, ty)| shape(&ty.ty, defs) == Shape::File) {
+        if params.iter().any(|(_, ty)| encoding(&ty.ty, defs) == Encoding::File) {
             return Self::Multipart;
         }
         let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {
             Some(kind) => ["body", "text", "bytes"].contains(&kind),
-            None => free(param) && [Shape::Data, Shape::Bytes].contains(&shape(&ty.ty, defs)),
+            None => {
+                free(param) && [Encoding::Data, Encoding::Bytes].contains(&encoding(&ty.ty, defs))
+            }
         };
         if params.iter().any(is_body) { Self::Whole } else { Self::Form }
     }
@@ -102,10 +104,10 @@ fn place(
     body: Body,
     defs: &[TypeDef],
 ) -> Place {
-    let shape = shape(ty, defs);
+    let encoding = encoding(ty, defs);
     match (param.location(), body) {
         (Some("path"), _) => Place::Path,
-        (Some("query"), _) if shape == Shape::Data => Place::QueryFields,
+        (Some("query"), _) if encoding == Encoding::Data => Place::QueryFields,
         (Some("query"), _) => Place::Query,
         (Some("header"), _) => Place::Header,
         (Some("cookie"), _) => Place::Cookie,
@@ -116,10 +118,10 @@ fn place(
         (Some("body"), _) => Place::Body,
         _ if path.params().any(|name| name == param.path_name()) => Place::Path,
         (_, Body::Multipart) => Place::Part,
-        (_, Body::None) if shape == Shape::Data => Place::QueryFields,
-        (_, Body::None) if shape == Shape::File => Place::Part,
-        _ if shape == Shape::Bytes => Place::Bytes,
-        _ if shape == Shape::Data => Place::Body,
+        (_, Body::None) if encoding == Encoding::Data => Place::QueryFields,
+        (_, Body::None) if encoding == Encoding::File => Place::Part,
+        _ if encoding == Encoding::Bytes => Place::Bytes,
+        _ if encoding == Encoding::Data => Place::Body,
         (_, Body::Form) => Place::Form,
         _ => Place::Query,
     }
@@ -127,11 +129,11 @@ fn place(
 
 /// The encoding class of a type, which decides the locations it supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Shape {
+enum Encoding {
     /// A scalar.
     Text,
     /// An optional scalar.
-    MaybeText,
+    OptionalText,
     /// A list of scalars.
     Texts,
     /// JSON only.
@@ -142,19 +144,19 @@ enum Shape {
     Bytes,
 }
 
-fn shape(ty: &Type, defs: &[TypeDef]) -> Shape {
+fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
     match ty {
         Type::Option(inner) | Type::List(inner, None)
-            if shape(inner, defs) == Shape::File && **inner == Type::Upload =>
+            if encoding(inner, defs) == Encoding::File && **inner == Type::Upload =>
         {
-            Shape::File
+            Encoding::File
         }
-        Type::Option(inner) if shape(inner, defs) == Shape::Text => Shape::MaybeText,
-        Type::List(inner, None) if shape(inner, defs) == Shape::Text => Shape::Texts,
-        ty if is_text(ty, defs) => Shape::Text,
-        Type::Upload => Shape::File,
-        Type::Bytes => Shape::Bytes,
-        _ => Shape::Data,
+        Type::Option(inner) if encoding(inner, defs) == Encoding::Text => Encoding::OptionalText,
+        Type::List(inner, None) if encoding(inner, defs) == Encoding::Text => Encoding::Texts,
+        ty if is_text(ty, defs) => Encoding::Text,
+        Type::Upload => Encoding::File,
+        Type::Bytes => Encoding::Bytes,
+        _ => Encoding::Data,
     }
 }
 
@@ -168,13 +170,13 @@ fn misplaced(
 ) -> Option<Diagnostic> {
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
-    let shape = shape(&ty.ty, defs);
-    if let Some((what, help)) = answer_only(&ty.ty, defs) {
+    let encoding = encoding(&ty.ty, defs);
+    if let Some((what, help)) = response_only(&ty.ty, defs) {
         return refuse(format!("{what} can only be a result, not a parameter"), help);
     }
     let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part);
     let help = redundant_option(&ty.ty, defs).filter(|_| takes_lists);
-    if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, shape)) {
+    if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, encoding)) {
         return refuse(format!("the type of `{name}` isn't supported in this location"), help);
     }
     match place {
@@ -194,23 +196,23 @@ fn misplaced(
             "take a `bytes::Bytes` or a `Vec<u8>`",
         ),
         Place::Part | Place::Text | Place::Bytes => None,
-        _ if shape == Shape::Bytes => refuse(
+        _ if encoding == Encoding::Bytes => refuse(
             format!("`{name}` is `Bytes`, which can only be the whole body"),
             "write `#[body(bytes)]`, or take a `doudou_rt::Base64`",
         ),
-        _ if shape == Shape::File => refuse(
+        _ if encoding == Encoding::File => refuse(
             format!("`{name}` is a file, which can only be a part of a multipart form"),
             "remove its attribute; the other parameters become parts of the same form",
         ),
-        Place::Path if shape != Shape::Text => refuse(
+        Place::Path if encoding != Encoding::Text => refuse(
             format!("the path parameter `{name}` must be a scalar"),
             "take a number, a `String`, an enum without data or a newtype of these; never an `Option`",
         ),
-        Place::Cookie if shape == Shape::Texts || shape == Shape::Data => refuse(
+        Place::Cookie if encoding == Encoding::Texts || encoding == Encoding::Data => refuse(
             format!("the cookie `{name}` must be a scalar"),
             "take a scalar or an `Option` of one",
         ),
-        Place::Query | Place::Header | Place::Form if shape == Shape::Data => refuse(
+        Place::Query | Place::Header | Place::Form if encoding == Encoding::Data => refuse(
             format!("`{name}` can't be written as text"),
             "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",
         ),
@@ -241,7 +243,8 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
         );
     };
     let data = fields.fields.iter().find(|field| {
-        ![Shape::Text, Shape::MaybeText, Shape::Texts].contains(&shape(&field.ty.ty, defs))
+        ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
+            .contains(&encoding(&field.ty.ty, defs))
     })?;
     refuse(
         format!("`{}` of `{name}` can't be written as a query parameter", data.name),
@@ -250,7 +253,7 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
 }
 
 /// Describes a response-only type and its replacement in requests.
-fn answer_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static str)> {
+fn response_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static str)> {
     match ty {
         Type::Download => Some(("a `Download`", "take an `Upload`")),
         Type::Events(_) => Some(("an `EventStream`", "take a `Vec`")),
@@ -263,14 +266,14 @@ fn answer_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static st
 }
 
 /// Returns help if the Rust type has containers that the location's decoder cannot build.
-fn unsupported_wrapper(place: Place, ty: &TypeRef, shape: Shape) -> Option<&'static str> {
-    match (shape, &ty.wrappers[..]) {
-        (Shape::File, [Wrapper::Collection]) => Some("take a `Vec<Upload>`"),
+fn unsupported_wrapper(place: Place, ty: &TypeRef, encoding: Encoding) -> Option<&'static str> {
+    match (encoding, &ty.wrappers[..]) {
+        (Encoding::File, [Wrapper::Collection]) => Some("take a `Vec<Upload>`"),
         _ if place == Place::Body => None,
-        (Shape::Texts, [_, Wrapper::Slice, ..]) => None,
+        (Encoding::Texts, [_, Wrapper::Slice, ..]) => None,
         (_, [outer, ..])
             if outer.is_pointer()
-                && (shape == Shape::Texts || matches!(ty.ty, Type::Option(_))) =>
+                && (encoding == Encoding::Texts || matches!(ty.ty, Type::Option(_))) =>
         {
             Some("take the `Option` or the list without the pointer around it")
         }
@@ -281,9 +284,9 @@ fn unsupported_wrapper(place: Place, ty: &TypeRef, shape: Shape) -> Option<&'sta
 /// Returns help for an `Option` that a location without `null` cannot represent.
 fn redundant_option(ty: &Type, defs: &[TypeDef]) -> Option<&'static str> {
     let Type::Option(inner) = ty else { return None };
-    match shape(inner, defs) {
-        Shape::Texts => Some("take the list without the `Option`: it is empty when absent"),
-        Shape::MaybeText => Some("take a single `Option`"),
+    match encoding(inner, defs) {
+        Encoding::Texts => Some("take the list without the `Option`: it is empty when absent"),
+        Encoding::OptionalText => Some("take a single `Option`"),
         _ => None,
     }
 }
@@ -293,7 +296,7 @@ fn is_bytes(ty: &TypeRef) -> bool {
 }
 
 /// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.
-fn unlimited(place: Place, param: &ParamSyntax<'_>, span: Span) -> Option<Diagnostic> {
+fn misplaced_limit(place: Place, param: &ParamSyntax<'_>, span: Span) -> Option<Diagnostic> {
     let limited = matches!(place, Place::Body | Place::Text | Place::Bytes | Place::Part);
     param.limit.filter(|_| !limited).map(|_| {
         Diagnostic::error(

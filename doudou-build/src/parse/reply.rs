@@ -49,7 +49,7 @@ impl Types<'_> {
             };
             let lost: &[&str] =
                 if header.is_some() { &["schema", "garde", "body"] } else { &["schema", "garde"] };
-            self.refuse_lost(module, &field.attrs, lost);
+            self.reject_attributes(module, &field.attrs, lost);
             let Some(ty) = self.read_part(module, &field.ty) else { continue };
             let read = Field {
                 name: ident_text(ident),

@@ -13,14 +13,14 @@ const KEYS: [&str; 3] = ["type", "format", "pattern"];
 pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)>, Finding> {
     let mut of_this = attributes.iter().filter(|attribute| attribute.path().is_ident("schema"));
     let Some(attribute) = of_this.next() else { return Ok(None) };
-    let mut told = ExternType::any();
+    let mut declared = ExternType::any();
     let mut wrong = None;
     let read = attribute.parse_nested_meta(|meta| {
         let name = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
         let span = meta.path.span();
         if !KEYS.contains(&&*name) {
             let help = match closest(&name, KEYS) {
-                Some(meant) => format!("did you mean `{meant}`?"),
+                Some(suggestion) => format!("did you mean `{suggestion}`?"),
                 None => format!("expected one of `{}`", KEYS.join("`, `")),
             };
             let message = format!("`#[schema]` has no `{name}`");
@@ -31,15 +31,15 @@ pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)
         let value = text.value();
         match &*name {
             "type" => match ExternType::KINDS.into_iter().find(|kind| *kind == value) {
-                Some(kind) => told.kind = Some(kind),
+                Some(kind) => declared.kind = Some(kind),
                 None => {
                     let message = format!("`{value}` isn't a JSON Schema type");
                     let help = format!("expected one of `{}`", ExternType::KINDS.join("`, `"));
                     wrong.get_or_insert(Finding::new(text.span(), message, "").with_help(help));
                 }
             },
-            "format" => told.format = Some(value),
-            _ => told.pattern = Some(value),
+            "format" => declared.format = Some(value),
+            _ => declared.pattern = Some(value),
         }
         Ok(())
     });
@@ -49,6 +49,6 @@ pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)
             Err(Finding::over(attribute, "`#[schema]` takes keys with string values", "")
                 .with_help("write `#[schema(type = \"string\", format = \"date\")]`"))
         }
-        (Ok(()), None) => Ok(Some((told, attribute.span()))),
+        (Ok(()), None) => Ok(Some((declared, attribute.span()))),
     }
 }

@@ -380,7 +380,7 @@ fn refuse(span: Span, name: &str, on: On, findings: &mut Vec<Finding>) {
         On::Field => "a field",
     };
     let help = match closest(name, KNOWN) {
-        Some(meant) if meant != name => format!("did you mean `{meant}`?"),
+        Some(suggestion) if suggestion != name => format!("did you mean `{suggestion}`?"),
         _ => "the document can't describe its effect; declare a type that matches the wire format"
             .into(),
     };

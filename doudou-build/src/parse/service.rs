@@ -75,16 +75,16 @@ pub(crate) fn read_methods(
     for finding in contract::check(item) {
         types.modules.found(module, finding, Reporter::Rustc);
     }
-    if !contract::check_header(item).is_empty() {
+    if !contract::check_trait(item).is_empty() {
         return Vec::new();
     }
-    let around = OperationSyntax::read(&item.attrs, &mut Vec::new());
+    let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
     let functions = item.items.iter().filter_map(|item| match item {
         TraitItem::Fn(function) if cfg::hold(&function.attrs) => Some(function),
         _ => None,
     });
     let mut methods: Vec<Method> = functions
-        .filter_map(|function| contract::read_method(function, &around).ok())
+        .filter_map(|function| contract::read_method(function, &inherited).ok())
         .filter_map(|mut syntax| {
             syntax.params.retain(|param| cfg::hold(param.attrs));
             read_method(types, module, &ident_text(&item.ident), &syntax, options)
@@ -151,19 +151,27 @@ fn read_method(
         rest.iter().zip(&params).find(is_it).map(|(_, param)| param.wire.clone())
     });
     let output = output?;
-    let said = &syntax.operation;
+    let operation = &syntax.operation;
     Some(Method {
         ident: sig.ident.to_string(),
         span,
         docs: attributes::docs(&syntax.function.attrs),
-        summary: said.summary.clone(),
-        tags: if said.tags.is_empty() { vec![service.to_owned()] } else { said.tags.clone() },
-        hidden: said.hidden,
+        summary: operation.summary.clone(),
+        tags: if operation.tags.is_empty() {
+            vec![service.to_owned()]
+        } else {
+            operation.tags.clone()
+        },
+        hidden: operation.hidden,
         context,
-        security: said.security.clone().unwrap_or_default(),
+        security: operation.security.clone().unwrap_or_default(),
         // A method with `#[security(none)]` does not inherit the roles of its trait.
-        roles: said.roles.clone().filter(|_| said.security != Some(Vec::new())).unwrap_or_default(),
-        annotations: said.annotations.clone(),
+        roles: operation
+            .roles
+            .clone()
+            .filter(|_| operation.security != Some(Vec::new()))
+            .unwrap_or_default(),
+        annotations: operation.annotations.clone(),
         deprecated: attributes::is_deprecated(&syntax.function.attrs),
         verb,
         path,

@@ -8,10 +8,10 @@ use crate::model::types::is_text;
 use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind};
 
 /// Maximum number of fields in a struct, including flattened ones.
-const MOST_FIELDS: usize = 2_000;
+const MAX_FIELDS: usize = 2_000;
 
 /// Maximum nesting depth of flattened structs.
-const MOST_FLATTENED: usize = 16;
+const MAX_FLATTEN_DEPTH: usize = 16;
 
 /// A check that waits until the body of a type is parsed.
 #[derive(Debug)]
@@ -38,9 +38,9 @@ impl Types<'_> {
         }
         self.settled = self.defs.len();
         for number in new.clone() {
-            self.break_circle(TypeId(number));
-            self.break_flattened_circle(TypeId(number));
-            self.break_untagged_circle(TypeId(number));
+            self.break_newtype_cycle(TypeId(number));
+            self.break_flatten_cycle(TypeId(number));
+            self.break_untagged_cycle(TypeId(number));
         }
         let mut sizes = BTreeMap::new();
         for number in new.clone() {
@@ -55,7 +55,7 @@ impl Types<'_> {
         let (unbuffered, ruled) =
             (std::mem::take(&mut self.unbuffered), std::mem::take(&mut self.ruled));
         self.unbuffered = self.spread(unbuffered, |types, def| {
-            def.kind.parts().iter().any(|part| types.needs_text(&part.ty))
+            def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
         });
         self.ruled = self.spread(ruled, |_, def| def.garde.has_rules || has_own_rules(def));
         for number in new {
@@ -64,7 +64,7 @@ impl Types<'_> {
     }
 
     /// Reports a cycle of newtypes and breaks it so that later passes terminate.
-    fn break_circle(&mut self, start: TypeId) {
+    fn break_newtype_cycle(&mut self, start: TypeId) {
         let inside = |id: TypeId| match &self.defs[id.0].kind {
             TypeKind::Newtype(inner, _) => {
                 let mut named = None;
@@ -92,7 +92,7 @@ impl Types<'_> {
     }
 
     /// Reports and breaks a cycle of flattened structs.
-    fn break_flattened_circle(&mut self, start: TypeId) {
+    fn break_flatten_cycle(&mut self, start: TypeId) {
         let mut seen = BTreeSet::new();
         let mut next = vec![start];
         while let Some(id) = next.pop() {
@@ -112,7 +112,7 @@ impl Types<'_> {
     }
 
     /// Reports and breaks a cycle of untagged enums, on which serde would recurse forever.
-    fn break_untagged_circle(&mut self, start: TypeId) {
+    fn break_untagged_cycle(&mut self, start: TypeId) {
         let untagged = |id: TypeId| match &self.defs[id.0].kind {
             TypeKind::Enum(item) if item.tagging == Tagging::Untagged => Some(item),
             _ => None,
@@ -165,7 +165,7 @@ impl Types<'_> {
             let (more, deeper) = self.limit_flattened(inner, sizes);
             (size, depth) = (size + more, depth.max(deeper + 1));
         }
-        if size > MOST_FIELDS || depth > MOST_FLATTENED {
+        if size > MAX_FIELDS || depth > MAX_FLATTEN_DEPTH {
             let message = "too many fields or levels are flattened into this struct";
             self.drop_flattened(id, message, "remove `flatten` from some of them");
             (size, depth) = (own, 0);
@@ -248,12 +248,12 @@ impl Types<'_> {
                 }
             }
             Deferred::Flatten(ty, span) => {
-                if let Some((message, help)) = self.not_flat(ty, false) {
+                if let Some((message, help)) = self.flatten_error(ty, false) {
                     self.report(*span, message, help);
                 }
             }
             Deferred::Tagged(ty, tag, span) => {
-                if let Some((message, help)) = self.not_tagged(ty, tag) {
+                if let Some((message, help)) = self.tag_error(ty, tag) {
                     self.report(*span, message, help);
                 }
             }
@@ -288,9 +288,9 @@ impl Types<'_> {
     }
 
     /// Returns a message and help if the type cannot be flattened.
-    fn not_flat(&self, ty: &Type, optional: bool) -> Option<(&'static str, &'static str)> {
+    fn flatten_error(&self, ty: &Type, optional: bool) -> Option<(&'static str, &'static str)> {
         let named = match ty {
-            Type::Option(inner) if !optional => return self.not_flat(inner, true),
+            Type::Option(inner) if !optional => return self.flatten_error(inner, true),
             Type::Map(key, _) if !optional && matches!(**key, Type::String) => return None,
             Type::Map(..) if !optional => {
                 return Some((
@@ -327,7 +327,7 @@ impl Types<'_> {
     }
 
     /// Returns a message and help if the type cannot hold an internal tag.
-    fn not_tagged(&self, ty: &Type, tag: &str) -> Option<(String, &'static str)> {
+    fn tag_error(&self, ty: &Type, tag: &str) -> Option<(String, &'static str)> {
         let no_room = || {
             Some((
                 format!("the tag `{tag}` needs a value that is serialized as an object"),
@@ -357,7 +357,7 @@ impl Types<'_> {
                     Tagging::Internal { .. } | Tagging::Adjacent { .. } => twice(),
                     _ => no_room(),
                 },
-                TypeKind::Newtype(inner, _) => self.not_tagged(&inner.ty, tag),
+                TypeKind::Newtype(inner, _) => self.tag_error(&inner.ty, tag),
                 TypeKind::Reply(_) => no_room(),
             },
             _ => no_room(),
@@ -403,12 +403,12 @@ impl Types<'_> {
 
     /// Whether serde's internal buffer cannot hold the type: 128-bit integers, non-string keys and
     /// raw values.
-    fn needs_text(&self, ty: &Type) -> bool {
+    fn is_unbufferable(&self, ty: &Type) -> bool {
         match ty {
             Type::Integer(integer) => integer.bits == 128,
             Type::Extern(ty) => ty.name == "RawValue",
-            Type::Option(inner) | Type::List(inner, _) => self.needs_text(inner),
-            Type::Map(key, value) => self.is_number_key(key) || self.needs_text(value),
+            Type::Option(inner) | Type::List(inner, _) => self.is_unbufferable(inner),
+            Type::Map(key, value) => self.is_number_key(key) || self.is_unbufferable(value),
             _ => false,
         }
     }
@@ -425,7 +425,7 @@ impl Types<'_> {
     }
 
     fn is_unbuffered(&self, ty: &Type) -> bool {
-        let mut unbuffered = self.needs_text(ty);
+        let mut unbuffered = self.is_unbufferable(ty);
         ty.each_named(&mut |id| unbuffered |= self.unbuffered[id.0]);
         unbuffered
     }

@@ -21,7 +21,7 @@ use crate::model::{
 
 /// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
 /// aliases can grow exponentially.
-const MOST_STEPS: usize = 300_000;
+const MAX_STEPS: usize = 300_000;
 
 /// Length of the longest array for which serde implements its traits.
 const MAX_ARRAY_LENGTH: usize = 32;
@@ -62,7 +62,7 @@ pub(crate) struct Types<'a> {
     /// The number of checked entries in `defs`.
     pub(super) settled: usize,
     /// The source of each field's default, by field span.
-    pub(super) defaults: BTreeMap<Span, defaults::Source>,
+    pub(super) defaults: BTreeMap<Span, defaults::DefaultSource>,
     pub(super) known_errors: BTreeMap<ItemId, usize>,
     /// Spans of newtype variant values that have `#[garde(dive)]`.
     pub(super) dives: BTreeSet<Span>,
@@ -120,33 +120,33 @@ impl<'a> Types<'a> {
     /// Parses a nested type, which must have a JSON representation.
     pub(super) fn read_part(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let read = self.read_any(module, ty)?;
-        match self.only_whole(&read.ty) {
+        match self.nesting_error(&read.ty) {
             None => Some(read),
             Some((message, help)) => self.refuse(module, ty.span(), message, Some(help)),
         }
     }
 
     /// Returns a message and help if the type cannot be nested in another.
-    pub(super) fn only_whole(&self, ty: &Type) -> Option<(String, String)> {
-        let said = |message: &str, help: &str| Some((message.to_owned(), help.to_owned()));
+    pub(super) fn nesting_error(&self, ty: &Type) -> Option<(String, String)> {
+        let error = |message: &str, help: &str| Some((message.to_owned(), help.to_owned()));
         match ty {
-            Type::Upload => said(
+            Type::Upload => error(
                 "an `Upload` can't be nested in another type",
                 "take it as a parameter of its own: `Upload`, `Option<Upload>` or `Vec<Upload>`",
             ),
-            Type::Download => said(
+            Type::Download => error(
                 "a `Download` can't be nested in another type",
                 "return it as the whole result: `Result<Download>`",
             ),
-            Type::Events(_) => said(
+            Type::Events(_) => error(
                 "an `EventStream` can't be nested in another type",
                 "return it as the whole result: `Result<EventStream<T>>`",
             ),
-            Type::Bytes => said(
+            Type::Bytes => error(
                 "`Bytes` would be a list of numbers in JSON",
                 "write `doudou_rt::Base64`, or put `#[serde(with = \"doudou_rt::base64\")]` on the field",
             ),
-            Type::Option(inner) | Type::List(inner, _) => self.only_whole(inner),
+            Type::Option(inner) | Type::List(inner, _) => self.nesting_error(inner),
             Type::Named(id) => match &self.defs[id.0] {
                 TypeDef { kind: TypeKind::Reply(_), name, .. } => Some((
                     format!("`{name}` has headers: it can't be nested in another type"),
@@ -160,9 +160,9 @@ impl<'a> Types<'a> {
 
     pub(super) fn read_any(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         self.steps += 1;
-        if self.steps > MOST_STEPS {
+        if self.steps > MAX_STEPS {
             // Report the limit only once.
-            return match self.steps == MOST_STEPS + 1 {
+            return match self.steps == MAX_STEPS + 1 {
                 true => self.refuse(
                     module,
                     ty.span(),
@@ -277,9 +277,9 @@ impl<'a> Types<'a> {
             }
         };
         let rust = rust + &arguments.text();
-        let told = self.modules.path_to(id.0, &ident_text(name));
-        if let Some(told) = self.options.externs.get(&told).cloned() {
-            let ty = self.extern_type(module, path, &told, &ident_text(name))?;
+        let declared = self.modules.path_to(id.0, &ident_text(name));
+        if let Some(declared) = self.options.externs.get(&declared).cloned() {
+            let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
             return Some(TypeRef::new(ty, rust, span));
         }
         if let Item::Type(alias) = &*item {
@@ -294,9 +294,9 @@ impl<'a> Types<'a> {
             }
             self.aliases.push(id);
             let bound = std::mem::replace(&mut self.bound, arguments.bound);
-            let around = std::mem::replace(&mut self.in_signature, false);
+            let previous = std::mem::replace(&mut self.in_signature, false);
             let target = self.read_any(id.0, &alias.ty);
-            self.in_signature = around;
+            self.in_signature = previous;
             self.bound = bound;
             self.aliases.pop();
             return target.map(|target| TypeRef { rust, span, ..target });
@@ -375,11 +375,11 @@ impl<'a> Types<'a> {
         let this = TypeRef::new(Type::Named(number), def.rust.clone(), def.span);
         bound.insert("Self".into(), this);
         let bound = std::mem::replace(&mut self.bound, bound);
-        let around = std::mem::replace(&mut self.in_signature, false);
+        let previous = std::mem::replace(&mut self.in_signature, false);
         self.current = Some(number);
         let container = self.read_serde(id.0, attrs, serde::On::Container);
         self.defs[number.0].example = self.read_example(id.0, attrs);
-        self.refuse_lost(id.0, attrs, &["schema", "header", "body"]);
+        self.reject_attributes(id.0, attrs, &["schema", "header", "body"]);
         if !matches!(self.defs[number.0].kind, TypeKind::Reply(_)) {
             self.check_derives(id, ident, attrs);
             self.defs[number.0].missing_derives = self.missing_derives(number, attrs);
@@ -394,7 +394,7 @@ impl<'a> Types<'a> {
             _ => None,
         };
         self.current = None;
-        self.in_signature = around;
+        self.in_signature = previous;
         self.bound = bound;
         if let Some(kind) = kind {
             self.defs[number.0].kind = kind;
@@ -436,16 +436,16 @@ impl<'a> Types<'a> {
         Some(TypeKind::Newtype(inner, Rules::default()))
     }
 
-    /// Rejects the attributes in `lost`, which would have no effect on this item.
-    pub(super) fn refuse_lost(
+    /// Rejects the attributes in `unsupported`, which would have no effect on this item.
+    pub(super) fn reject_attributes(
         &mut self,
         module: ModuleId,
         attrs: &[syn::Attribute],
-        lost: &[&str],
+        unsupported: &[&str],
     ) {
         for attribute in attrs {
             let name = attribute.path().get_ident().map(ToString::to_string);
-            if let Some(name) = name.filter(|name| lost.contains(&&**name)) {
+            if let Some(name) = name.filter(|name| unsupported.contains(&&**name)) {
                 let message = format!("`#[{name}]` has no meaning here");
                 let help = match &*name {
                     "header" => "headers are the named fields of a struct that a method returns",

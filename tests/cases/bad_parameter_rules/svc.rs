@@ -32,6 +32,9 @@ pub trait Service {
     async fn m25(&self, a: Box<[Level]>) -> Result<()>;
     async fn m26(&self, a: std::collections::HashMap<u8, Level>) -> Result<()>;
     async fn m27(&self, a: std::collections::HashMap<Level, u8>) -> Result<()>;
+    async fn m28(&self, #[garde(pattern("*.txt"))] a: String) -> Result<()>;
+    async fn m29(&self, #[garde(pattern("[a"))] a: String) -> Result<()>;
+    async fn m30(&self, #[garde(pattern("^(?=a)"))] a: String) -> Result<()>;
 }
 
 #[derive(Serialize, Deserialize)]

@@ -8,18 +8,19 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Data, Enum, Field, Fields, Service, Tagging, Type, TypeId, TypeKind, Variant};
 
 /// Work limit per example. An example that exceeds it is accepted.
-const MOST_STEPS: usize = 1_000;
+const MAX_STEPS: usize = 1_000;
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let mut look = |example: &Option<Value>, span: Span, fits: &dyn Fn(Fit<'_>, &Value) -> bool| {
-        let fit = |example: &Value| fits(Fit { service, steps: &Cell::new(0) }, example);
-        if let Some(example) = example.as_ref().filter(|example| !fit(example)) {
-            diagnostics.push(
-                Diagnostic::error("the example doesn't match the type", span, "")
-                    .with_help(format!("replace `{example}` with a valid value")),
-            );
-        }
-    };
+    let mut look =
+        |example: &Option<Value>, span: Span, fits: &dyn Fn(Checker<'_>, &Value) -> bool| {
+            let fit = |example: &Value| fits(Checker { service, steps: &Cell::new(0) }, example);
+            if let Some(example) = example.as_ref().filter(|example| !fit(example)) {
+                diagnostics.push(
+                    Diagnostic::error("the example doesn't match the type", span, "")
+                        .with_help(format!("replace `{example}` with a valid value")),
+                );
+            }
+        };
     for method in &service.methods {
         for param in &method.params {
             look(&param.example, param.span, &|fit, value| fit.ty(value, &param.ty.ty));
@@ -39,15 +40,15 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
 
 /// A best-effort type checker for JSON values.
 #[derive(Clone, Copy)]
-struct Fit<'a> {
+struct Checker<'a> {
     service: &'a Service,
     steps: &'a Cell<usize>,
 }
 
-impl Fit<'_> {
+impl Checker<'_> {
     fn ty(self, value: &Value, ty: &Type) -> bool {
         self.steps.set(self.steps.get() + 1);
-        if self.steps.get() > MOST_STEPS {
+        if self.steps.get() > MAX_STEPS {
             return true;
         }
         match ty {

@@ -1,7 +1,7 @@
 //! Request body descriptions.
 
 use super::node::{Node, object};
-use super::schema::{About, Schemas};
+use super::schema::{Metadata, Schemas};
 use super::{JSON, content, is_required, text_schema};
 use crate::model::{Method, Param, Place, Type};
 
@@ -13,13 +13,17 @@ pub(super) fn request_body(schemas: Schemas<'_>, method: &Method) -> Option<Node
         let (media_type, schema) = match param.place {
             Place::Body => (
                 JSON,
-                schemas
-                    .value(&param.ty.ty, &About { rules: Some(&param.rules), ..About::default() }),
+                schemas.value(
+                    &param.ty.ty,
+                    &Metadata { rules: Some(&param.rules), ..Metadata::default() },
+                ),
             ),
             Place::Text => (
                 "text/plain",
-                schemas
-                    .value(&param.ty.ty, &About { rules: Some(&param.rules), ..About::default() }),
+                schemas.value(
+                    &param.ty.ty,
+                    &Metadata { rules: Some(&param.rules), ..Metadata::default() },
+                ),
             ),
             Place::Bytes => ("application/octet-stream", schemas.schema(&Type::Bytes)),
             _ => return None,
@@ -51,12 +55,12 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
     for param in method.params_in(place) {
         let is_json = place == Place::Part && schemas.service.is_json_part(&param.ty.ty);
         let docs = with_limit(param);
-        let about = About {
+        let about = Metadata {
             docs: &docs,
             rules: Some(&param.rules),
             example: param.example.as_ref(),
             deprecated: param.deprecated,
-            ..About::default()
+            ..Metadata::default()
         };
         // An absent part is omitted, never `null`.
         let property = text_schema(schemas, &param.ty.ty, &about);

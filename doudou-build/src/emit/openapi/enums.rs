@@ -1,7 +1,7 @@
 //! The schemas of enums, in each of serde's four taggings.
 
 use super::node::{Node, object};
-use super::schema::{About, Schemas, component_key, reference};
+use super::schema::{Metadata, Schemas, component_key, reference};
 use crate::model::{Data, Enum, Tagging, Type, TypeKind, Variant};
 
 /// Returns the JSON type of the variants if they all have the same one.
@@ -192,7 +192,8 @@ impl Schemas<'_> {
     }
 
     fn described(self, mut node: Node, variant: &Variant) -> Node {
-        let about = About { docs: &variant.docs, aliases: &variant.aliases, ..About::default() };
+        let about =
+            Metadata { docs: &variant.docs, aliases: &variant.aliases, ..Metadata::default() };
         self.describe(&mut node, &about);
         node
     }
@@ -209,18 +210,18 @@ fn either(word: &str, mut schemas: Vec<Node>) -> Node {
 /// Formats the docs of unit variants as a Markdown list.
 fn list(variants: &[&Variant]) -> String {
     let lines = variants.iter().filter_map(|variant| {
-        let mut said = variant.docs.replace('\n', " ");
+        let mut text = variant.docs.replace('\n', " ");
         if !variant.aliases.is_empty() {
             let aliases = variant.aliases.iter().map(|alias| format!("`{alias}`"));
             let aliases = aliases.collect::<Vec<_>>().join(" or ");
-            let gap = if said.is_empty() { "" } else { " " };
-            said.push_str(&format!("{gap}Also read as {aliases}."));
+            let gap = if text.is_empty() { "" } else { " " };
+            text.push_str(&format!("{gap}Also read as {aliases}."));
         }
         if variant.other {
-            let gap = if said.is_empty() { "" } else { " " };
-            said.push_str(&format!("{gap}Used for any unknown value."));
+            let gap = if text.is_empty() { "" } else { " " };
+            text.push_str(&format!("{gap}Used for any unknown value."));
         }
-        (!said.is_empty()).then(|| format!("- `{}`: {said}", variant.wire))
+        (!text.is_empty()).then(|| format!("- `{}`: {text}", variant.wire))
     });
     lines.collect::<Vec<_>>().join("\n")
 }

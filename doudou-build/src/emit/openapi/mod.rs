@@ -13,7 +13,7 @@ use bodies::request_body;
 use node::{Node, object};
 use responses::{responses, shared_responses};
 pub use schema::OpenApiVersion;
-use schema::{About, Schemas};
+use schema::{Metadata, Schemas};
 
 use crate::model::{Field, Method, Param, Place, Rules, Service, Type, TypeKind};
 
@@ -158,11 +158,11 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
 /// Splits a doc comment into summary and description. The summary is the first paragraph without
 /// its full stop, unless that is too long.
 fn summary(docs: &str) -> (String, &str) {
-    const LONGEST: usize = 120;
+    const MAX_LENGTH: usize = 120;
     let (first, rest) = docs.split_once("\n\n").unwrap_or((docs, ""));
     let first = first.split_whitespace().collect::<Vec<_>>().join(" ");
     match first.chars().count() {
-        0..=LONGEST => (first.strip_suffix('.').unwrap_or(&first).to_owned(), rest.trim()),
+        0..=MAX_LENGTH => (first.strip_suffix('.').unwrap_or(&first).to_owned(), rest.trim()),
         _ => (String::new(), docs),
     }
 }
@@ -177,7 +177,7 @@ fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
         Place::QueryFields => return query_fields(schemas, &param.ty.ty),
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part => return Vec::new(),
     };
-    let about = About { rules: Some(&param.rules), ..About::default() };
+    let about = Metadata { rules: Some(&param.rules), ..Metadata::default() };
     let mut node = parameter(&param.wire, place, &param.docs);
     if is_required(&param.ty.ty, &param.rules) {
         node.set("required", true);
@@ -213,11 +213,11 @@ fn query_fields(schemas: Schemas<'_>, ty: &Type) -> Vec<Node> {
 }
 
 fn query_field(schemas: Schemas<'_>, field: &Field) -> Node {
-    let about = About {
+    let about = Metadata {
         rules: Some(&field.rules),
         aliases: &field.aliases,
         default: field.default.as_ref(),
-        ..About::default()
+        ..Metadata::default()
     };
     let mut node = parameter(&field.wire, "query", &field.docs);
     if field.required && is_required(&field.ty.ty, &field.rules) {
@@ -239,7 +239,7 @@ fn parameter(name: &str, place: &str, docs: &str) -> Node {
 }
 
 /// Returns the schema of a non-JSON value, where `None` is omitted rather than `null`.
-fn text_schema(schemas: Schemas<'_>, ty: &Type, about: &About<'_>) -> Node {
+fn text_schema(schemas: Schemas<'_>, ty: &Type, about: &Metadata<'_>) -> Node {
     match ty {
         Type::Option(inner) => schemas.value(inner, about),
         _ => schemas.value(ty, about),

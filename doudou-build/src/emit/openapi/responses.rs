@@ -1,14 +1,14 @@
 //! Response descriptions: success, declared errors and the runtime's errors.
 
 use super::node::{Node, object};
-use super::schema::{About, Schemas, any_variant, reference};
+use super::schema::{Metadata, Schemas, any_variant, reference};
 use super::{JSON, content};
 use crate::model::{ErrorVariant, Method, Reply, Type};
 
 const PROBLEM: &str = "application/problem+json";
 
 /// The statuses that the runtime can return for any request.
-const OF_THE_RUNTIME: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
+const RUNTIME_STATUSES: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
     let mut responses = object().with(&method.status.to_string(), success(schemas, method));
@@ -82,7 +82,7 @@ fn success(schemas: Schemas<'_>, method: &Method) -> Node {
                     JSON,
                     schemas.value(
                         &body.ty.ty,
-                        &About { rules: Some(&body.rules), ..About::default() },
+                        &Metadata { rules: Some(&body.rules), ..Metadata::default() },
                     ),
                 ),
             );
@@ -102,7 +102,7 @@ fn success(schemas: Schemas<'_>, method: &Method) -> Node {
 
 fn headers(schemas: Schemas<'_>, reply: &Reply) -> Node {
     let described = reply.headers.iter().map(|field| {
-        let about = About { rules: Some(&field.rules), ..About::default() };
+        let about = Metadata { rules: Some(&field.rules), ..Metadata::default() };
         let mut header = object();
         if !field.docs.is_empty() {
             header.set("description", &field.docs);
@@ -149,7 +149,7 @@ fn failure(status: u16, variants: &[&ErrorVariant], method: &Method) -> Node {
         variants.iter().map(|variant| &*variant.docs).filter(|docs| !docs.is_empty()).collect();
     let description = if docs.is_empty() { reason(status).to_owned() } else { docs.join(" ") };
     // The runtime can send this status with a generic problem.
-    let schema = if OF_THE_RUNTIME.contains(&status) {
+    let schema = if RUNTIME_STATUSES.contains(&status) {
         let declared = variants.iter().map(|variant| reference(&variant.schema));
         object().with("anyOf", Node::list(declared.chain([reference("Problem")])))
     } else {

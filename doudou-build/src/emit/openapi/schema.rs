@@ -36,7 +36,7 @@ pub(super) struct Schemas<'a> {
 
 /// Documentation and constraints attached to a value.
 #[derive(Default)]
-pub(super) struct About<'a> {
+pub(super) struct Metadata<'a> {
     pub(super) docs: &'a str,
     pub(super) rules: Option<&'a Rules>,
     /// Alternative names accepted when deserializing.
@@ -258,13 +258,13 @@ impl Schemas<'_> {
 
     /// Returns the named component schemas of a declared type.
     pub(super) fn type_schemas(self, ty: &TypeDef) -> Vec<(String, Node)> {
-        let about = About { example: ty.example.as_ref(), ..About::default() };
-        let about = About { docs: &ty.docs, deprecated: ty.deprecated, ..about };
+        let about = Metadata { example: ty.example.as_ref(), ..Metadata::default() };
+        let about = Metadata { docs: &ty.docs, deprecated: ty.deprecated, ..about };
         let mut more = Vec::new();
         let mut node = match &ty.kind {
             TypeKind::Struct(fields) => self.fields_schema(fields),
             TypeKind::Newtype(inner, rules) => {
-                self.value(&inner.ty, &About { rules: Some(rules), ..About::default() })
+                self.value(&inner.ty, &Metadata { rules: Some(rules), ..Metadata::default() })
             }
             TypeKind::Enum(item) => {
                 let (node, variants) = self.enum_schemas(item);
@@ -279,7 +279,7 @@ impl Schemas<'_> {
     }
 
     /// Returns a type's schema with documentation and rules applied.
-    pub(super) fn value(self, ty: &Type, about: &About<'_>) -> Node {
+    pub(super) fn value(self, ty: &Type, about: &Metadata<'_>) -> Node {
         let required = about.rules.is_some_and(Rules::is_required);
         let mut node = match ty {
             Type::Option(inner) if required => self.schema(inner),
@@ -290,9 +290,9 @@ impl Schemas<'_> {
         node
     }
 
-    fn describe_rules(self, node: &mut Node, ty: &Type, about: &About<'_>) {
+    fn describe_rules(self, node: &mut Node, ty: &Type, about: &Metadata<'_>) {
         let Some(rules) = about.rules.filter(|rules| !rules.all.is_empty()) else { return };
-        self.make_room(node);
+        self.wrap_reference(node);
         let mut words = Vec::new();
         for rule in &rules.all {
             rules::apply(rule, ty, node, &mut words);
@@ -308,7 +308,7 @@ impl Schemas<'_> {
     /// Returns an object schema with the required `properties` followed by `fields`.
     pub(super) fn object_schema(self, fields: &Fields, properties: Vec<(String, Node)>) -> Node {
         let required = properties.iter().map(|(name, _)| Node::from(name)).collect();
-        let mut parts = Parts { properties, required, ..Parts::default() };
+        let mut parts = ObjectSchema { properties, required, ..ObjectSchema::default() };
         self.collect_fields(fields, &mut parts);
         let mut node = object().with("type", "object");
         if !parts.properties.is_empty() {
@@ -328,7 +328,7 @@ impl Schemas<'_> {
         node
     }
 
-    fn collect_fields(self, fields: &Fields, parts: &mut Parts) {
+    fn collect_fields(self, fields: &Fields, parts: &mut ObjectSchema) {
         if let Some((tag, name)) = &fields.tag {
             let written = self.constant(name).with("readOnly", true);
             parts.properties.push((tag.clone(), written));
@@ -346,7 +346,7 @@ impl Schemas<'_> {
     }
 
     /// Adds a flattened type to the enclosing object.
-    fn collect_flattened(self, ty: &Type, parts: &mut Parts) {
+    fn collect_flattened(self, ty: &Type, parts: &mut ObjectSchema) {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(inner) => self.collect_fields(inner, parts),
@@ -363,7 +363,7 @@ impl Schemas<'_> {
     }
 
     pub(super) fn property(self, field: &Field) -> Node {
-        let about = About {
+        let about = Metadata {
             docs: &field.docs,
             rules: Some(&field.rules),
             aliases: &field.aliases,
@@ -374,7 +374,7 @@ impl Schemas<'_> {
         let mut property = self.value(&field.ty.ty, &about);
         for (name, set) in [("readOnly", field.read_only), ("writeOnly", field.write_only)] {
             if set {
-                self.make_room(&mut property);
+                self.wrap_reference(&mut property);
                 property.set(name, true);
             }
         }
@@ -391,7 +391,7 @@ impl Schemas<'_> {
     }
 
     /// Wraps a `$ref` in `allOf`, because OpenAPI 3.0 ignores its siblings.
-    fn make_room(self, node: &mut Node) {
+    fn wrap_reference(self, node: &mut Node) {
         if node.has("$ref") && !self.is_3_1() {
             let inner = std::mem::replace(node, object());
             node.set("allOf", Node::list([inner]));
@@ -399,13 +399,13 @@ impl Schemas<'_> {
     }
 
     /// Adds the description, default, example and deprecation to a schema.
-    pub(super) fn describe(self, node: &mut Node, about: &About<'_>) {
-        let About { docs, aliases, default, example, deprecated, .. } = about;
+    pub(super) fn describe(self, node: &mut Node, about: &Metadata<'_>) {
+        let Metadata { docs, aliases, default, example, deprecated, .. } = about;
         let says_nothing = docs.is_empty() && aliases.is_empty() && !deprecated;
         if says_nothing && default.is_none() && example.is_none() {
             return;
         }
-        self.make_room(node);
+        self.wrap_reference(node);
         if !docs.is_empty() {
             let more = match node.get("description") {
                 Some(Node::Value(serde_json::Value::String(more))) => format!("\n\n{more}"),
@@ -443,7 +443,7 @@ impl Schemas<'_> {
         }
         all.push(("Problem".to_owned(), problem_schema()));
         for (name, schema) in all.iter_mut().filter(|(name, _)| !name.is_ascii()) {
-            self.make_room(schema);
+            self.wrap_reference(schema);
             schema.set("title", &*name);
             *name = component_key(name);
         }
@@ -471,7 +471,7 @@ impl Schemas<'_> {
         let own =
             self.object_schema(&fields, vec![("code".to_owned(), self.constant(&variant.code))]);
         let mut schema = object().with("allOf", Node::list([reference("Problem"), own]));
-        self.describe(&mut schema, &About { docs: &variant.docs, ..About::default() });
+        self.describe(&mut schema, &Metadata { docs: &variant.docs, ..Metadata::default() });
         schema
     }
 }
@@ -485,7 +485,7 @@ const LARGEST_F32: f64 = 3.402_823_5e38;
 
 /// An object schema under construction.
 #[derive(Default)]
-struct Parts {
+struct ObjectSchema {
     properties: Vec<(String, Node)>,
     required: Vec<Node>,
     /// The schema of additional properties.

@@ -357,7 +357,7 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
                     match argument {
                         // A slice can be owned by a pointer, as in `Box<[T]>`.
                         GenericArgument::Type(Type::Slice(slice)) => {
-                            check_type(&slice.elem, findings)
+                            check_type(&slice.elem, findings);
                         }
                         GenericArgument::Type(inner) => check_type(inner, findings),
                         _ => {}

@@ -305,6 +305,12 @@ static NAMES_5: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
 /// Wire names of the validated fields of `NewGood`.
 static NAMES_9: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
     fields: &[
+        ::doudou_rt::codec::Name {
+            rust: "made_in",
+            wire: "madeIn",
+            rules: &["pattern"],
+            inner: None,
+        },
         ::doudou_rt::codec::Name { rust: "name", wire: "name", rules: &["length"], inner: None },
         ::doudou_rt::codec::Name {
             rust: "price",
@@ -324,12 +330,6 @@ static NAMES_9: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
             rules: &["range"],
             inner: None,
         },
-        ::doudou_rt::codec::Name {
-            rust: "made_in",
-            wire: "madeIn",
-            rules: &["pattern"],
-            inner: None,
-        },
     ],
 };
 
@@ -342,9 +342,9 @@ static NAMES_0: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
             rules: &["length"],
             inner: None,
         },
-        ::doudou_rt::codec::Name { rust: "tags", wire: "tags", rules: &["length"], inner: None },
         ::doudou_rt::codec::Name { rust: "page", wire: "page", rules: &["range"], inner: None },
         ::doudou_rt::codec::Name { rust: "size", wire: "size", rules: &["range"], inner: None },
+        ::doudou_rt::codec::Name { rust: "tags", wire: "tags", rules: &["length"], inner: None },
     ],
 };
 

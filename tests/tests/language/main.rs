@@ -25,12 +25,12 @@ use serde_json::Value;
 
 /// Runs the generator on a source text. Returns the document, or the diagnostics.
 fn generate(builder: Builder, source: &str) -> Result<Value, Box<doudou_build::Diagnostics>> {
-    let dir = tempfile::tempdir().unwrap();
+    let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
-    match builder.root(dir.path()).out_dir(dir.path()).try_compile("svc.rs") {
+    match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
         Ok(output) if output.diagnostics.has_errors() => Err(Box::new(output.diagnostics)),
         Ok(_) => {
-            let document = std::fs::read(dir.path().join("svc.openapi.json")).unwrap();
+            let document = std::fs::read(out.path().join("svc.openapi.json")).unwrap();
             Ok(serde_json::from_slice(&document).unwrap())
         }
         Err(Error::Service(diagnostics)) => Err(diagnostics),

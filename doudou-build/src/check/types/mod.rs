@@ -16,7 +16,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                     format!("`{}` has no variant that can be serialized", ty.name),
                     ty.span,
                     "",
-                ))
+                ));
             }
             TypeKind::Enum(item) => {
                 variant_names(ty, diagnostics);

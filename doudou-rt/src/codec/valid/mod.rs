@@ -270,7 +270,7 @@ impl fmt::Display for Violation {
             }
             Location::Part { parameter: name, place, .. }
             | Location::Parameter { parameter: Some(name), place } => {
-                write!(f, "{place} `{name}`")?
+                write!(f, "{place} `{name}`")?;
             }
             Location::Parameter { parameter: None, place } => write!(f, "{place}s")?,
             Location::Body { pointer } => write!(f, "{}", InBody(pointer))?,

@@ -14,6 +14,8 @@ pub mod model;
 mod parse;
 mod project;
 mod source;
+#[doc(hidden)]
+pub mod tooling;
 mod write;
 
 #[doc = include_str!("../LANGUAGE.md")]

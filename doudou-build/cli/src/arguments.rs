@@ -1,0 +1,302 @@
+//! The command line. The doc comments are the text of `--help`.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::{ArgAction, Args, Parser, Subcommand, ValueEnum};
+
+/// Creates, runs and deploys services.
+#[derive(Parser)]
+#[command(name = "doudou", version, disable_version_flag = true, max_term_width = 100)]
+#[command(after_help = "Examples:
+  doudou new bookshop && cd bookshop && doudou run
+  doudou run --all
+  doudou push -r registry.example.com/team && doudou deploy
+
+Exit codes: 0 done; 1 a check found something; 2 an error")]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    pub(crate) command: Command,
+    /// Print version
+    #[arg(short = 'V', short_alias = 'v', long, action = ArgAction::Version)]
+    version: (),
+}
+
+#[derive(Subcommand)]
+pub(crate) enum Command {
+    /// Create a service that runs at once
+    New(New),
+    /// Build and run; reload at every change
+    Run(Run),
+    /// Add missing methods to the implementation; write the document or a client
+    Generate(Generate),
+    /// Show the changes that break callers
+    Diff(Diff),
+    /// Add serde names to the fields of structs
+    Name(Name),
+    /// Build and push an image; write Kubernetes manifests
+    Push(Push),
+    /// Apply a manifest and wait until its pods are ready
+    Deploy(Deploy),
+    /// Delete the resources of a manifest
+    Shutdown(Shutdown),
+    /// Keep tables and structs equal (runs doudou-ddl)
+    #[command(disable_help_flag = true)]
+    Ddl {
+        /// Arguments for doudou-ddl
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<OsString>,
+    },
+    /// Run a seed node, through which other nodes join the cluster
+    #[command(after_help = "Examples:
+  doudou seed                        gossip on port 56199, HTTP on port 56200
+  GDD_MANAGE_ENABLE=on doudou seed   with the page /go-doudou/registry
+  GDD_MEM_PORT=7946 doudou seed      another gossip port")]
+    Seed,
+    /// Check this machine and this project
+    #[command(after_help = "Examples:\n  doudou doctor   exit code 1 if there is a problem")]
+    Doctor,
+    /// Print a completion script for a shell
+    #[command(after_help = "Examples:\n  source <(doudou completions bash)")]
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+    /// The command lines of go-doudou
+    #[command(subcommand, after_help = "Examples:\n  doudou svc http --handler -c go -o --doc")]
+    Svc(Svc),
+}
+
+#[derive(Args, Default)]
+pub(crate) struct Selection {
+    /// Package of the workspace [default: the one in the current folder]
+    #[arg(short, long, value_name = "NAME")]
+    pub(crate) package: Option<String>,
+}
+
+#[derive(Args, Default)]
+#[command(after_help = "Examples:
+  doudou new bookshop
+  doudou new .          add the missing files to the current folder")]
+pub(crate) struct New {
+    /// Folder to create; its name is the name of the package
+    #[arg(value_name = "NAME")]
+    pub(crate) folder: PathBuf,
+    /// Checkout or git repository of the doudou crates [default: the source of this command]
+    #[arg(long, value_name = "PATH|URL")]
+    pub(crate) doudou: Option<String>,
+    /// Whether the folder may already contain files.
+    #[arg(skip)]
+    pub(crate) complete: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou run
+  doudou run --port 7070
+  doudou run --all         all services of the workspace, as one cluster")]
+pub(crate) struct Run {
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// Run all services of the workspace as nodes of one cluster
+    #[arg(long, conflicts_with_all = ["package", "bin"])]
+    pub(crate) all: bool,
+    /// Binary to run, if the package has several
+    #[arg(long, value_name = "NAME")]
+    pub(crate) bin: Option<String>,
+    /// Port instead of `GDD_PORT`; 0 takes a free one. With --all, the first port
+    #[arg(long)]
+    pub(crate) port: Option<u16>,
+    /// Don't watch for changes; exit when a service exits
+    #[arg(long)]
+    pub(crate) once: bool,
+    /// Watch for changes (the default, except for `svc run`)
+    #[arg(short, long, conflicts_with = "once")]
+    pub(crate) watch: bool,
+    /// Arguments for the service
+    #[arg(last = true)]
+    pub(crate) arguments: Vec<OsString>,
+}
+
+#[derive(Args, Default)]
+#[command(after_help = "Examples:
+  doudou generate
+  doudou generate --doc openapi.json -c client
+  doudou generate --doc openapi.json --check     for CI")]
+pub(crate) struct Generate {
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// Service trait, if the package has several
+    #[arg(long, value_name = "TRAIT")]
+    pub(crate) service: Option<String>,
+    /// Type whose implementation gets the methods, if there are several
+    #[arg(long = "impl", value_name = "TYPE")]
+    pub(crate) implementation: Option<String>,
+    /// Write the OpenAPI document, as YAML if FILE ends in .yaml [default: `NAME_openapi3.json`]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) doc: Option<Option<PathBuf>>,
+    /// Write a client crate that doesn't depend on the service
+    #[arg(short, long, value_name = "DIR")]
+    pub(crate) client: Option<PathBuf>,
+    /// Write nothing; exit with 1 if something is out of date
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Notes on flags of go-doudou, printed before the work starts.
+    #[arg(skip)]
+    pub(crate) notes: Vec<String>,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou diff                     the last commit and the working tree
+  doudou diff main                a branch and the working tree
+  doudou diff old.json new.json   two documents")]
+pub(crate) struct Diff {
+    /// Git revision or OpenAPI document (JSON or YAML) that callers know
+    #[arg(default_value = "HEAD")]
+    pub(crate) old: String,
+    /// Git revision or OpenAPI document to compare it with [default: the working tree]
+    pub(crate) new: Option<String>,
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// Service trait, if the package has several
+    #[arg(long, value_name = "TRAIT")]
+    pub(crate) service: Option<String>,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou name -f src/svc.rs -o
+  doudou name -f src/domain -s snake --overwrite")]
+pub(crate) struct Name {
+    /// Rust file, or a folder of Rust files
+    #[arg(short, long)]
+    pub(crate) file: PathBuf,
+    /// Case of the names on the wire
+    #[arg(short, long, default_value = "lowerCamel", ignore_case = true)]
+    pub(crate) strategy: Strategy,
+    /// Omit `Option` fields that are `None`
+    #[arg(short, long)]
+    pub(crate) omitempty: bool,
+    /// Replace existing `rename` and `rename_all` attributes
+    #[arg(long)]
+    pub(crate) overwrite: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
+pub(crate) enum Strategy {
+    #[value(name = "lowerCamel")]
+    LowerCamel,
+    Snake,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou push -r registry.example.com/team
+  doudou push -r registry.example.com/team --pre shop- --ver 1.4.0")]
+pub(crate) struct Push {
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// Registry and namespace; without it the image is only built
+    #[arg(short, long)]
+    pub(crate) repo: Option<String>,
+    /// Prefix of the image's name
+    #[arg(long, value_name = "PREFIX", requires = "repo")]
+    pub(crate) pre: Option<String>,
+    /// Tag of the image [default: v and the time in UTC]
+    #[arg(long, value_name = "TAG", requires = "repo")]
+    pub(crate) ver: Option<String>,
+}
+
+#[derive(Args)]
+pub(crate) struct ManifestChoice {
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// Manifest [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` with `GDD_MODE=micro` or
+    /// `svc`]
+    #[arg(short, long, value_name = "FILE", conflicts_with = "package")]
+    pub(crate) k8sfile: Option<PathBuf>,
+    /// Whether the default is the stateful set in every mode.
+    #[arg(skip)]
+    pub(crate) stateful: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou deploy
+  doudou deploy -k staging.yaml --timeout 10m")]
+pub(crate) struct Deploy {
+    #[command(flatten)]
+    pub(crate) manifest: ManifestChoice,
+    /// Maximum wait for each rollout
+    #[arg(long, value_name = "DURATION", default_value = "2m")]
+    pub(crate) timeout: String,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou shutdown
+  doudou shutdown -k staging.yaml -y")]
+pub(crate) struct Shutdown {
+    #[command(flatten)]
+    pub(crate) manifest: ManifestChoice,
+    /// Don't ask for confirmation on a terminal
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+}
+
+#[derive(Subcommand)]
+pub(crate) enum Svc {
+    /// Like `new`, but the folder may contain files
+    Init {
+        /// Folder of the service
+        #[arg(default_value = ".")]
+        dir: PathBuf,
+    },
+    /// Like `generate`
+    Http(Http),
+    /// Like `run --once`; with -w, like `run`
+    Run(Run),
+    /// Like `push`
+    Push(Push),
+    /// Like `deploy`, with the stateful set as the default
+    Deploy(Deploy),
+    /// Like `shutdown`, with the stateful set as the default
+    Shutdown(Shutdown),
+}
+
+#[derive(Args)]
+pub(crate) struct Http {
+    #[command(subcommand)]
+    pub(crate) command: Option<HttpCommand>,
+    /// Write a client crate; `go` means the folder `client`
+    #[arg(short, long, value_name = "DIR")]
+    pub(crate) client: Option<PathBuf>,
+    /// Write `NAME_openapi3.json`
+    #[arg(long)]
+    pub(crate) doc: bool,
+    /// Not needed: every build generates the handlers
+    #[arg(long)]
+    pub(crate) handler: bool,
+    /// Replaced by `doudou name -o`
+    #[arg(short, long)]
+    pub(crate) omitempty: bool,
+    /// Replaced by `.case(…)` in build.rs
+    #[arg(long)]
+    pub(crate) case: Option<Strategy>,
+    /// Replaced by `Client::from_env(…)`
+    #[arg(short, long)]
+    pub(crate) env: Option<String>,
+    /// Replaced by `.route_style(…)` in build.rs
+    #[arg(short, long = "routePattern", value_name = "0|1")]
+    pub(crate) route_pattern: Option<u8>,
+}
+
+#[derive(Subcommand)]
+pub(crate) enum HttpCommand {
+    /// Not supported: explains the alternatives
+    Client {
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+        _arguments: Vec<OsString>,
+    },
+}

@@ -1,0 +1,107 @@
+//! `doudou doctor`: checks the tools and the project.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+use crate::origin::Origin;
+use crate::outcome::{Outcome, Result, failure};
+use crate::project::{Package, Workspace};
+use crate::{files, output, port, tools};
+
+pub(crate) fn doctor() -> Outcome {
+    let mut checks = vec![toolchain()];
+    if cfg!(unix) {
+        checks.push(c_compiler());
+    }
+    let in_project = |dir: &Path| dir.ancestors().any(|dir| dir.join("Cargo.toml").is_file());
+    if files::current_dir().is_ok_and(|dir| in_project(&dir)) {
+        match Workspace::load() {
+            Ok(workspace) => {
+                for package in workspace.services() {
+                    checks.extend([versions(&workspace, package), settings(package)]);
+                }
+            }
+            Err(failure) => checks.push(Err(failure)),
+        }
+    }
+    for check in &checks {
+        match check {
+            Ok(text) => output::line(format_args!("ok       {text}")),
+            Err(failure) => {
+                output::bold(format_args!("problem  {}", failure.message));
+                failure.help.iter().for_each(|help| output::line(format_args!("         {help}")));
+            }
+        }
+    }
+    let optional =
+        [("git", "diff"), ("docker", "push"), ("kubectl", "deploy"), ("doudou-ddl", "ddl")];
+    for (program, command) in optional {
+        if is_on_path(program) {
+            output::line(format_args!("ok       {program}"));
+        } else {
+            let how = tools::install_page(program)
+                .map_or_else(Origin::ddl_install_command, str::to_owned);
+            output::line(format_args!("missing  {program}, for `doudou {command}`: {how}"));
+        }
+    }
+    Outcome::found_if(checks.iter().any(Result::is_err))
+}
+
+fn is_on_path(program: &str) -> bool {
+    let file = format!("{program}{}", env::consts::EXE_SUFFIX);
+    env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|dir| dir.join(&file).is_file())
+}
+
+fn toolchain() -> Result<String> {
+    const NEEDED: &str = env!("CARGO_PKG_RUST_VERSION");
+    let version = |program| -> Result<String> {
+        let line = tools::capture(Command::new(program).arg("--version"))?;
+        Ok(line.split(' ').nth(1).unwrap_or_default().to_owned())
+    };
+    let numbers =
+        |text: &str| text.split('.').map_while(|it| it.parse().ok()).collect::<Vec<u32>>();
+    let (rustc, cargo) = (version("rustc")?, version("cargo")?);
+    if numbers(&rustc) < numbers(NEEDED) {
+        return Err(failure!("rustc {rustc} is older than {NEEDED}").help("rustup update"));
+    }
+    Ok(format!("rustc {rustc}, cargo {cargo}"))
+}
+
+fn c_compiler() -> Result<String> {
+    is_on_path("cc").then(|| "cc".to_owned()).ok_or_else(|| {
+        failure!("`cc` is missing; it links programs and compiles SQLite")
+            .help("Debian: apt-get install gcc libc6-dev; macOS: xcode-select --install")
+    })
+}
+
+/// Checks that the package's doudou crates have the same source as this command.
+fn versions(workspace: &Workspace, package: &Package) -> Result<String> {
+    let own = Origin::of_command()?;
+    let lock = fs::read_to_string(workspace.root.join("Cargo.lock")).unwrap_or_default();
+    for dependency in package.doudou_crates() {
+        // The lock file adds the commit to a git source.
+        let locked = dependency.source.as_ref().and_then(|source| {
+            Origin::of_source_id(lock.split('"').find(|id| id.starts_with(&format!("{source}#")))?)
+        });
+        if locked.or_else(|| dependency.origin()).as_ref() != Some(&own) {
+            let name = &dependency.name;
+            return Err(failure!(
+                "{}: {name} and this command have different sources",
+                package.name
+            )
+            .help(format!("reinstall the command, or use `{}`", own.dependency(name))));
+        }
+    }
+    Ok(format!("{}: the doudou crates and this command have the same source", package.name))
+}
+
+fn settings(package: &Package) -> Result<String> {
+    let config = package.settings()?;
+    let unknown = package.in_folder(doudou_rt::config::unknown_variables)?;
+    if !unknown.is_empty() {
+        return Err(failure!("{}: {}", package.name, output::list(unknown)));
+    }
+    port::listen(&config.host, config.port)?;
+    Ok(format!("{}: the settings are valid, port {} is free", package.name, config.port))
+}

@@ -1,0 +1,164 @@
+//! Compares method signatures, and rewrites them for another module.
+
+use std::collections::HashMap;
+
+use doudou_build::syntax::{hold, segments_of};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::{FnArg, GenericArgument, Item, PatType, PathArguments, ReturnType, Signature, Type};
+
+use super::paths;
+use super::tree::{Crates, Definition, Scope};
+
+/// Ends the expansion of type aliases that refer to each other.
+const MAX_ALIAS_DEPTH: usize = 16;
+
+/// A type with imports and aliases resolved.
+#[derive(Clone)]
+struct Canonical {
+    /// The last segment only: another crate may export a type under several paths.
+    name: String,
+    /// The declaring module, for types of the package.
+    scope: Option<Scope>,
+    arguments: Vec<Self>,
+}
+
+impl Canonical {
+    /// Omitted arguments have defaults, as in `doudou_rt::Result<T>`.
+    fn matches(&self, other: &Self) -> bool {
+        self.name == other.name
+            && self.scope.zip(other.scope).is_none_or(|(one, other)| one == other)
+            && self.arguments.iter().zip(&other.arguments).all(|(one, other)| one.matches(other))
+    }
+}
+
+pub(super) fn parameters(signature: &Signature) -> impl Iterator<Item = &PatType> {
+    signature.inputs.iter().filter_map(|input| match input {
+        FnArg::Typed(parameter) if hold(&parameter.attrs) => Some(parameter),
+        _ => None,
+    })
+}
+
+fn result(signature: &Signature) -> Option<&Type> {
+    if let ReturnType::Type(_, ty) = &signature.output { Some(ty) } else { None }
+}
+
+/// Whether two signatures have the same types. The result of `-> impl Future` is left to rustc.
+pub(super) fn same(crates: &mut Crates, both: [(Scope, &Signature); 2]) -> bool {
+    let are_async = both.iter().all(|(_, signature)| signature.asyncness.is_some());
+    let [one, other] = both.map(|(scope, signature)| {
+        let types =
+            parameters(signature).map(|it| &*it.ty).chain(result(signature).filter(|_| are_async));
+        types.map(|ty| canonical(crates, scope, ty, &HashMap::new(), 0)).collect::<Vec<_>>()
+    });
+    one.len() == other.len() && one.iter().zip(&other).all(|(one, other)| one.matches(other))
+}
+
+/// `bound` has the arguments of the alias that is being expanded.
+fn canonical(
+    crates: &mut Crates,
+    scope: Scope,
+    ty: &Type,
+    bound: &HashMap<String, Canonical>,
+    depth: usize,
+) -> Canonical {
+    let external =
+        |name: &str, arguments| Canonical { name: name.to_owned(), scope: None, arguments };
+    let path = match ty {
+        Type::Path(ty) => &ty.path,
+        Type::Array(it) => {
+            return external("[]", vec![canonical(crates, scope, &it.elem, bound, depth)]);
+        }
+        other => return external(&other.to_token_stream().to_string(), Vec::new()),
+    };
+    let segments = segments_of(path);
+    if let Some(argument) = bound.get(&segments.join("::")) {
+        return argument.clone();
+    }
+    let mut arguments = Vec::new();
+    if let Some(PathArguments::AngleBracketed(list)) = path.segments.last().map(|it| &it.arguments)
+    {
+        for argument in &list.args {
+            if let GenericArgument::Type(ty) = argument {
+                arguments.push(canonical(crates, scope, ty, bound, depth));
+            }
+        }
+    }
+    let (scope, item) = match crates.resolve(scope, &segments) {
+        Definition::Item(scope, index) => (scope, crates.item(scope, index)),
+        Definition::Extern(path) => {
+            if path == ["doudou_rt", "Result"] && arguments.len() == 1 {
+                arguments.push(external("Error", Vec::new()));
+            }
+            return external(path.last().map_or("", String::as_str), arguments);
+        }
+    };
+    let name = match &*item {
+        Item::Type(alias) if depth < MAX_ALIAS_DEPTH => {
+            let (mut given, mut bound) = (arguments.into_iter(), HashMap::new());
+            for parameter in alias.generics.type_params() {
+                let default = || {
+                    Some(canonical(
+                        crates,
+                        scope,
+                        &parameter.default.as_ref()?.1,
+                        &bound,
+                        depth + 1,
+                    ))
+                };
+                let argument = given.next().or_else(default);
+                bound.extend(argument.map(|it| (parameter.ident.to_string(), it)));
+            }
+            return canonical(crates, scope, &alias.ty, &bound, depth + 1);
+        }
+        Item::Struct(item) => item.ident.to_string(),
+        Item::Enum(item) => item.ident.to_string(),
+        _ => String::new(),
+    };
+    Canonical { name, scope: Some(scope), arguments }
+}
+
+/// A signature as text, without attributes.
+pub(super) struct Written {
+    head: String,
+    parameters: Vec<String>,
+    result: String,
+}
+
+impl Written {
+    /// Rewrites a signature from the module `from` for the module `to`.
+    pub(super) fn new(crates: &mut Crates, signature: &Signature, from: Scope, to: Scope) -> Self {
+        let mut list = vec!["&self".to_owned()];
+        for PatType { pat, ty, .. } in parameters(signature) {
+            list.push(format!("{}: {}", pat.to_token_stream(), move_type(crates, ty, from, to)));
+        }
+        let result = result(signature).map(|ty| format!(" -> {}", move_type(crates, ty, from, to)));
+        let head =
+            format!("{}fn {}", signature.asyncness.map_or("", |_| "async "), signature.ident);
+        Self { head, parameters: list, result: result.unwrap_or_default() }
+    }
+
+    pub(super) fn on_one_line(&self) -> String {
+        format!("{}({}){}", self.head, self.parameters.join(", "), self.result)
+    }
+
+    pub(super) fn on_several_lines(&self, indent: &str) -> String {
+        let lines: String = self.parameters.iter().map(|it| format!("{indent}{it},\n")).collect();
+        format!("{}(\n{lines}){}", self.head, self.result)
+    }
+}
+
+/// Copies the text of a type. Paths that mean something else in `to` become full paths.
+fn move_type(crates: &mut Crates, ty: &Type, from: Scope, to: Scope) -> String {
+    let range = ty.span().byte_range();
+    let mut text = crates.text(from)[range.clone()].to_owned();
+    for path in paths::find(ty.to_token_stream()).into_iter().rev() {
+        let definition = crates.resolve(from, &path.segments);
+        if definition != crates.resolve(to, &path.segments)
+            && let Some(full) = crates.full_path(&definition, to)
+        {
+            text.replace_range(path.range.start - range.start..path.range.end - range.start, &full);
+        }
+    }
+    text
+}

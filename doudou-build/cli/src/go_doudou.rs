@@ -1,0 +1,55 @@
+//! Translates the `svc` command lines of go-doudou 0.7.2.
+
+use std::path::Path;
+
+use crate::arguments::{Command, Generate, Http, New, Run, Strategy, Svc};
+use crate::outcome::{Result, failure};
+
+/// Returns the equivalent command.
+pub(crate) fn translate(command: Svc) -> Result<Command> {
+    Ok(match command {
+        Svc::Init { dir } => Command::New(New { folder: dir, complete: true, ..New::default() }),
+        Svc::Http(http) => Command::Generate(generate(http)?),
+        Svc::Run(run) => Command::Run(Run { once: !run.watch, ..run }),
+        Svc::Push(push) => Command::Push(push),
+        Svc::Deploy(mut deploy) => {
+            deploy.manifest.stateful = true;
+            Command::Deploy(deploy)
+        }
+        Svc::Shutdown(mut shutdown) => {
+            shutdown.manifest.stateful = true;
+            Command::Shutdown(shutdown)
+        }
+    })
+}
+
+fn generate(http: Http) -> Result<Generate> {
+    if http.command.is_some() {
+        return Err(failure!("doudou can't write a client from an OpenAPI document").help(
+            "for a doudou service, run `doudou generate -c client` in its project; for another \
+             service, use a generator such as progenitor or openapi-generator",
+        ));
+    }
+    let in_build_script = |flag: &str, call: &str| {
+        format!("{flag}: set it in build.rs: `doudou_build::configure().{call}`")
+    };
+    let notes = [
+        http.handler.then(|| "--handler: every build generates the handlers".to_owned()),
+        http.omitempty.then(|| "-o: `doudou name -o` omits fields that are `None`".to_owned()),
+        (http.case == Some(Strategy::Snake))
+            .then(|| in_build_script("--case", "case(Case::Snake)")),
+        (http.route_pattern == Some(1))
+            .then(|| in_build_script("-r", "route_style(RouteStyle::Method)")),
+        http.env.map(|name| {
+            format!(
+                "-e: create the client with `doudou_rt::client::Client::from_env({name:?})?.into()`"
+            )
+        }),
+    ];
+    Ok(Generate {
+        doc: http.doc.then_some(None),
+        client: http.client.map(|dir| if dir == Path::new("go") { "client".into() } else { dir }),
+        notes: notes.into_iter().flatten().collect(),
+        ..Generate::default()
+    })
+}

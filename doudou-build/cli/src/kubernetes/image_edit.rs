@@ -1,0 +1,123 @@
+//! Replaces the image in an existing manifest. All other bytes are preserved.
+
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
+
+use yaml_rust2::ScanError;
+use yaml_rust2::parser::{Event, Parser};
+use yaml_rust2::scanner::Marker;
+
+use crate::files::{self, TextFile};
+use crate::outcome::{Context, Result, failure};
+
+/// A scalar and its position. For an alias, the position is that of the anchored value.
+struct Scalar {
+    text: String,
+    start: Marker,
+}
+
+struct Container {
+    name: Option<Rc<Scalar>>,
+    image: Rc<Scalar>,
+    is_init: bool,
+}
+
+/// An open mapping or sequence.
+struct Collection {
+    /// The key under which it stands.
+    key: Option<Rc<Scalar>>,
+    /// Its children so far; keys and values alternate. Nested collections are `None`.
+    children: Vec<Option<Rc<Scalar>>>,
+}
+
+/// Plans the replacement of a service's image in all containers that use it.
+///
+/// The service's container is found by the repository of its image, by its own name, by the name
+/// of its image, or as the only container.
+pub(super) fn replace_image(file: &mut TextFile, name: &str, image: &str) -> Result<()> {
+    let path = files::shown(&file.path);
+    let containers = containers(&file.text).context(format_args!("{path} is not valid YAML"))?;
+    let main: Vec<&Container> = containers.iter().filter(|container| !container.is_init).collect();
+    let rules: [&dyn Fn(&Container) -> bool; 4] = [
+        &|it| repository(&it.image.text) == repository(image),
+        &|it| it.name.as_ref().is_some_and(|own| own.text == name),
+        &|it| repository(&it.image.text).rsplit('/').next() == Some(name),
+        &|_| main.len() == 1,
+    ];
+    let own = rules.iter().find_map(|rule| main.iter().find(|it| rule(it))).ok_or_else(|| {
+        failure!("can't tell which container in {path} runs {name}")
+            .help(format!("name it `{name}`"))
+    })?;
+    let mut ranges = BTreeMap::new();
+    for Container { image: old, .. } in &containers {
+        if repository(&old.text) == repository(&own.image.text) {
+            let start = offset(&file.text, old).ok_or_else(|| {
+                failure!("{path}:{}: can't replace this image", old.start.line())
+                    .help("write it as `image: NAME:TAG`, on one line and without escapes")
+            })?;
+            ranges.insert(start, start + old.text.trim().len());
+        }
+    }
+    ranges.into_iter().for_each(|(start, end)| file.replace(start..end, image));
+    Ok(())
+}
+
+/// Returns an image reference without its tag and digest.
+fn repository(image: &str) -> &str {
+    let image = image.trim().split('@').next().unwrap_or_default();
+    image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
+}
+
+/// Returns the byte offset of a scalar's value. The parser counts columns in characters.
+fn offset(text: &str, scalar: &Scalar) -> Option<usize> {
+    let line: usize = text.split_inclusive('\n').take(scalar.start.line() - 1).map(str::len).sum();
+    let start = line + text[line..].char_indices().nth(scalar.start.col())?.0;
+    let (rest, value) = (text[start..].trim_start_matches(['"', '\'']), scalar.text.trim());
+    (!value.is_empty() && rest.starts_with(value)).then_some(text.len() - rest.len())
+}
+
+fn containers(text: &str) -> Result<Vec<Container>, ScanError> {
+    let mut parser = Parser::new_from_str(text);
+    let (mut containers, mut anchors) = (Vec::new(), HashMap::new());
+    let mut open: Vec<Collection> = Vec::new();
+    loop {
+        let child = match parser.next_token()? {
+            (Event::StreamEnd, _) => return Ok(containers),
+            (Event::Scalar(text, _, anchor, _), start) => {
+                let scalar = Rc::new(Scalar { text, start });
+                anchors.insert(anchor, Rc::clone(&scalar));
+                Some(scalar)
+            }
+            (Event::Alias(anchor), _) => anchors.get(&anchor).cloned(),
+            (Event::MappingStart(..) | Event::SequenceStart(..), _) => {
+                let key = open.last().and_then(|parent| parent.children.last()?.clone());
+                open.push(Collection { key, children: Vec::new() });
+                continue;
+            }
+            (Event::MappingEnd | Event::SequenceEnd, _) => {
+                containers.extend(open.pop().and_then(|closed| closed.container(open.last()?)));
+                None
+            }
+            _ => continue,
+        };
+        if let Some(parent) = open.last_mut() {
+            parent.children.push(child);
+        }
+    }
+}
+
+impl Collection {
+    fn container(&self, parent: &Self) -> Option<Container> {
+        let is_init = match &*parent.key.as_ref()?.text {
+            "containers" => false,
+            "initContainers" => true,
+            _ => return None,
+        };
+        Some(Container { name: self.get("name"), image: self.get("image")?, is_init })
+    }
+
+    fn get(&self, key: &str) -> Option<Rc<Scalar>> {
+        let mut pairs = self.children.chunks_exact(2);
+        pairs.find(|pair| pair[0].as_ref().is_some_and(|it| it.text == key))?[1].clone()
+    }
+}

@@ -1,0 +1,72 @@
+//! The `doudou` command: creates, runs and deploys services.
+//!
+//! `arguments` defines the command line, and each command has a module. `project` reads the user's
+//! packages, `files` edits their files, and `tools` starts other programs.
+
+mod arguments;
+mod attributes;
+mod diff;
+mod doctor;
+mod files;
+mod generate;
+mod go_doudou;
+mod kubernetes;
+mod name;
+mod new;
+mod origin;
+mod outcome;
+mod output;
+mod port;
+mod project;
+mod run;
+mod seed;
+mod template;
+mod tools;
+mod yaml;
+
+use std::ffi::OsString;
+use std::process::{self, ExitCode};
+
+use clap::{CommandFactory, Parser};
+
+use arguments::{Arguments, Command};
+use origin::Origin;
+use outcome::{Outcome, Result};
+
+fn main() -> ExitCode {
+    match execute(Arguments::parse().command) {
+        Ok(outcome) => outcome.into(),
+        Err(failure) => {
+            output::failure(&failure);
+            ExitCode::from(2)
+        }
+    }
+}
+
+fn execute(command: Command) -> Result<Outcome> {
+    match command {
+        Command::New(arguments) => new::new(&arguments),
+        Command::Run(arguments) => run::run(&arguments),
+        Command::Generate(arguments) => generate::generate(&arguments),
+        Command::Diff(arguments) => diff::diff(&arguments),
+        Command::Name(arguments) => name::name(&arguments),
+        Command::Push(arguments) => kubernetes::push(&arguments),
+        Command::Deploy(arguments) => kubernetes::deploy(&arguments),
+        Command::Shutdown(arguments) => kubernetes::shutdown(&arguments),
+        Command::Ddl { arguments } => ddl(&arguments),
+        Command::Seed => seed::seed(),
+        Command::Doctor => Ok(doctor::doctor()),
+        Command::Completions { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Arguments::command(), "doudou", &mut script);
+            output::line(String::from_utf8_lossy(&script).trim_end());
+            Ok(Outcome::Done)
+        }
+        Command::Svc(command) => execute(go_doudou::translate(command)?),
+    }
+}
+
+fn ddl(arguments: &[OsString]) -> Result<Outcome> {
+    tools::hand_over(process::Command::new("doudou-ddl").args(arguments))
+        .map_err(|failure| failure.help(format!("install it: {}", Origin::ddl_install_command())))
+}

@@ -1,0 +1,77 @@
+//! The names of a new project.
+
+use std::path::Path;
+
+use heck::{ToSnakeCase, ToUpperCamelCase};
+
+use crate::files::TextFile;
+use crate::outcome::{Context, Result, failure};
+
+/// Modules and dependencies of the project, and names that cargo or rustc reserves.
+#[rustfmt::skip]
+const RESERVED: &[&str] = &[
+    "api", "dao", "domain", "svc", "lib", "main", "serde", "thiserror", "tokio", "doudou_rt",
+    "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "gen", "build",
+    "deps", "examples", "incremental",
+];
+
+/// Types that the sample code uses. A trait of such a name gets the suffix `Service`.
+#[rustfmt::skip]
+const TYPES: &[&str] = &[
+    "App", "Book", "BookError", "NewBook", "Db", "RwLock", "Serialize", "Deserialize", "From",
+    "Option", "Result", "String", "Vec",
+];
+
+/// The longest name for which a stateful set can label its pods.
+const MAX_LENGTH: usize = 52;
+
+pub(super) struct Names {
+    /// `book-shop`
+    pub(super) package: String,
+    /// `book_shop`: the library, and the module of the implementation.
+    pub(super) module: String,
+    /// `BookShop`
+    pub(super) service: String,
+}
+
+impl Names {
+    /// Derives the names from an existing Cargo.toml, else from the folder's name.
+    pub(super) fn of(folder: &Path) -> Result<Self> {
+        let manifest = folder.join("Cargo.toml");
+        let package = match manifest.exists() {
+            true => existing(&manifest)?,
+            false => validate(&folder.file_name().unwrap_or_default().to_string_lossy())?,
+        };
+        let mut service = package.to_upper_camel_case();
+        if TYPES.contains(&&*service) {
+            service += "Service";
+        }
+        Ok(Self { module: package.replace('-', "_"), service, package })
+    }
+}
+
+fn existing(manifest: &Path) -> Result<String> {
+    let document =
+        toml_edit::Document::parse(TextFile::read(manifest)?.text).context("Cargo.toml")?;
+    let name = document.get("package").and_then(|package| package.get("name")?.as_str());
+    name.map(str::to_owned)
+        .ok_or_else(|| failure!("this folder is a workspace").help("add a member: doudou new NAME"))
+}
+
+/// Returns the package name for a folder name: `BookShop` becomes `book_shop`.
+fn validate(name: &str) -> Result<String> {
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric());
+    let starts_with_letter = name.starts_with(|c: char| c.is_ascii_alphabetic());
+    if !starts_with_letter || !name.split(['-', '_']).all(is_word) || name.len() > MAX_LENGTH {
+        return Err(failure!("`{name}` is not a valid name for a service").help(format!(
+            "start with a letter, and use up to {MAX_LENGTH} ASCII letters and digits, with `-` or \
+             `_` between words"
+        )));
+    }
+    let module = name.to_snake_case();
+    if RESERVED.contains(&&*module) || syn::parse_str::<syn::Ident>(&module).is_err() {
+        return Err(failure!("the name `{name}` is reserved by Rust or by the project's own code")
+            .help(format!("choose another, such as `{name}-service`")));
+    }
+    Ok(if name.contains(char::is_uppercase) { module } else { name.to_owned() })
+}

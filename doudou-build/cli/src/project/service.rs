@@ -1,0 +1,141 @@
+//! Runs the generator on a package, as its build script does.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::path::Path;
+use std::process::Command;
+
+use doudou_build::model::Service;
+use doudou_build::{Builder, Diagnostics, Error, Output, Severity};
+
+use super::build_script;
+use super::workspace::Package;
+use crate::files::{self, TextFile};
+use crate::outcome::{Context, Failure, Result, failure};
+use crate::{output, tools};
+
+/// A service that a package declares.
+pub(crate) struct Declared {
+    pub(crate) model: Service,
+    /// Maps the spans of the model to files and lines.
+    pub(crate) diagnostics: Diagnostics,
+    /// The OpenAPI document as JSON.
+    pub(crate) document: String,
+    builder: Builder,
+    file: String,
+}
+
+impl Declared {
+    /// Reads all services, or the one whose trait is `name`. `folder` is the folder of the package
+    /// or of another revision of it.
+    pub(crate) fn read(package: &Package, folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
+        let generator = package.doudou_crates().find(|it| it.name == "doudou-build");
+        let Some((script, generator)) = package.targets_of("custom-build").next().zip(generator)
+        else {
+            return Err(failure!("{} declares no service", package.name)
+                .help("a service has a build.rs that calls `doudou_build::compile`"));
+        };
+        let script = folder.join(files::relative(&script.src_path, package.folder()));
+        let mut services = Vec::new();
+        for (builder, file) in build_script::read(&script, &generator.identifier())? {
+            let builder = builder.root(folder).server(false).client(false);
+            let (output, document) = compile(builder.clone(), &file, "json")?;
+            let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
+            services.push(Self { model, diagnostics: output.diagnostics, document, builder, file });
+        }
+        if let Some(name) = name {
+            let help = Self::choice(&services);
+            services.retain(|service| service.model.name == name);
+            if services.is_empty() {
+                return Err(failure!("{} has no service `{name}`", package.name).help(help));
+            }
+        }
+        Ok(services)
+    }
+
+    /// Returns the only service of a list, or asks the user to choose.
+    pub(crate) fn only(services: &[Self]) -> Result<&Self> {
+        match services {
+            [service] => Ok(service),
+            _ => Err(failure!("the package has several services").help(Self::choice(services))),
+        }
+    }
+
+    fn choice(services: &[Self]) -> String {
+        let names = output::list(services.iter().map(|service| &service.model.name));
+        format!("choose one with --service: {names}")
+    }
+
+    /// Returns the OpenAPI document as YAML.
+    pub(crate) fn yaml(&self) -> Result<String> {
+        Ok(compile(self.builder.clone().yaml(true), &self.file, "yaml")?.1)
+    }
+
+    /// Returns the generated Rust code of the client.
+    pub(crate) fn client(&self) -> Result<String> {
+        Ok(compile(
+            self.builder.clone().client(true).errors(true).openapi(false),
+            &self.file,
+            "rs",
+        )?
+        .1)
+    }
+}
+
+/// Generates into a temporary folder, and reads the product with the given extension.
+fn compile(builder: Builder, file: &str, extension: &str) -> Result<(Output, String)> {
+    let folder = files::temporary()?;
+    let output = match builder.out_dir(folder.path()).try_compile(file) {
+        Ok(output) if output.diagnostics.has_errors() => return Err(report(&output.diagnostics)),
+        Ok(output) => output,
+        Err(Error::Service(diagnostics)) => return Err(report(&diagnostics)),
+        Err(error) => return Err(failure!("{error}")),
+    };
+    let product = output.files.iter().find(|(path, _)| files::has_extension(path, &[extension]));
+    let (product, _) = product.ok_or_else(|| failure!("{file} declares no service"))?;
+    let text = TextFile::read(product)?.text;
+    Ok((output, text))
+}
+
+fn report(diagnostics: &Diagnostics) -> Failure {
+    let errors: Vec<_> = diagnostics.iter().filter(|it| it.severity == Severity::Error).collect();
+    errors.iter().for_each(|error| output::diagnostic(diagnostics.render(error)));
+    failure!("the service has {}", output::count(errors.len(), "error"))
+}
+
+/// Restarts this command with the variables that cargo gives to the package's build script, unless
+/// it already has them. The generator reads them for `#[cfg]` and for the document's `info`, and
+/// changing the environment of a running process needs `unsafe`.
+pub(crate) fn enter_build_environment(package: &Package) -> Result<()> {
+    const MARKER: &str = "DOUDOU_BUILD_ENVIRONMENT";
+    if env::var_os(MARKER).is_some() {
+        return Ok(());
+    }
+    let mut command = Command::new(env::current_exe().context("can't find this program")?);
+    command.args(env::args_os().skip(1)).env(MARKER, "1").env_remove("OUT_DIR");
+    command.env("CARGO_MANIFEST_DIR", package.folder());
+    for (name, value) in [
+        ("NAME", Some(&package.name)),
+        ("VERSION", Some(&package.version)),
+        ("DESCRIPTION", package.description.as_ref()),
+        ("LICENSE", package.license.as_ref()),
+        ("HOMEPAGE", package.homepage.as_ref()),
+        ("REPOSITORY", package.repository.as_ref()),
+    ] {
+        command.env(format!("CARGO_PKG_{name}"), value.map_or("", String::as_str));
+    }
+    let printed = tools::capture(Command::new("rustc").args(["--print", "cfg"]))?;
+    let mut options: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for line in printed.lines() {
+        let (name, value) = line.split_once('=').unwrap_or((line, ""));
+        options.entry(name).or_default().push(value.trim_matches('"'));
+    }
+    for feature in package.default_features() {
+        command.env(format!("CARGO_FEATURE_{}", feature.to_uppercase().replace('-', "_")), "1");
+        options.entry("feature").or_default().push(feature);
+    }
+    for (name, values) in options {
+        command.env(format!("CARGO_CFG_{}", name.to_uppercase()), values.join(","));
+    }
+    tools::hand_over(&mut command).map(drop)
+}

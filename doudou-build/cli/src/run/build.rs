@@ -1,0 +1,84 @@
+//! Runs `cargo build` with the user's own settings, so that `cargo test` shares the result.
+
+use std::io::{self, BufRead, BufReader};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::thread;
+
+use serde_json::Value;
+
+use super::signals::{self, POLL_INTERVAL};
+use crate::outcome::{Context, Failure, Result, failure};
+use crate::project::Package;
+use crate::{output, tools};
+
+/// rustc's error code for missing trait items.
+const MISSING_ITEMS: &str = "E0046";
+
+#[derive(Default)]
+struct Messages {
+    executables: Vec<Value>,
+    errors: usize,
+    lacks_methods: bool,
+}
+
+/// Builds one binary of each package, and returns the executables in the same order.
+pub(super) fn build(targets: &[(&Package, &str)]) -> Result<Vec<PathBuf>> {
+    let mut command = Command::new("cargo");
+    command.args(["build", "--message-format", "json-diagnostic-rendered-ansi"]);
+    for (package, binary) in targets {
+        command.args(["--package", &package.id, "--bin", binary]);
+    }
+    // cargo stays in the terminal's process group: git may ask for a password.
+    let cargo = command.stdout(Stdio::piped()).spawn();
+    let mut cargo = cargo.map_err(|error| tools::not_started(&command, &error))?;
+    let stdout = cargo.stdout.take();
+    let reader = thread::spawn(move || stdout.map(read_messages));
+    let status = loop {
+        match cargo.try_wait().context("can't wait for cargo")? {
+            Some(status) => break status,
+            None if signals::stopping() => _ = cargo.kill(),
+            None => {}
+        }
+        thread::sleep(POLL_INTERVAL);
+    };
+    let messages = reader.join().ok().flatten().unwrap_or_default();
+    if !status.success() {
+        let help =
+            messages.lacks_methods.then(|| "`doudou generate` adds the missing methods".into());
+        return Err(match messages.errors {
+            0 => failure!("the build failed"),
+            n => {
+                Failure { help, ..failure!("the build failed with {}", output::count(n, "error")) }
+            }
+        });
+    }
+    let executable = |(package, binary): &(&Package, &str)| {
+        let mut built = messages.executables.iter();
+        built
+            .find(|it| it["package_id"] == package.id && it["target"]["name"] == *binary)
+            .and_then(|it| it["executable"].as_str().map(PathBuf::from))
+            .ok_or_else(|| failure!("cargo built no binary `{binary}`"))
+    };
+    targets.iter().map(executable).collect()
+}
+
+/// Prints the compiler's diagnostics as they arrive.
+fn read_messages(stdout: impl io::Read) -> Messages {
+    let mut messages = Messages::default();
+    for line in BufReader::new(stdout).lines().map_while(Result::ok) {
+        let Ok(message) = line.parse::<Value>() else {
+            output::line(line);
+            continue;
+        };
+        let diagnostic = &message["message"];
+        if let Some(text) = diagnostic["rendered"].as_str() {
+            output::diagnostic(text.strip_suffix('\n').unwrap_or(text));
+            messages.errors += usize::from(diagnostic["level"] == "error");
+            messages.lacks_methods |= diagnostic["code"]["code"] == MISSING_ITEMS;
+        } else if message["executable"].is_string() {
+            messages.executables.push(message);
+        }
+    }
+    messages
+}

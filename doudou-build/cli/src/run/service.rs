@@ -1,0 +1,238 @@
+//! A service under `doudou run`, and the change-over from one process to the next.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus};
+use std::rc::Rc;
+use std::time::Duration;
+
+use doudou_rt::Config;
+use doudou_rt::config::Mode;
+use tempfile::TempDir;
+
+use super::cluster::Cluster;
+use super::platform::{SHARES_SOCKET, Socket};
+use super::process::{self, Process};
+use super::watch::{Stamp, stamp};
+use crate::arguments::Run;
+use crate::outcome::{Context, Result, failure};
+use crate::project::Package;
+use crate::{files, output, port};
+
+/// Time that a stopping process gets in addition to its own timeouts.
+const EXTRA_GRACE: Duration = Duration::from_secs(5);
+
+pub(super) struct Service<'a> {
+    pub(super) package: &'a Package,
+    pub(super) binary: &'a str,
+    /// Whether the service needs a new process.
+    pub(super) outdated: bool,
+    arguments: &'a Run,
+    log_prefix: Option<String>,
+    /// The settings of the last successful start.
+    config: Config,
+    listener: Listener,
+    /// The last successful build.
+    program: Option<Rc<Program>>,
+    running: Option<(Process, Rc<Program>)>,
+    starts: u32,
+}
+
+struct Listener {
+    socket: Socket,
+    port: u16,
+}
+
+/// A private copy of an executable. It can be restarted after a later build has failed.
+struct Program {
+    path: PathBuf,
+    stamp: Option<Stamp>,
+    _folder: TempDir,
+}
+
+impl Listener {
+    fn bind(host: &str, port: u16) -> Result<Self> {
+        let listener = port::listen(host, port)?;
+        let port = listener.local_addr().context("can't read the port")?.port();
+        Ok(Self { socket: Socket::new(listener), port })
+    }
+}
+
+impl<'a> Service<'a> {
+    /// Binds the ports before the first build, so that early requests wait instead of failing.
+    /// A service whose port is taken by an earlier one gets the next port that none has asked for.
+    pub(super) fn bind_all(packages: &[&'a Package], arguments: &'a Run) -> Result<Vec<Self>> {
+        let configs = packages.iter().map(|it| it.settings()).collect::<Result<Vec<_>>>()?;
+        let wanted = |config: &Config| arguments.port.unwrap_or(config.port);
+        let mut reserved: BTreeSet<u16> = configs.iter().map(wanted).collect();
+        let width = packages.iter().map(|package| package.name.len()).max().unwrap_or(0);
+        let mut services: Vec<Self> = Vec::new();
+        for (package, config) in packages.iter().zip(configs) {
+            let binary = package.binary(arguments.bin.as_deref())?;
+            if let Some(other) = services.iter().find(|other| other.binary == binary) {
+                return Err(failure!(
+                    "{} and {} both build `{binary}`",
+                    other.name(),
+                    package.name
+                )
+                .help("rename one binary: cargo writes both to the same file"));
+            }
+            let mut port = wanted(&config);
+            if services.iter().any(|other| other.listener.port == port) {
+                port = (port..=u16::MAX).find(|next| reserved.insert(*next)).unwrap_or(0);
+            }
+            services.push(Self {
+                package,
+                binary,
+                outdated: true,
+                arguments,
+                log_prefix: arguments.all.then(|| format!("{:width$}", package.name)),
+                listener: Listener::bind(&config.host, port)?,
+                config,
+                program: None,
+                running: None,
+                starts: 0,
+            });
+        }
+        Ok(services)
+    }
+
+    pub(super) fn name(&self) -> &'a str {
+        &self.package.name
+    }
+
+    pub(super) fn is_built(&self) -> bool {
+        self.program.is_some()
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub(super) fn take_process(&mut self) -> Option<Process> {
+        self.running.take().map(|(process, _)| process)
+    }
+
+    /// Returns the exit status, once, if the process has ended by itself.
+    pub(super) fn exited(&mut self) -> Option<ExitStatus> {
+        let status = self.running.as_mut()?.0.exited()?;
+        (self.running, self.outdated) = (None, true);
+        Some(status)
+    }
+
+    /// Takes the result of a build. The service becomes outdated if the executable has changed.
+    pub(super) fn set_executable(&mut self, executable: &Path, target: &Path) -> Result<()> {
+        let stamp = stamp(executable);
+        if self.program.as_ref().is_some_and(|program| program.stamp == stamp) {
+            return Ok(());
+        }
+        let folder = files::temporary_in(target)?;
+        let path = folder.path().join(executable.file_name().unwrap_or_default());
+        // Windows locks a running file under all of its names.
+        if cfg!(windows) || fs::hard_link(executable, &path).is_err() {
+            fs::copy(executable, &path).context(format!("can't copy {}", executable.display()))?;
+        }
+        self.program = Some(Rc::new(Program { path, stamp, _folder: folder }));
+        self.outdated = true;
+        Ok(())
+    }
+
+    /// Starts a new process, and stops the old one when the new one is ready.
+    pub(super) fn start(
+        &mut self,
+        mut cluster: Option<&mut Cluster>,
+        edited: &dyn Fn() -> bool,
+    ) -> Result<()> {
+        let name = self.name();
+        let program = self.program.clone().ok_or_else(|| failure!("{name} is not built"))?;
+        let mut config = self.package.settings()?;
+        config.manage_enable |= cluster.is_some();
+        let announced = self.is_running().then(|| self.url(self.listener.port));
+        let moved = self.rebind(&config)?;
+
+        // Only the service's port can be shared. Its connections wait during the gap.
+        let fixed_gossip = cluster.is_none() && config.mode == Mode::Micro && config.mem_port != 0;
+        let fixed_pages = config.manage_enable && config.manage_port.is_some_and(|port| port != 0);
+        if fixed_gossip || fixed_pages || !SHARES_SOCKET {
+            self.stop();
+        }
+
+        self.starts += 1;
+        let listener = moved.as_ref().unwrap_or(&self.listener);
+        let mut command = self.command(&program, listener.port, &config);
+        let node = cluster.as_mut().map(|it| it.configure(&mut command, &config)).transpose()?;
+        let grace =
+            config.grace_timeout.saturating_add(config.mem_drain).saturating_add(EXTRA_GRACE);
+        let mut process = Process::spawn(command, &listener.socket, grace, self.log_prefix.clone())
+            .context(format_args!("can't start {name}"))?;
+        process.wait_until_ready(name, edited)?;
+
+        self.stop();
+        (self.running, self.config, self.outdated) = (Some((process, program)), config, false);
+        if let Some(listener) = moved {
+            self.listener = listener;
+        }
+        if let Some((cluster, node)) = cluster.zip(node) {
+            cluster.add(name, node);
+        }
+        let url = self.url(self.listener.port);
+        if announced.as_ref() != Some(&url) {
+            output::status(format!("{name} answers at {url}"));
+        }
+        Ok(())
+    }
+
+    fn stop(&mut self) {
+        if let Some((process, _program)) = self.running.take() {
+            process::stop(vec![process]);
+        }
+    }
+
+    /// Binds a new socket if the settings name another address.
+    fn rebind(&self, config: &Config) -> Result<Option<Listener>> {
+        let same_port = [self.config.port, self.listener.port].contains(&config.port);
+        if !same_port && self.arguments.port.is_none() {
+            return Listener::bind(&config.host, config.port).map(Some);
+        }
+        if config.host != self.config.host {
+            return Err(failure!("GDD_HOST can't change while the port is open")
+                .help("stop `doudou run` and start it again"));
+        }
+        Ok(None)
+    }
+
+    /// The service reads `.env` itself: values passed as variables would hide later edits.
+    fn command(&self, program: &Program, port: u16, config: &Config) -> Command {
+        let mut command = Command::new(&program.path);
+        command.args(&self.arguments.arguments).current_dir(self.package.folder());
+        // With a delay, the old code would keep answering some requests.
+        command.env("GDD_SHUTDOWN_DELAY", "0s").env("GDD_PORT", port.to_string());
+        if self.starts > 1 || self.arguments.all {
+            command.env("GDD_BANNER", "off");
+        }
+        // A node can't join while the old process holds its name.
+        let is_node = config.mode == Mode::Micro;
+        if self.arguments.all || is_node && config.mem_name.is_empty() {
+            let name = format!("{:.45}-{port}-{}", self.name(), self.starts);
+            // Another machine may run the same service on the same port.
+            command.env("GDD_MEM_NAME", name).env("GDD_MEM_ON_CONFLICT", "suffix");
+        } else if is_node && self.starts > 1 {
+            command.env("GDD_MEM_NAME", format!("{:.56}-{}", config.mem_name, self.starts));
+        }
+        command
+    }
+
+    fn url(&self, port: u16) -> String {
+        let scheme = if self.config.tls_cert.as_os_str().is_empty() { "http" } else { "https" };
+        let host = port::specific_host(&self.config.host).unwrap_or_else(|| "localhost".to_owned());
+        format!("{scheme}://{host}:{port}{}", self.config.route_root_path)
+    }
+
+    /// Returns the URL of the management pages, if they are served on a known port.
+    pub(super) fn pages(&self) -> Option<String> {
+        let port = self.config.manage_port.unwrap_or(self.listener.port);
+        (self.is_running() && self.config.manage_enable && port != 0)
+            .then(|| format!("{}/go-doudou", self.url(port)))
+    }
+}

@@ -1,0 +1,49 @@
+//! `doudou seed`: a cluster node without routes of its own.
+
+use std::env;
+
+use doudou_rt::http::{Method, Request};
+use doudou_rt::{Body, Config, Description, Problem, Response, Server, Service, config};
+
+use crate::outcome::{Context, Outcome, Result};
+
+#[derive(Clone)]
+struct Seed;
+
+impl Service for Seed {
+    fn descriptions() -> impl Iterator<Item = Description> {
+        [Description { name: "seed", routes: &[], openapi: None, peer: false }].into_iter()
+    }
+
+    fn route(_: &Method, _: &str) -> Option<usize> {
+        None
+    }
+
+    async fn call(self, _: Request<Body>) -> Response {
+        Problem::new(404).with_detail("a seed node has no routes").into_response()
+    }
+}
+
+pub(crate) fn seed() -> Result<Outcome> {
+    // `config::var` would ignore a malformed file, and with it the cluster's key.
+    Config::from_env().context("can't start the seed")?;
+    let config = Config::from_lookup(setting).context("can't start the seed")?;
+    let runtime = tokio::runtime::Runtime::new().context("can't start the seed")?;
+    runtime.block_on(Server::new(Seed).config(config).run()).context("the seed failed")?;
+    Ok(Outcome::Done)
+}
+
+/// Looks up a setting. A `.env` file belongs to a service: the seed shares its cluster settings,
+/// but not its name, ports or snapshot.
+fn setting(name: &str) -> Option<String> {
+    let default = match name {
+        "GDD_MODE" => return Some("micro".to_owned()),
+        "GDD_SERVICE_NAME" | "GDD_MEM_NAME" => "seed",
+        "GDD_MEM_ON_CONFLICT" => "suffix",
+        "GDD_PORT" => "56200",
+        "GDD_MEM_PORT" => "56199",
+        "GDD_MANAGE_PORT" | "GDD_MEM_SNAPSHOT" => return env::var(name).ok(),
+        _ => return config::var(name),
+    };
+    Some(env::var(name).unwrap_or_else(|_| default.to_owned()))
+}

@@ -1,0 +1,73 @@
+//! Runs other programs, always without a shell.
+
+use std::io;
+use std::process::{Command, Stdio};
+
+use crate::outcome::{Failure, Outcome, Result, failure};
+use crate::output;
+
+/// Returns the page that explains how to install a program.
+pub(crate) fn install_page(program: &str) -> Option<&'static str> {
+    match program {
+        "cargo" | "rustc" => Some("https://rustup.rs"),
+        "docker" => Some("https://docs.docker.com/engine/install"),
+        "git" => Some("https://git-scm.com/downloads"),
+        "kubectl" => Some("https://kubernetes.io/docs/tasks/tools"),
+        _ => None,
+    }
+}
+
+/// Describes a program that couldn't be started.
+pub(crate) fn not_started(command: &Command, error: &io::Error) -> Failure {
+    let program = command.get_program().to_string_lossy();
+    if error.kind() != io::ErrorKind::NotFound {
+        return failure!("can't start `{program}`: {error}");
+    }
+    let help = install_page(&program).map(|page| format!("install it: {page}"));
+    Failure { help, ..failure!("`{program}` is not installed, or not on PATH") }
+}
+
+/// Returns the standard output of a program. A failure contains its standard error.
+pub(crate) fn capture(command: &mut Command) -> Result<String> {
+    let output = command.stdin(Stdio::null()).output();
+    let output = output.map_err(|error| not_started(command, &error))?;
+    if !output.status.success() {
+        let reason = String::from_utf8_lossy(&output.stderr);
+        let reason = reason.trim().trim_start_matches("error: ");
+        return Err(failure!("`{}` failed: {reason}", words(command, 2)));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
+}
+
+/// Prints a command line and runs it on the terminal. Returns whether it succeeded.
+pub(crate) fn show_and_run(command: &mut Command) -> Result<bool> {
+    output::bold(words(command, usize::MAX));
+    command.status().map(|status| status.success()).map_err(|error| not_started(command, &error))
+}
+
+/// Continues as another program. Returns only if that program can't be started.
+pub(crate) fn hand_over(command: &mut Command) -> Result<Outcome> {
+    #[cfg(unix)]
+    let error = std::os::unix::process::CommandExt::exec(command);
+    #[cfg(not(unix))]
+    let error = match command.status() {
+        Ok(status) => std::process::exit(status.code().unwrap_or(2)),
+        Err(error) => error,
+    };
+    Err(not_started(command, &error))
+}
+
+/// Formats at most `limit` words of a command line.
+fn words(command: &Command, limit: usize) -> String {
+    let words = [command.get_program()].into_iter().chain(command.get_args()).take(limit);
+    words.map(|word| shell_word(&word.to_string_lossy())).collect::<Vec<_>>().join(" ")
+}
+
+/// Quotes a word so that it can be pasted into a shell.
+pub(crate) fn shell_word(word: &str) -> String {
+    if word.chars().all(|c| c.is_alphanumeric() || "-_./:=,@".contains(c)) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}

@@ -1,0 +1,45 @@
+  replicas: 2
+  selector: { matchLabels: { app: @name@ } }
+  template:
+    metadata: { labels: { app: @name@ } }
+    spec:
+      terminationGracePeriodSeconds: @termination@ # GDD_SHUTDOWN_DELAY + GDD_GRACE_TIMEOUT + 5 s
+      automountServiceAccountToken: false
+      enableServiceLinks: false # otherwise a Service named `db` sets DB_PORT to a URL
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: @name@
+          image: @image@
+          ports:@ports@
+          # DATABASE_URL, GDD_MANAGE_PASS, GDD_MEM_SECRET_KEY and other secrets:
+          #   kubectl create secret generic @name@ --from-env-file .env.prod.local
+          envFrom: [{ secretRef: { name: @name@ } }]
+          env:@environment@
+            - { name: GDD_MANAGE_ENABLE, value: "on" } # serves the probes
+          startupProbe: # allows five minutes, for changes of tables
+            httpGet: { path: "@root@/go-doudou/health/live", port: @probe_port@ }
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: "@root@/go-doudou/health/live", port: @probe_port@ }
+          readinessProbe:
+            httpGet: { path: "@root@/go-doudou/health/ready", port: @probe_port@ }
+            periodSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError # `doudou deploy` shows the message
+          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 256Mi } }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: tmp, mountPath: /tmp }] # for large uploads
+      volumes: [{ name: tmp, emptyDir: {} }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: @name@ } # for callers inside the Kubernetes cluster: lists ready pods
+spec:
+  selector: { app: @name@ }
+  ports: [{ name: http, port: @port@, targetPort: http }]

@@ -1,0 +1,192 @@
+//! Tests that compile the projects they create.
+
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+use std::{fs, thread};
+
+use rustix::process::Signal;
+
+use crate::support::{
+    Folder, Running, assert_has, free_ports, get, is_free, repository, wait_until,
+};
+
+#[test]
+fn the_getting_started_page_works() {
+    let page = fs::read_to_string(repository().join("docs/getting-started.md")).unwrap();
+    let (mut folder, port) = (Folder::empty(), free_ports(11_000));
+    let page = page.replace("6060", &port.to_string());
+    let (mut running, mut own_code) = (None::<Running>, String::new());
+    for block in page.split("```").skip(1).step_by(2) {
+        if let Some(code) = block.strip_prefix("rust,ignore\n") {
+            let running = running.as_mut().unwrap();
+            if code.contains("async fn") {
+                own_code = folder.read("src/bookshop.rs");
+                folder.replace("src/svc.rs", ";\n}", &format!(";\n\n{code}}}"));
+                running.wait_for("`doudou generate` adds the missing methods");
+                running.wait_for("the old process keeps answering");
+            } else {
+                let text = folder.read("src/bookshop.rs");
+                let (before, method) = text.split_once("\n    async fn get_greeting").unwrap();
+                assert_eq!(before.to_owned() + method.split_once("    }\n").unwrap().1, own_code);
+                running.wait_for("reloaded bookshop");
+                let body = "        let _ = name;\n        todo!(\"get_greeting\")\n";
+                folder.replace("src/bookshop.rs", body, code);
+                running.wait_for("reloaded bookshop");
+            }
+        }
+        for step in block.split("\n$ ").skip(1) {
+            let lines: Vec<&str> =
+                step.lines().map(|it| it.trim_start_matches("12:03:10 ")).collect();
+            match lines[0] {
+                "cd bookshop" => folder.enter("bookshop"),
+                "doudou run" => {
+                    let running =
+                        running.insert(folder.start(&format!("GDD_PORT={port} doudou run")));
+                    lines[1..].iter().for_each(|line| _ = running.wait_for(line));
+                }
+                command => folder.expect(0, command, &lines[1..]),
+            }
+        }
+    }
+    assert_has(&get(port, "/books").unwrap(), &["200 OK"]);
+    folder.run(0, "cargo fmt --check && doudou generate --doc written.json");
+    let served = folder.run(0, &format!("curl -s localhost:{port}/go-doudou/openapi.json"));
+    let [served, written] =
+        [served, folder.read("written.json")].map(|it| it.parse::<serde_json::Value>().unwrap());
+    for part in ["info", "paths", "components"] {
+        assert_eq!(served[part], written[part]);
+    }
+    let mut running = running.unwrap();
+    assert!(!running.log.contains("warning: `bookshop`") && !running.log.contains('\x1b'));
+    assert_eq!(running.stop(Signal::INT), Some(0));
+    wait_until(|| is_free(port));
+}
+
+#[test]
+fn reloading_loses_no_request() {
+    let folder = Folder::project("live-shop");
+    let start = r#"println!("{} {:?}", include_str!("../motto.txt"), std::env::args().nth(1));
+        assert!(doudou_rt::config::var("CRASH").is_none());
+        let "#;
+    folder.replace("src/main.rs", "let ", start);
+    folder.write("motto.txt", "first");
+    let (settings, port) = (folder.read(".env"), free_ports(12_000));
+    let configure = |port: u16, more: &str| {
+        folder.write(".env", &(settings.replace("6060", &port.to_string()) + more))
+    };
+    configure(port, "");
+    let mut running = folder.start("doudou svc run -w --bin live-shop -- hello");
+    running.wait_for("first Some(\"hello\")");
+    running.wait_for("watching");
+
+    let (stop, stopped) = channel::<()>();
+    let client = thread::spawn(move || {
+        let mut requests = 0;
+        while stopped.recv_timeout(Duration::from_millis(5)) == Err(RecvTimeoutError::Timeout) {
+            assert_has(&get(port, "/books").unwrap(), &["200 OK"]);
+            requests += 1;
+        }
+        requests
+    });
+    folder.write("motto.txt", "second");
+    running.wait_for("second Some");
+    running.wait_for("reloaded live-shop");
+    folder.write("src/unused.rs", "");
+    running.wait_for("no program changed");
+    folder.run(0, "mv src/unused.rs src/renamed.rs");
+    running.wait_for("src/renamed.rs, src/unused.rs changed");
+    running.wait_for("no program changed");
+    folder.replace("src/main.rs", "let ", "let let ");
+    running.wait_for("--> src/main.rs");
+    running.wait_for("the old process keeps answering");
+    for (setting, reason) in
+        [("GDD_READ_TIMEOUT=soon", "GDD_READ_TIMEOUT"), ("CRASH=1", "ended before")]
+    {
+        configure(port, setting);
+        running.wait_for(reason);
+        running.wait_for("the old process keeps answering");
+    }
+    // The last good build restarts, also when the two processes can't overlap.
+    let manage_port = format!("GDD_MANAGE_PORT={}", port + 1);
+    for setting in ["A=1", "A=22", &manage_port, &format!("A=3\n{manage_port}"), ""] {
+        configure(port, setting);
+        running.wait_for(".env changed, restarting");
+        running.wait_for("reloaded live-shop");
+    }
+    drop(stop);
+    assert!(client.join().unwrap() > 0);
+
+    configure(port + 1, "");
+    assert_eq!(running.port_of("live-shop"), port + 1);
+    assert_has(&get(port + 1, "/books").unwrap(), &["200 OK"]);
+    running.stop(Signal::KILL);
+    wait_until(|| is_free(port) && is_free(port + 1));
+    folder.expect(2, "doudou svc run --port 0", &["the build failed"]);
+}
+
+#[test]
+fn a_workspace_runs_as_one_cluster() {
+    let (folder, port) = (Folder::workspace(&["stock", "orders"]), free_ports(13_000));
+    let mut running = folder.start(&format!("doudou run --all --port {port}"));
+    assert_eq!([running.port_of("orders"), running.port_of("stock")], [port, port + 1]);
+    running.wait_for(&format!("cluster: http://localhost:{port}/go-doudou/registry"));
+    let knows = |start: u8| {
+        get(port, "/go-doudou/registry").unwrap().contains(&format!("stock-{}-{start}", port + 1))
+    };
+    wait_until(|| knows(1));
+    folder.replace("stock/src/main.rs", "let ", "println!(\"changed\"); let ");
+    running.wait_for("stock  | changed");
+    running.wait_for("reloaded stock in");
+    wait_until(|| knows(2));
+    assert_eq!(running.stop(Signal::INT), Some(0));
+    wait_until(|| is_free(port) && is_free(port + 1));
+}
+
+#[test]
+fn the_client_crate_calls_the_service() {
+    let folder = Folder::workspace(&["library"]);
+    folder.replace("library/src/lib.rs", "pub mod svc;", "pub mod svc;\nmod wire;");
+    folder.write(
+        "library/src/wire.rs",
+        r#"
+        use serde::{Deserialize, Deserializer, Serializer, de::Error as _};
+        const RADIX: u32 = 16;
+        pub fn serialize<S: Serializer>(n: &u32, to: S) -> Result<S::Ok, S::Error> {
+            to.serialize_str(&format!("{n:x}"))
+        }
+        pub fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<u32, D::Error> {
+            u32::from_str_radix(&String::deserialize(from)?, RADIX).map_err(D::Error::custom)
+        }
+        pub fn server_only(_: crate::App) {}"#,
+    );
+    let edit = |old, new| folder.replace("library/src/svc.rs", old, new);
+    edit(
+        "use crate::domain::Book;",
+        "use crate::{domain::*, wire};
+        impl NewBook { fn untitled() -> String { String::new() } pub fn server_only() {} }",
+    );
+    edit("Deserialize)]", "Deserialize, doudou_rt::Schema)]");
+    edit("pub title", r#"#[serde(default = "NewBook::untitled")] pub title"#);
+    edit("pub price", r#"#[serde(with = "wire")] #[schema(type = "string")] pub price"#);
+    edit("NotFound,", r#"NotFound, #[error("server_only")] Task(#[from] tokio::task::JoinError),"#);
+    folder.run(
+        0,
+        "doudou generate -c sdk && cargo fmt -p library-client && doudou generate -c sdk --check",
+    );
+    let written = folder.read("sdk/Cargo.toml") + &folder.read("sdk/src/lib.rs");
+    assert!(!written.contains("server_only") && !written.contains("tokio"), "{written}");
+
+    folder.replace(
+        "library/Cargo.toml",
+        "[dependencies]",
+        "[dependencies]\nlibrary-client.path = \"../sdk\"",
+    );
+    let edit = |old, new| folder.replace("library/tests/api.rs", old, new);
+    edit("{LibraryClient, LibraryServer};", "LibraryServer;\nuse library_client::LibraryClient;");
+    edit("library::svc", "library_client::svc");
+    let output = folder.run(0, "cargo test -p library --test api");
+    assert!(
+        output.contains("2 passed") && !output.contains("warning: `library-client`"),
+        "{output}"
+    );
+}

@@ -1,0 +1,203 @@
+//! `generate`, `diff` and `name`.
+
+use crate::support::{Folder, assert_has, before_and_after, styles};
+
+const SERVICE: &str = "use doudou_rt::Result;
+use crate::domain::Book;
+#[doudou_rt::service]
+pub trait Shop {
+    async fn get_book(&self, #[query] book_id: u64) -> Result<Book>;
+    async fn get_books(&self, r#type: String, page: u8) -> Result<Vec<Book>>;
+    #[cfg(feature = \"extra\")]
+    async fn get_extra(&self) -> Result<u8>;
+}
+";
+
+fn shop() -> Folder {
+    let folder = Folder::project("shop");
+    folder.write("src/svc.rs", SERVICE);
+    folder.write("src/shop.rs", "pub struct App;\nimpl crate::svc::Shop for App {}\n");
+    folder
+}
+
+#[test]
+fn only_missing_methods_are_added() {
+    let folder = shop();
+    for marked in styles(
+        "// Größe 书
+mod inner {
+    use crate::{domain::Book as Volume, svc::Shop as Api};
+    type Answer<T> = Result<T, doudou_rt::Error>;
+    impl Api for App {
+        async   fn get_book(&self, _: u64)->Answer<Volume> { todo!(\"}\") } // é
+«
+        async fn get_books(
+            &self,
+            r#type: String,
+            page: u8,
+        ) -> doudou_rt::Result<Vec<crate::domain::Book>> {
+            let _ = (r#type, page);
+            todo!(\"get_books\")
+        }
+»    }
+    #[cfg(test)]
+    impl Api for Fake {}
+}",
+    ) {
+        let (before, after) = before_and_after(&marked);
+        folder.write("src/shop.rs", &before);
+        assert_eq!(folder.run(1, "doudou generate --check"), "src/shop.rs  lacks get_books\n");
+        assert_eq!(folder.read("src/shop.rs"), before);
+        assert_eq!(folder.run(0, "doudou generate"), "src/shop.rs:8  + get_books\n");
+        assert_eq!(folder.read("src/shop.rs"), after);
+        folder.run(0, "doudou generate --check");
+    }
+}
+
+#[test]
+fn implementations_are_found_and_compared() {
+    let folder = shop();
+    folder.write("src/main.rs", "use shop::svc::*;\nimpl Shop for Other {}\n");
+    folder.expect(2, "doudou generate", &["--impl: App, Other"]);
+    folder.expect(2, "doudou generate --impl Third", &["add `impl Shop for Third {}`"]);
+    folder.expect(2, "doudou generate --service Mall", &["--service: Shop"]);
+    folder.replace(
+        "Cargo.toml",
+        "[dependencies]",
+        "[features]\ndefault = [\"extra\"]\nextra = []\n[dependencies]",
+    );
+    folder.expect(
+        0,
+        "doudou generate --impl Other",
+        &["src/main.rs:3  + get_book\n", "+ get_extra"],
+    );
+    assert_has(&folder.read("src/main.rs"), &["Result<shop::domain::Book>"]);
+    folder.replace("src/svc.rs", "book_id: u64", "book_id: String");
+    folder.replace("src/svc.rs", "get_books", "get_all");
+    let report = [
+        "get_book differs from src/svc.rs:5",
+        "+ async fn get_book(&self, book_id: String)",
+        "get_books is not in",
+    ];
+    folder.expect(1, "doudou generate --impl Other --check", &report);
+    folder.replace("src/svc.rs", "page: u8", "page: Missing");
+    folder.expect(2, "doudou generate", &["`Missing`", "the service has 1 error"]);
+}
+
+#[test]
+fn the_document_follows_the_build_script() {
+    let folder = shop();
+    folder.replace("src/svc.rs", "page: u8", "page: other::Id");
+    folder.replace("src/domain/book.rs", "pub price", "#[cfg(big)] pub price");
+    folder.write(
+        "build.rs",
+        r#"use doudou_build::{configure, Case, ExternType, OpenApiVersion, RouteStyle};
+        const FILES: [&str; 1] = ["svc.rs"];
+        fn main() {
+            let mut builder = configure().case(Case::Snake).mock(cfg!(test)).cfg("big", true);
+            builder = builder.extern_type("other::Id", ExternType::string().with_format("ulid"));
+            for file in FILES {
+                builder.clone().route_style(RouteStyle::Method)
+                    .openapi_version(OpenApiVersion::V3_1).compile(file);
+            }
+        }"#,
+    );
+    folder.run(0, "doudou generate --doc && doudou generate --doc api/shop.yaml");
+    assert_has(
+        &folder.read("shop_openapi3.json"),
+        &["3.1.", "0.1.0", "book_id", "/shop/book", "ulid", "price"],
+    );
+    folder.expect(
+        0,
+        "doudou diff shop_openapi3.json api/shop.yaml",
+        &["0 breaking changes, 0 compatible"],
+    );
+    folder.replace("build.rs", "Case::Snake", "Case::LowerCamel");
+    folder.expect(1, "doudou generate --doc --check", &["shop_openapi3.json is out of date"]);
+    folder.expect(1, "doudou diff api/shop.yaml", &["bookId"]);
+    folder.replace(
+        "build.rs",
+        "for file",
+        "if large() { builder = builder.case(Case::Snake) } for file",
+    );
+    folder.expect(2, "doudou generate", &["build.rs:6: can't evaluate"]);
+    folder.replace("build.rs", "Case::LowerCamel", "choose()");
+    folder.expect(2, "doudou generate", &["build.rs:4: can't evaluate `case(…)`"]);
+}
+
+#[test]
+fn a_client_replaces_only_generated_files() {
+    let folder = shop();
+    let notes = ["--handler:", "-o:", "Case::Snake", "RouteStyle::Method", "from_env(\"URL\")"];
+    folder.expect(0, "doudou svc http --handler -c go -o --doc --case snake -r 1 -e URL", &notes);
+    assert!(folder.has("shop_openapi3.json") && folder.has("client/src/lib.rs"));
+    folder.write("client/Cargo.toml", "# mine");
+    folder.run(0, "doudou generate -c client");
+    assert_eq!(folder.read("client/Cargo.toml"), "# mine");
+    folder.expect(2, "doudou generate -c .", &["contains another crate"]);
+    folder.expect(2, "doudou generate -c api.ts", &["a Rust crate"]);
+    folder.expect(2, "doudou svc http client -f api.json -o", &["can't write a client"]);
+}
+
+#[test]
+fn revisions_are_compared() {
+    let folder = Folder::workspace(&["shop"]);
+    let commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -m a";
+    folder.expect(2, "git init && doudou diff", &["needs a first commit"]);
+    folder.run(0, commit);
+    folder.replace("shop/src/domain/book.rs", "pub id: u64,", "pub id: u64, pub year: u16,");
+    folder.expect(0, "doudou diff", &["0 breaking changes, 1 compatible"]);
+    folder.replace("shop/src/svc.rs", "/books/{id}", "/book/{id}");
+    let status = folder.run(0, "git add . && git status --short");
+    folder.expect(1, "cd shop/src && doudou diff", &["src/svc.rs:14", "1 breaking change,"]);
+    assert_eq!(folder.run(0, "git status --short"), status);
+    folder.run(0, &format!("{commit} && doudou diff"));
+    folder.run(1, "doudou diff HEAD~1 HEAD");
+    folder.expect(2, "doudou diff missing.json", &["can't read missing.json"]);
+}
+
+#[test]
+fn naming_changes_only_attributes() {
+    let folder = Folder::empty();
+    for marked in styles(
+        r#"// Größe 书
+#[derive(serde::Serialize)]
+struct A {
+    /// Número.
+    «#[serde(rename = "pageNo")]
+    »pub(crate)  page_no : u32, // é
+    #[serde(rename = "ID")] user_id: u32,
+    #[serde(flatten)] more_fields: Option<B>,
+    #[serde(with = "x")]
+    «#[serde(default, skip_serializing_if = "Option::is_none")]
+    »r#type: Option<u8>,
+}
+mod m { #[derive(Deserialize)] struct B { «#[serde(rename = "aB")] »a_b: u8 } }
+#[derive(Serialize)] #[serde(rename_all = "UPPERCASE")] struct C { c_d: u8 }
+#[derive(Serialize)] #[serde(default)] struct D { d: Option<u8> }
+struct Plain { e_f: u8 }"#,
+    ) {
+        let (before, after) = before_and_after(&marked);
+        folder.write("vo/deep/a.rs", &before);
+        folder.expect(
+            0,
+            "doudou name -f vo -o",
+            &["2 fields named, 1 omitted when `None`, 2 kept", "Plain"],
+        );
+        folder.expect(0, "doudou name -f vo/deep/a.rs -o", &["0 fields named"]);
+        assert_eq!(folder.read("vo/deep/a.rs"), after);
+        folder.run(0, "doudou name -f vo -s snake --overwrite");
+        let snake =
+            after.replace("pageNo", "page_no").replace("ID", "user_id").replace("aB", "a_b");
+        assert_eq!(folder.read("vo/deep/a.rs"), snake.replace("UPPERCASE", "snake_case"));
+    }
+    let before = folder.read("vo/deep/a.rs");
+    for (text, error) in [
+        ("struct {}", "invalid Rust"),
+        ("#[derive(Serialize)] struct A { a_1: u8, a1: u8 }", "both be `a1`"),
+    ] {
+        folder.write("vo/z.rs", text);
+        folder.expect(2, "doudou name -f vo --overwrite", &["vo/z.rs:1", error]);
+        assert_eq!(folder.read("vo/deep/a.rs"), before);
+    }
+}

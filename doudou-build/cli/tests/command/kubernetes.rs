@@ -1,0 +1,188 @@
+//! `push`, `deploy` and `shutdown`, against recorders.
+
+use serde_json::{Value, json};
+
+use crate::support::{Folder, assert_has, repository};
+use crate::yaml;
+
+const PUSH: &str = "doudou push -r registry.example.com/team --ver 2";
+
+#[test]
+fn push_builds_tags_and_pushes() {
+    let folder = Folder::project("my_shop");
+    let calls = [
+        &format!("docker build -t my-shop --build-context doudou={} .", repository().display()),
+        "docker tag my-shop registry.example.com/team/x-my-shop:2",
+        "docker push registry.example.com/team/x-my-shop:2",
+    ];
+    for (index, step) in ["build", "tag", "push"].iter().enumerate() {
+        folder.expect(
+            2,
+            &format!("FAIL={step} {PUSH} --pre x-"),
+            &[&format!("`docker {step}` failed")],
+        );
+        assert_eq!(folder.calls(), calls[..=index]);
+    }
+    for flags in ["-r 'a b'", "-r a --ver 'x: y'", "-r a --pre UP", "--repo=-a"] {
+        folder.expect(2, &format!("doudou push {flags}"), &["is not valid"]);
+    }
+    folder.expect(0, "doudou svc push", &["not pushed"]);
+    assert_eq!(folder.calls(), calls[..1]);
+    assert!(!folder.has("my_shop_deployment.yaml"));
+    folder.expect(
+        0,
+        "DATABASE_URL=sqlite:a.db doudou push -r team/",
+        &["SQLite file would be lost"],
+    );
+    let tag = folder.calls()[2].replace("docker push team/my-shop:v", "");
+    chrono::NaiveDateTime::parse_from_str(&tag, "%Y%m%d%H%M%S").unwrap();
+}
+
+#[test]
+fn manifests_are_valid_and_follow_the_settings() {
+    let folder = Folder::workspace(&["shop", "null", "alone"]);
+    folder.write("null/.env", "GDD_MODE=micro\nGDD_MEM_PORT=8000");
+    folder.write(
+        "shop/.env",
+        "GDD_PORT=\"7070\"\nGDD_MANAGE_PORT=7071\nGDD_ROUTE_ROOT_PATH=/api\n\
+        GDD_GRACE_TIMEOUT=1m\nGDD_MANAGE_PASS=hunter2\nGDD_SERVICE_NAME='a, b: }'",
+    );
+    folder.expect(2, PUSH, &["-p: alone, null, shop"]);
+    folder.run(0, &format!("{PUSH} -p null && cd shop && {PUSH}"));
+    assert_has(&folder.calls()[3], &["docker build -t shop --build-arg SERVICE=shop ", " .."]);
+
+    let mut schema: Value = include_str!("../data/kubernetes-1.37.json").parse().unwrap();
+    let kinds = ["apps.v1.Deployment", "apps.v1.StatefulSet", "core.v1.Service"];
+    schema["anyOf"] =
+        kinds.map(|kind| json!({"$ref": format!("#/$defs/io.k8s.api.{kind}")})).into();
+    let validator = jsonschema::validator_for(&schema).unwrap();
+    let all = folder.run(0, "for file in */*.yaml; do echo ---; cat $file; done");
+    let documents = yaml::documents(&all).unwrap();
+    assert_eq!(documents.len(), 10);
+    for mut document in documents {
+        validator.validate(&document).unwrap();
+        assert!(document["metadata"]["name"].is_string());
+        document["spec"]["unknown"] = true.into();
+        assert!(!validator.is_valid(&document));
+    }
+    assert!(!all.contains("hunter2") && !all.contains('@'));
+    assert_has(
+        &folder.read("shop/shop_statefulset.yaml"),
+        &[
+            "containerPort: 7070",
+            "containerPort: 7946, protocol: UDP",
+            "containerPort: 7946, protocol: TCP",
+            "\"shop-nodes:7946,null-nodes:8000\"",
+            "publishNotReadyAddresses: true",
+            "status.podIP",
+            "\"/api/go-doudou/health/ready\", port: manage",
+            "terminationGracePeriodSeconds: 70",
+            "\"a, b: }\"",
+        ],
+    );
+}
+
+#[test]
+fn only_the_image_of_a_manifest_changes() {
+    let folder = Folder::project("shop");
+    for text in [
+        "---\nnote: |\n  书书 image: old/x:1\n  ---\n---\n# image: old/x:1\ncontainers:\n- image: proxy\n- image: IMAGE\t# é\n  name: shop\n",
+        "containers: [{ name: größe, image: 'IMAGE' }]\ninitContainers: [{ image: \"IMAGE\" }, { image: busybox }]",
+        "x: &own IMAGE\ncontainers:\n- image: *own\n",
+        "containers:\n- image: >-\n    IMAGE\n  name: app\n",
+    ] {
+        for text in [text.to_owned(), format!("\u{feff}{}", text.replace('\n', "\r\n"))] {
+            folder.write("shop_deployment.yaml", &text.replace("IMAGE", "old/x:1"));
+            folder.run(0, PUSH);
+            assert_eq!(
+                folder.read("shop_deployment.yaml"),
+                text.replace("IMAGE", "registry.example.com/team/shop:2")
+            );
+        }
+    }
+    folder.calls();
+    for (text, error) in
+        [("containers: [{image: a}, {image: b}]", "which container"), ("a: [", "not valid YAML")]
+    {
+        folder.write("shop_deployment.yaml", text);
+        folder.expect(2, PUSH, &[error]);
+        assert!(folder.calls().is_empty());
+    }
+}
+
+#[test]
+fn deploy_and_shutdown_call_kubectl() {
+    let folder = Folder::project("shop");
+    folder.expect(2, "doudou deploy", &["shop_deployment.yaml doesn't exist", "doudou push"]);
+    folder.run(0, PUSH);
+    for (prefix, kind) in [
+        ("doudou", "deployment"),
+        ("doudou svc", "statefulset"),
+        ("GDD_MODE=micro doudou", "statefulset"),
+    ] {
+        folder.calls();
+        folder.expect(
+            0,
+            &format!("{prefix} deploy --timeout 9s && {prefix} shutdown"),
+            &["context staging"],
+        );
+        assert_eq!(
+            folder.calls(),
+            [
+                "kubectl config current-context",
+                &format!("kubectl apply -f shop_{kind}.yaml"),
+                &format!("kubectl rollout status {kind}/shop --timeout 9s"),
+                &format!("kubectl delete -f shop_{kind}.yaml"),
+            ]
+        );
+    }
+    folder.expect(2, "doudou deploy --timeout soon", &["not a duration"]);
+    folder.expect(2, "FAIL=apply doudou deploy", &["`kubectl apply` failed"]);
+    folder.expect(2, "FAIL=delete doudou shutdown", &["`kubectl delete` failed"]);
+    // `script` provides a terminal.
+    for (answer, flag, code) in [("n", "", 2), ("y", "", 0), ("n", "-y", 0)]
+        .into_iter()
+        .filter(|_| cfg!(target_os = "linux"))
+    {
+        folder.calls();
+        folder.run(
+            code,
+            &format!(
+                "echo {answer} | SHELL=/bin/sh script -qec 'doudou shutdown {flag}' /dev/null"
+            ),
+        );
+        assert_eq!(folder.calls().concat().contains("delete"), code == 0);
+    }
+}
+
+#[test]
+fn a_failed_rollout_shows_the_reason_of_the_pod() {
+    let folder = Folder::empty();
+    folder.write("a.yaml", "kind: Deployment\nmetadata: {name: a, namespace: ns}\nspec: {selector: {matchLabels: {app: a}}}");
+    let container = |state| json!({"containerStatuses": [{"name": "c", "state": state}]});
+    for (status, expected) in [
+        (
+            container(json!({"waiting": {"message": "secret \"s\" not found"}})),
+            "create secret generic s ",
+        ),
+        (
+            container(json!({"waiting": {"reason": "ErrImagePull"}})),
+            "pod p is not ready: ErrImagePull",
+        ),
+        (
+            container(json!({"terminated": {"exitCode": 137, "reason": "OOMKilled"}})),
+            "137 (OOMKilled)",
+        ),
+        (container(json!({"running": {}})), "kubectl logs p -c c --namespace=ns"),
+        (json!({"conditions": [{"status": "False", "message": "no nodes"}]}), "no nodes"),
+        (json!({}), "kubectl describe deployment/a"),
+    ] {
+        let pods = json!({"items": [{"metadata": {"name": "p"}, "status": status}]});
+        folder.expect(
+            2,
+            &format!("FAIL=rollout PODS='{pods}' doudou deploy -k a.yaml"),
+            &[expected],
+        );
+        assert_eq!(folder.calls()[3], "kubectl get pods -l app=a -o json --namespace=ns");
+    }
+}

@@ -1,0 +1,13 @@
+//! Runs the `doudou` command as a user does.
+
+#![cfg(unix)]
+#![allow(clippy::unwrap_used)] // A failed helper fails its test.
+
+mod built;
+mod generate;
+mod kubernetes;
+mod new;
+mod other;
+mod support;
+#[path = "../../src/yaml.rs"]
+mod yaml;

@@ -1,0 +1,90 @@
+//! `new`.
+
+use crate::support::{Folder, assert_has, before_and_after, styles};
+
+#[test]
+fn existing_files_stay() {
+    let folder = Folder::empty();
+    folder.write("shop/.env", "mine");
+    folder.expect(2, "doudou new shop", &["not an empty folder"]);
+    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "14 files"]);
+    assert_eq!(folder.read("shop/.env"), "mine");
+    assert!(folder.has("shop/.git"));
+    folder.expect(0, "cd shop && rm Dockerfile src/shop.rs && doudou new .", &["Added 1 file"]);
+    assert!(folder.has("shop/Dockerfile") && !folder.has("shop/src/shop.rs"));
+}
+
+#[test]
+fn names_are_checked() {
+    let folder = Folder::empty();
+    for name in ["api", "svc", "type", "self", "tokio", "doudou-rt", "1st", "a b", "书店", "a-"] {
+        folder.expect(2, &format!("doudou new '{name}'"), &[name, "help:"]);
+    }
+    assert_eq!(folder.run(0, "ls -A"), "");
+    for (name, service) in [("app", "AppService"), ("deep/WebShop", "WebShop")] {
+        folder.run(
+            0,
+            &format!(
+                "doudou new {name} && cd {name} && cargo fmt --check && doudou generate --check"
+            ),
+        );
+        assert_has(&folder.read(&format!("{name}/src/svc.rs")), &[&format!("trait {service} ")]);
+    }
+}
+
+#[test]
+fn a_package_joins_its_workspace() {
+    for marked in [
+        "# é\n[workspace] # all\n«members = [\"apps/shop\"]\n»resolver = \"3\"\n",
+        "[workspace]\nmembers = [«\"apps/shop\"»]",
+        "[workspace]\nmembers = ['a'«, \"apps/shop\"»] # 书\n",
+        "[workspace]\nmembers = [\n    \"a\", # first\n«    \"apps/shop\",\n»]\n",
+        "[workspace]\nmembers = [\"apps/*\"]\n",
+        "[workspace]\nexclude = [\"apps\"]\n",
+    ]
+    .into_iter()
+    .flat_map(styles)
+    {
+        let (folder, (before, after)) = (Folder::empty(), before_and_after(&marked));
+        folder.write("Cargo.toml", &before);
+        folder.run(0, "doudou new apps/shop");
+        assert_eq!(folder.read("Cargo.toml"), after);
+        assert_eq!(folder.has("Dockerfile"), !marked.contains("exclude"));
+        assert_ne!(folder.has("Dockerfile"), folder.has("apps/shop/Dockerfile"));
+    }
+}
+
+#[test]
+fn the_crates_come_from_the_source_of_the_command() {
+    let folder = Folder::empty();
+    folder.run(0, r#"mkdir -p cargo/bin && cp "$BIN/doudou" cargo/bin"#);
+    for (name, source, flags, expected) in [
+        (
+            "a",
+            "git+https://example.com/d?branch=b#abc",
+            "",
+            r#"git = "https://example.com/d", rev = "abc""#,
+        ),
+        ("b", "registry+https://example.com/index", "", "version = "),
+        (
+            "c",
+            "registry+https://example.com/index",
+            "--doudou ssh://example.com/d#f",
+            r#"git = "ssh://example.com/d", rev = "f""#,
+        ),
+    ] {
+        folder.write(
+            "cargo/.crates2.json",
+            &format!(r#"{{"installs": {{"doudou 0.1.0 ({source})": {{}}}}}}"#),
+        );
+        folder.run(0, &format!("cargo/bin/doudou new {name} {flags}"));
+        assert_has(
+            &folder.read(&format!("{name}/Cargo.toml")),
+            &[&format!("doudou-rt = {{ {expected}")],
+        );
+    }
+    folder.run(0, "cd a && touch Cargo.lock && doudou push");
+    assert_eq!(folder.calls(), ["docker build -t a ."]);
+    folder.expect(1, "cd a && GDD_PORT=0 doudou doctor", &["different sources"]);
+    folder.expect(2, "doudou new d --doudou nowhere", &["neither a checkout"]);
+}

@@ -1,0 +1,74 @@
+//! Help, `doctor`, `ddl` and `seed`.
+
+use std::fs;
+use std::net::TcpListener;
+
+use crate::support::{Folder, assert_has, free_ports, get, repository, wait_until};
+
+#[test]
+fn every_command_has_examples_and_every_option_is_documented() {
+    let folder = Folder::empty();
+    let page = fs::read_to_string(repository().join("docs/command.md")).unwrap();
+    let overview = folder.run(0, "doudou --help");
+    let commands = overview
+        .split("Commands:\n")
+        .nth(1)
+        .unwrap()
+        .lines()
+        .map_while(|it| it.split_whitespace().next());
+    for command in commands.filter(|it| !["ddl", "help"].contains(it)) {
+        let help = folder.run(0, &format!("doudou {command} --help"));
+        let options = help.split_once("Examples:").unwrap().0.split([' ', ',', '\n', '`']);
+        assert_has(&page, &options.filter(|it| it.starts_with("--")).collect::<Vec<_>>());
+    }
+    folder.expect(0, "doudou -v", &[env!("CARGO_PKG_VERSION")]);
+    folder.expect(0, "doudou completions bash", &["--k8sfile"]);
+    folder.expect(2, "doudou run", &["doudou new NAME"]);
+}
+
+#[test]
+fn ddl_hands_over() {
+    let folder = Folder::empty();
+    folder.run(0, "doudou ddl --pre=biz_ -r && doudou ddl --help");
+    folder.run(3, "FAIL=plan doudou ddl plan");
+    assert_eq!(
+        folder.calls(),
+        ["doudou-ddl --pre=biz_ -r", "doudou-ddl --help", "doudou-ddl plan"]
+    );
+    folder.expect(2, r#"PATH=/nowhere "$BIN/doudou" ddl"#, &["cargo install --locked --path"]);
+}
+
+#[test]
+fn problems_are_found_before_a_build() {
+    let folder = Folder::project("shop");
+    folder.expect(0, "GDD_PORT=0 doudou doctor", &["ok       rustc", "same source"]);
+    folder.expect(1, "GDD_PROT=0 doudou doctor", &["GDD_PORT?"]);
+    folder.expect(1, "GDD_PORT=many doudou doctor", &["`many`"]);
+    folder.expect(
+        1,
+        r#"PATH=/nowhere "$BIN/doudou" doctor"#,
+        &["rustup.rs", "`cc` is missing", "missing  docker"],
+    );
+    let taken = TcpListener::bind("0.0.0.0:0").unwrap();
+    let port = taken.local_addr().unwrap().port();
+    let owner = if cfg!(target_os = "linux") {
+        format!("(process {})", std::process::id())
+    } else {
+        String::new()
+    };
+    folder.expect(2, &format!("doudou run --port {port}"), &["is in use", &owner]);
+    folder.expect(2, "doudou run --bin other", &["no binary `other`"]);
+}
+
+#[test]
+fn nodes_join_a_seed() {
+    let (folder, port) = (Folder::empty(), free_ports(14_000));
+    folder.write(".env", "GDD_HOST=127.0.0.1\nGDD_MANAGE_ENABLE=on\nGDD_SERVICE_NAME=not-the-seed");
+    let gossip = port + 1;
+    let mut seed = folder.start(&format!("GDD_PORT={port} GDD_MEM_PORT={gossip} doudou seed"));
+    seed.wait_for("listening on");
+    let _node = folder.start(&format!("GDD_PORT=0 GDD_MEM_PORT=0 GDD_MEM_NAME=newcomer GDD_MEM_SEED=127.0.0.1:{gossip} doudou seed"));
+    let members = || get(port, "/go-doudou/registry").unwrap();
+    wait_until(|| members().contains("newcomer"));
+    assert!(!members().contains("not-the-seed"));
+}

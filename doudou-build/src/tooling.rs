@@ -1,0 +1,21 @@
+//! Internals that the `doudou` command needs. Not part of the public API.
+
+use crate::compat::Change;
+use crate::diagnostics::Diagnostic;
+use crate::model::Service;
+use crate::parse::modules::{ItemId, ModuleId, Modules};
+
+/// Returns the path of a module, such as `["crate", "svc"]`.
+pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
+    modules.path(module)
+}
+
+/// Returns a path to an item that is valid in the whole crate, or `None` for a private item.
+pub fn item_path(modules: &mut Modules, item: ItemId) -> Option<String> {
+    modules.reach(item)
+}
+
+/// Maps changes of the OpenAPI document to the source spans that caused them.
+pub fn locate_changes(service: &Service, changes: &[Change]) -> Vec<Diagnostic> {
+    crate::compat::diagnostics(service, changes, "")
+}

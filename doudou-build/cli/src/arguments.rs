@@ -77,11 +77,18 @@ pub(crate) struct Selection {
 #[derive(Args, Default)]
 #[command(after_help = "Examples:
   doudou new bookshop
+  doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
   doudou new .          add the missing files to the current folder")]
 pub(crate) struct New {
     /// Folder to create; its name is the name of the package
     #[arg(value_name = "NAME")]
     pub(crate) folder: PathBuf,
+    /// MySQL or MariaDB database whose tables the service lists, reads and changes
+    #[arg(long, value_name = "URL")]
+    pub(crate) database: Option<String>,
+    /// Tables to serve, separated by commas [default: all]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "database")]
+    pub(crate) tables: Vec<String>,
     /// Checkout or git repository of the doudou crates [default: the source of this command]
     #[arg(long, value_name = "PATH|URL")]
     pub(crate) doudou: Option<String>,

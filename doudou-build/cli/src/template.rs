@@ -1,5 +1,13 @@
 //! Fills the files of `templates/`.
 
+/// Includes a file of `templates/`.
+macro_rules! template {
+    ($name:literal) => {
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/templates/", $name))
+    };
+}
+pub(crate) use template;
+
 /// Replaces each `@key@` with its value. Values are not searched for keys.
 pub(crate) fn fill(template: &str, values: &[(&str, &str)]) -> String {
     let mut text = String::new();

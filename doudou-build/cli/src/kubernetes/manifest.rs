@@ -8,7 +8,7 @@ use doudou_rt::config::Mode;
 
 use crate::outcome::Result;
 use crate::project::{Package, Workspace};
-use crate::template::{fill, quoted};
+use crate::template::{fill, quoted, template};
 
 /// The default gossip port. It is below the range that Linux assigns to outgoing connections.
 const GOSSIP_PORT: u16 = 7946;
@@ -61,6 +61,10 @@ pub(super) fn render(
         ("GDD_SHUTDOWN_DELAY", format!("{delay}s")),
         ("GDD_GRACE_TIMEOUT", format!("{grace}s")),
     ];
+    for name in ["DB_SYNC", "DB_PREFIX"] {
+        variables
+            .extend(package.in_folder(|| doudou_rt::config::var(name))?.map(|value| (name, value)));
+    }
     let mut environment = Vec::new();
     if kind == Kind::StatefulSet {
         ports.push(format!("name: gossip-udp, containerPort: {gossip}, protocol: UDP"));
@@ -85,14 +89,14 @@ pub(super) fn render(
         items.iter().map(|item| format!("\n            - {{ {item} }}")).collect()
     };
     let template = match kind {
-        Kind::Deployment => include_str!("../../templates/kubernetes/deployment.yaml"),
-        Kind::StatefulSet => include_str!("../../templates/kubernetes/statefulset.yaml"),
+        Kind::Deployment => template!("kubernetes/deployment.yaml"),
+        Kind::StatefulSet => template!("kubernetes/statefulset.yaml"),
     };
     // kubectl reads YAML 1.1, in which these words are not strings.
     let is_keyword =
         ["y", "n", "yes", "no", "on", "off", "true", "false", "null"].contains(&&*name);
     Ok(fill(
-        &[template, include_str!("../../templates/kubernetes/shared.yaml")].concat(),
+        &[template, template!("kubernetes/shared.yaml")].concat(),
         &[
             ("name", &if is_keyword { quoted(&name) } else { name.clone() }),
             ("nodes", &format!("{name}-nodes")),

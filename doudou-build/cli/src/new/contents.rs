@@ -5,16 +5,21 @@ use std::process::Command;
 
 use super::names::Names;
 use crate::origin::Origin;
-use crate::template::{fill, quoted};
+use crate::template::{fill, quoted, template};
 use crate::{files, tools};
 
 /// File contents by relative path.
 pub(super) type Files = BTreeMap<String, String>;
 
-macro_rules! template {
-    ($name:literal) => {
-        include_str!(concat!("../../templates/", $name))
-    };
+/// The part of a project that depends on its tables.
+pub(super) struct Application {
+    pub(super) files: Files,
+    /// Additional lines for `[dependencies]`.
+    pub(super) dependencies: String,
+    /// The feature of doudou-rt that the column types need.
+    pub(super) feature: &'static str,
+    /// Additional lines for `.env`.
+    pub(super) settings: String,
 }
 
 const PROJECT: &[(&str, &str)] = &[
@@ -23,9 +28,12 @@ const PROJECT: &[(&str, &str)] = &[
     ("AGENTS.md", template!("project/AGENTS.md.in")),
     ("Cargo.toml", template!("project/Cargo.toml.in")),
     ("README.md", template!("project/README.md.in")),
-    ("build.rs", template!("project/build.rs.in")),
     ("src/lib.rs", template!("project/lib.rs.in")),
     ("src/main.rs", template!("project/main.rs.in")),
+];
+
+const BOOKS: &[(&str, &str)] = &[
+    ("build.rs", template!("books/build.rs.in")),
     ("src/svc.rs", template!("books/svc.rs.in")),
     ("src/@module@.rs", template!("books/app.rs.in")),
     ("src/domain/mod.rs", template!("books/domain.rs.in")),
@@ -39,7 +47,29 @@ const PROFILE: &str = "
 debug = \"line-tables-only\" # builds faster; a panic still names its line
 ";
 
-pub(super) fn project(names: &Names, origin: &Origin, is_member: bool) -> Files {
+/// Returns the sample application.
+pub(super) fn books(names: &Names) -> Application {
+    let values =
+        [("package", &*names.package), ("module", &names.module), ("Service", &names.service)];
+    Application {
+        files: fill_all(BOOKS, &values),
+        dependencies: String::new(),
+        feature: "db",
+        settings: fill(template!("books/env"), &values),
+    }
+}
+
+/// Fills pairs of a path and its contents.
+fn fill_all(templates: &[(&str, &str)], values: &[(&str, &str)]) -> Files {
+    templates.iter().map(|(path, text)| (fill(path, values), fill(text, values))).collect()
+}
+
+pub(super) fn project(
+    application: Application,
+    names: &Names,
+    origin: &Origin,
+    is_member: bool,
+) -> Files {
     let values = [
         ("package", &*names.package),
         ("module", &names.module),
@@ -47,10 +77,14 @@ pub(super) fn project(names: &Names, origin: &Origin, is_member: bool) -> Files 
         ("doudou", &origin.location()),
         ("doudou-rt", &origin.dependency("doudou-rt")),
         ("doudou-build", &origin.dependency("doudou-build")),
+        ("doudou-ddl", &origin.dependency("doudou-ddl")),
+        ("dependencies", &application.dependencies),
+        ("feature", application.feature),
+        ("settings", &application.settings),
         ("profile", if is_member { "" } else { PROFILE }),
     ];
-    let mut files: Files =
-        PROJECT.iter().map(|(path, text)| (fill(path, &values), fill(text, &values))).collect();
+    let mut files = fill_all(PROJECT, &values);
+    files.extend(application.files);
     if !is_member {
         files.extend(docker(template!("docker/package"), &names.package, origin));
     }
@@ -83,11 +117,12 @@ fn docker(build_stage: &str, binary: &str, origin: &Origin) -> Files {
 fn formatted(project: &Files) -> Option<Files> {
     let scratch = files::temporary().ok()?;
     let root = scratch.path();
-    project.iter().try_for_each(|(path, text)| files::write(&root.join(path), text)).ok()?;
+    let mut code = project.iter().filter(|(path, _)| path.ends_with(".rs"));
+    code.try_for_each(|(path, text)| files::write(&root.join(path), text)).ok()?;
     let sources = files::rust_files(root);
     tools::capture(Command::new("rustfmt").args(["--edition", "2024"]).args(sources)).ok()?;
-    project
-        .keys()
-        .map(|it| Some((it.clone(), std::fs::read_to_string(root.join(it)).ok()?)))
-        .collect()
+    let read = |path: &String| {
+        std::fs::read_to_string(root.join(path)).unwrap_or_else(|_| project[path].clone())
+    };
+    Some(project.keys().map(|path| (path.clone(), read(path))).collect())
 }

@@ -1,6 +1,7 @@
 //! `doudou new`: creates a project.
 
 mod contents;
+mod database;
 mod names;
 
 use std::fs;
@@ -27,10 +28,21 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let origin = arguments.doudou.as_deref().map_or_else(Origin::of_command, Origin::parse)?;
     let workspace = membership::find(&folder)?;
 
-    let mut project = contents::project(&names, &origin, workspace.is_some());
     // Sample code would not compile beside the user's own.
     let has_code =
         ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|it| folder.join(it).exists());
+    let application = match &arguments.database {
+        None => contents::books(&names),
+        Some(_)
+            if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
+        {
+            return Err(failure!("the folder already has code or settings").help(
+                "use --database with a new folder; `doudou ddl -r` writes only the structs",
+            ));
+        }
+        Some(url) => database::application(url, &arguments.tables, &names)?,
+    };
+    let mut project = contents::project(application, &names, &origin, workspace.is_some());
     if has_code {
         project.retain(|path, _| !path.ends_with(".rs") || folder.join(path).exists());
     }
@@ -44,6 +56,14 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     {
         // Git is optional.
         let _ = tools::capture(Command::new("git").arg("init").current_dir(&folder));
+    }
+
+    if arguments.database.is_some()
+        && !project.get(".gitignore").is_some_and(|text| {
+            fs::read_to_string(folder.join(".gitignore")).is_ok_and(|own| own == *text)
+        })
+    {
+        output::note(".env.local has the database's password: make sure that .gitignore lists it");
     }
 
     let count = output::count(created, "file");

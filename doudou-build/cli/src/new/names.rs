@@ -12,14 +12,14 @@ use crate::outcome::{Context, Result, failure};
 const RESERVED: &[&str] = &[
     "api", "dao", "domain", "svc", "lib", "main", "serde", "thiserror", "tokio", "doudou_rt",
     "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "gen", "build",
-    "deps", "examples", "incremental",
+    "deps", "examples", "incremental", "bigdecimal", "chrono", "rust_decimal", "serde_json",
 ];
 
 /// Types that the sample code uses. A trait of such a name gets the suffix `Service`.
 #[rustfmt::skip]
 const TYPES: &[&str] = &[
-    "App", "Book", "BookError", "NewBook", "Db", "RwLock", "Serialize", "Deserialize", "From",
-    "Option", "Result", "String", "Vec",
+    "App", "Book", "BookError", "NewBook", "Db", "Page", "ApiError", "Serialize", "Deserialize",
+    "From", "Option", "Result", "String", "Vec",
 ];
 
 /// The longest name for which a stateful set can label its pods.

@@ -48,7 +48,7 @@ fn the_getting_started_page_works() {
             }
         }
     }
-    assert_has(&get(port, "/books").unwrap(), &["200 OK"]);
+    assert_has(&get(port, "/books").unwrap(), &["Emma"]);
     folder.run(0, "cargo fmt --check && doudou generate --doc written.json");
     let served = folder.run(0, &format!("curl -s localhost:{port}/go-doudou/openapi.json"));
     let [served, written] =
@@ -72,7 +72,7 @@ fn reloading_loses_no_request() {
     folder.write("motto.txt", "first");
     let (settings, port) = (folder.read(".env"), free_ports(12_000));
     let configure = |port: u16, more: &str| {
-        folder.write(".env", &(settings.replace("6060", &port.to_string()) + more))
+        folder.write(".env", &(settings.replace("6060", &port.to_string()) + more));
     };
     configure(port, "");
     let mut running = folder.start("doudou svc run -w --bin live-shop -- hello");

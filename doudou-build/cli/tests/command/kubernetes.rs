@@ -29,11 +29,7 @@ fn push_builds_tags_and_pushes() {
     folder.expect(0, "doudou svc push", &["not pushed"]);
     assert_eq!(folder.calls(), calls[..1]);
     assert!(!folder.has("my_shop_deployment.yaml"));
-    folder.expect(
-        0,
-        "DATABASE_URL=sqlite:a.db doudou push -r team/",
-        &["SQLite file would be lost"],
-    );
+    folder.expect(0, "doudou push -r team/", &["SQLite file would be lost"]);
     let tag = folder.calls()[2].replace("docker push team/my-shop:v", "");
     chrono::NaiveDateTime::parse_from_str(&tag, "%Y%m%d%H%M%S").unwrap();
 }
@@ -45,7 +41,7 @@ fn manifests_are_valid_and_follow_the_settings() {
     folder.write(
         "shop/.env",
         "GDD_PORT=\"7070\"\nGDD_MANAGE_PORT=7071\nGDD_ROUTE_ROOT_PATH=/api\n\
-        GDD_GRACE_TIMEOUT=1m\nGDD_MANAGE_PASS=hunter2\nGDD_SERVICE_NAME='a, b: }'",
+        DB_SYNC=off\nGDD_GRACE_TIMEOUT=1m\nGDD_MANAGE_PASS=hunter2\nGDD_SERVICE_NAME='a, b: }'",
     );
     folder.expect(2, PUSH, &["-p: alone, null, shop"]);
     folder.run(0, &format!("{PUSH} -p null && cd shop && {PUSH}"));
@@ -75,6 +71,7 @@ fn manifests_are_valid_and_follow_the_settings() {
             "\"shop-nodes:7946,null-nodes:8000\"",
             "publishNotReadyAddresses: true",
             "status.podIP",
+            "DB_SYNC, value: \"off\"",
             "\"/api/go-doudou/health/ready\", port: manage",
             "terminationGracePeriodSeconds: 70",
             "\"a, b: }\"",

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)] // A failed helper fails its test.
 
 mod built;
+mod database;
 mod generate;
 mod kubernetes;
 mod new;

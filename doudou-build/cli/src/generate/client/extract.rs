@@ -131,7 +131,7 @@ impl Source {
                     Item::Use(item) => source.add_use(&module, &item.vis, &quote!(), &item.tree),
                     Item::Impl(block) => source.add_impl(tree, id, &block),
                     Item::Mod(it) => {
-                        source.add(&module, &it.ident, it.ident.to_token_stream(), Kind::Module)
+                        source.add(&module, &it.ident, it.ident.to_token_stream(), Kind::Module);
                     }
                     item => {
                         let Some(name) = name_of(&item) else { continue };
@@ -190,7 +190,7 @@ impl Source {
         let Type::Path(ty) = &*block.self_ty else { return };
         match (&block.trait_, own_type(&segments_of(&ty.path))) {
             (Some((name, _)), Some((copied, _))) if attributes::ends_with(name, TRAITS) => {
-                attach(block, vec![copied])
+                attach(block, vec![copied]);
             }
             (Some((name, _)), _) if attributes::ends_with(name, &["From", "TryFrom"]) => {
                 let types: Vec<_> =

@@ -1,0 +1,186 @@
+//! Writes the code of a service for tables.
+
+use doudou_ddl::emit::File;
+
+use super::resource::{Field, Resource};
+use crate::new::contents::{Application, Files};
+use crate::new::names::Names;
+use crate::output::list;
+use crate::template::{fill, template};
+
+/// The crates that column types may need.
+const CRATES: &[(&str, &str)] = &[
+    ("bigdecimal", r#"{ version = "0.4", features = ["serde"] }"#),
+    ("chrono", r#"{ version = "0.4", default-features = false, features = ["serde"] }"#),
+    ("rust_decimal", r#"{ version = "1", default-features = false, features = ["serde"] }"#),
+    ("serde_json", r#""1""#),
+];
+
+/// The column types that the generator doesn't know, with their schemas.
+const EXTERN_TYPES: &[(&str, &str)] = &[
+    ("bigdecimal::BigDecimal", r#"string().with_format("decimal")"#),
+    (
+        "chrono::TimeDelta",
+        r##"schema(r#"{"description": "Seconds and nanoseconds", "type": "array",
+                    "items": {"type": "integer"}, "minItems": 2, "maxItems": 2}"#)"##,
+    ),
+];
+
+pub(super) fn application(
+    resources: &[Resource],
+    structs: &[File],
+    url: &str,
+    names: &Names,
+) -> Application {
+    let mut files: Files = structs
+        .iter()
+        .map(|it| (format!("src/domain/{}", it.name), with_serde(&it.text)))
+        .collect();
+    let [mut modules, mut declarations, mut methods, mut tests] = [const { String::new() }; 4];
+    for resource in resources {
+        let write = |template| for_table(template, resource);
+        files.insert(
+            format!("src/svc/{}.rs", resource.module),
+            write(template!("tables/types.rs.in")),
+        );
+        modules += &format!("pub mod {};\n", resource.module);
+        declarations += &write(template!("tables/declarations.rs.in"));
+        methods += &write(template!("tables/methods.rs.in"));
+        tests += &write(template!("tables/test.rs.in"));
+    }
+    let has_type =
+        |ty: &str| resources.iter().flat_map(|it| &it.fields).any(|field| field.ty == ty);
+    let externs: String = EXTERN_TYPES
+        .iter()
+        .filter(|(ty, _)| has_type(ty))
+        .map(|(ty, schema)| {
+            format!("\n        .extern_type({ty:?}, doudou_build::ExternType::{schema})")
+        })
+        .collect();
+    let values = [
+        ("module", &*names.module),
+        ("Service", &names.service),
+        ("modules", &modules),
+        ("declarations", &declarations),
+        ("methods", &methods),
+        ("tests", &tests),
+        ("externs", &externs),
+    ];
+    for (path, text) in [
+        ("build.rs", template!("tables/build.rs.in")),
+        ("src/svc.rs", template!("tables/svc.rs.in")),
+        ("src/@module@.rs", template!("tables/app.rs.in")),
+        ("tests/api.rs", template!("tables/tests.rs.in")),
+    ] {
+        files.insert(fill(path, &values), fill(text, &values));
+    }
+    // Single quotes prevent the expansion of `$`.
+    files.insert(".env.local".into(), format!("DATABASE_URL='{}'\n", url.replace('\'', "%27")));
+
+    let imports = |name: &str| {
+        structs
+            .iter()
+            .any(|it| it.text.lines().any(|line| line.starts_with(&format!("use {name}::"))))
+    };
+    let needed = CRATES.iter().filter(|(name, _)| imports(name));
+    Application {
+        files,
+        dependencies: needed.map(|(name, source)| format!("{name} = {source}\n")).collect(),
+        feature: if imports("bigdecimal") { "db-bigdecimal" } else { "db" },
+        settings: template!("tables/env").to_owned(),
+    }
+}
+
+/// Replaces the sqlx derives of an emitted file, so that its types can be sent to callers.
+fn with_serde(text: &str) -> String {
+    const SERDE: &str = "serde::Serialize, serde::Deserialize";
+    let (mut result, mut in_enum) = (String::new(), false);
+    for line in text.split_inclusive('\n').filter(|line| !line.starts_with("use sqlx::")) {
+        if line.starts_with("#[derive(") {
+            in_enum = line.contains("sqlx::Type");
+            result += &line
+                .replace("FromRow", SERDE)
+                .replace("sqlx::Type", &format!("{SERDE}, doudou_rt::db::Value"));
+            continue;
+        }
+        // Callers see the members of an `ENUM` as the database spells them.
+        if in_enum && line.starts_with("    #[sqlx(rename") {
+            result += &line.replacen("sqlx", "serde", 1);
+        }
+        result += line;
+    }
+    result
+}
+
+/// Fills a template for one table. The part after `@update@` needs a column that can change.
+fn for_table(template: &str, resource: &Resource) -> String {
+    let (always, update) = template.split_once("@update@").unwrap_or((template, ""));
+    let update = if resource.changeable().next().is_some() { update } else { "" };
+    let searchable = || resource.fields.iter().filter(|field| field.searchable);
+    let has_default = |field: &Field| field.column.nullable || field.column.default.is_some();
+    let call =
+        |field: &Field, method| format!("{}.{method}(self.{})", field.constant(), field.ident);
+
+    // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
+    let key = resource.key.iter().zip(1..).map(|(field, number)| {
+        let is_plain = field.ident.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{number}") }
+    });
+    let key: Vec<String> = key.collect();
+    let of_row =
+        |it: &Field| format!("row.{}{}", it.ident, if it.ty == "String" { ".clone()" } else { "" });
+    fill(
+        &[always, update].concat(),
+        &[
+            ("name", &resource.name),
+            ("module", &resource.module),
+            ("dao", &resource.dao),
+            ("Row", &resource.row),
+            ("path", &key.iter().map(|name| format!("/{{{name}}}")).collect::<String>()),
+            (
+                "parameters",
+                &list(key.iter().zip(&resource.key).map(|(name, it)| format!("{name}: {}", it.ty))),
+            ),
+            ("key", &if key.len() == 1 { list(&key) } else { format!("({})", list(&key)) }),
+            ("key_of_row", &list(resource.key.iter().map(of_row))),
+            ("filter_fields", &searchable().map(|it| it.declaration(true)).collect::<String>()),
+            (
+                "filters",
+                &searchable()
+                    .map(|it| format!(".and({})", call(it, "eq_some")))
+                    .collect::<String>(),
+            ),
+            ("order_names", &list(searchable().map(|it| format!("`{}`", it.wire_name())))),
+            (
+                "orders",
+                &list(
+                    searchable()
+                        .map(|it| format!("({:?}, {}.asc())", it.wire_name(), it.constant())),
+                ),
+            ),
+            (
+                "new_fields",
+                &resource
+                    .insertable()
+                    .map(|it| it.declaration(has_default(it)))
+                    .collect::<String>(),
+            ),
+            (
+                "inserts",
+                &list(
+                    resource
+                        .insertable()
+                        .map(|it| call(it, if has_default(it) { "set_some" } else { "set" })),
+                ),
+            ),
+            (
+                "update_fields",
+                &resource
+                    .changeable()
+                    .map(|it| it.declaration(it.column.nullable))
+                    .collect::<String>(),
+            ),
+            ("updates", &list(resource.changeable().map(|it| call(it, "set")))),
+        ],
+    )
+}

@@ -1,0 +1,136 @@
+//! A table as the API sees it.
+
+use doudou_build::syntax::ident_text;
+use doudou_ddl::emit::File;
+use doudou_ddl::model::{Column, ColumnType, IndexKind, Table, same_name};
+use quote::ToTokens;
+use syn::Item;
+
+use crate::outcome::{Context, Result, failure};
+
+/// Names that the generated svc.rs uses for crates and modules.
+const RESERVED: &[&str] =
+    &["chrono", "domain", "doudou_rt", "rust_decimal", "serde", "std", "thiserror"];
+
+/// The parameters of every list, which no filter may use.
+const LIST_PARAMETERS: &[&str] = &["order_by", "page_size", "page_token"];
+
+pub(super) struct Resource {
+    /// The name in routes and methods.
+    pub(super) name: String,
+    /// The module in `src/svc/`.
+    pub(super) module: String,
+    /// The module in `crate::dao`.
+    pub(super) dao: String,
+    /// The struct in `crate::domain`.
+    pub(super) row: String,
+    pub(super) fields: Vec<Field>,
+    /// The fields of the primary key, in its order.
+    pub(super) key: Vec<Field>,
+}
+
+#[derive(Clone)]
+pub(super) struct Field {
+    /// The identifier, with `r#` if it needs one.
+    pub(super) ident: String,
+    /// The type without `Option`, as a path that is valid in svc.rs.
+    pub(super) ty: String,
+    pub(super) column: Column,
+    /// Whether lists can be filtered and sorted by it.
+    pub(super) searchable: bool,
+    /// Whether its value can be a parameter in a URL.
+    scalar: bool,
+}
+
+impl Resource {
+    /// Pairs a table with its emitted struct. The error says why the table can't be served.
+    pub(super) fn new(table: &Table, file: &File, others: &[Self]) -> Result<Self> {
+        let primary =
+            table.primary_key.as_ref().ok_or_else(|| failure!("it has no primary key"))?;
+        let items = syn::parse_file(&file.text).context(&file.name)?.items;
+        let Some(Item::Struct(row)) = items.iter().find(|it| matches!(it, Item::Struct(_))) else {
+            return Err(failure!("it has no struct"));
+        };
+        let fields: Vec<_> = row
+            .fields
+            .iter()
+            .zip(&table.columns)
+            .map(|(field, column)| Field::new(field, column, table))
+            .collect();
+        let key = primary.columns().map(|name| {
+            let field = fields.iter().find(|it| same_name(&it.column.name, name) && it.scalar);
+            field
+                .cloned()
+                .ok_or_else(|| failure!("the type of its key `{name}` doesn't fit in a path"))
+        });
+        let key = key.collect::<Result<_>>()?;
+
+        let is_keyword = |name: &str| name == "gen" || syn::parse_str::<syn::Ident>(name).is_err();
+        let mut name = file.name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
+        while others.iter().any(|other| other.name == name) {
+            name += "_table";
+        }
+        let mut module = name.clone();
+        while is_keyword(&module)
+            || RESERVED.contains(&&*module)
+            || others.iter().any(|it| it.module == module)
+        {
+            module += "_table";
+        }
+        let row = row.ident.to_string();
+        let dao = match doudou_ddl::parse::snake_case(&row) {
+            name if ["crate", "super"].contains(&&*name) => name + "_",
+            name if is_keyword(&name) => format!("r#{name}"),
+            name => name,
+        };
+        Ok(Self { name, module, dao, row, fields, key })
+    }
+
+    /// Returns the fields that an insert can set.
+    pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
+        self.fields.iter().filter(|it| !it.column.auto_increment && it.column.generated.is_none())
+    }
+
+    /// Returns the fields that an update sets.
+    pub(super) fn changeable(&self) -> impl Iterator<Item = &Field> {
+        let is_key = |field: &Field| self.key.iter().any(|key| key.ident == field.ident);
+        self.insertable().filter(move |it| !is_key(it) && it.column.on_update.is_none())
+    }
+}
+
+impl Field {
+    fn new(field: &syn::Field, column: &Column, table: &Table) -> Self {
+        let written = field.ty.to_token_stream().to_string().replace(' ', "");
+        let inner = written.strip_prefix("Option<").and_then(|rest| rest.strip_suffix('>'));
+        let (ty, scalar) = match inner.unwrap_or(&written) {
+            name if matches!(column.ty, ColumnType::Enum(_)) => (format!("domain::{name}"), true),
+            name @ ("NaiveDate" | "NaiveDateTime") => (format!("chrono::{name}"), true),
+            "DateTime<Utc>" => ("chrono::DateTime<chrono::Utc>".into(), true),
+            "Decimal" => ("rust_decimal::Decimal".into(), true),
+            "BigDecimal" => ("bigdecimal::BigDecimal".into(), false),
+            "TimeDelta" => ("chrono::TimeDelta".into(), false),
+            "Value" => ("serde_json::Value".into(), false),
+            name => (name.to_owned(), name != "Vec<u8>"),
+        };
+        let ident = field.ident.to_token_stream().to_string();
+        let indexes = table.primary_key.iter().chain(&table.indexes);
+        let mut ordered = indexes.filter(|index| index.kind != IndexKind::Fulltext);
+        let indexed = ordered.any(|index| index.columns().any(|it| same_name(it, &column.name)));
+        let searchable = indexed && scalar && !LIST_PARAMETERS.contains(&&*ident);
+        Self { ident, ty, column: column.clone(), searchable, scalar }
+    }
+
+    pub(super) fn wire_name(&self) -> String {
+        ident_text(&self.ident)
+    }
+
+    /// Returns the path of the column's constant.
+    pub(super) fn constant(&self) -> String {
+        format!("table::{}", self.wire_name().to_uppercase())
+    }
+
+    pub(super) fn declaration(&self, optional: bool) -> String {
+        let ty = if optional { format!("Option<{}>", self.ty) } else { self.ty.clone() };
+        format!("    pub {}: {ty},\n", self.ident)
+    }
+}

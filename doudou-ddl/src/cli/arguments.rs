@@ -26,8 +26,8 @@ macro_rules! environment {
     () => {
         "\
 Environment variables (DATABASE_URL and DB_* are also read from `.env`):
-  DATABASE_URL  mysql://user:password@host:port/database, mariadb://… or sqlite://file
-  DB_HOST       the host, if DATABASE_URL is not set
+  DATABASE_URL  mysql://user:password@host:port/database, mariadb://… or `sqlite://file`
+  DB_HOST       the host, if no URL is set
   DB_PORT       the port (default: 3306)
   DB_USER       the account
   DB_PASSWD     its password

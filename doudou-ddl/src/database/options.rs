@@ -226,7 +226,7 @@ impl ConnectOptions {
         match &*name.to_ascii_lowercase().replace('_', "-") {
             "socket" => self.socket = path(),
             "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
-                self.charset = Some(value.to_owned())
+                self.charset = Some(value.to_owned());
             }
             // These configure the service's sessions; this session has fixed settings.
             "charset" | "collation" | "statement-cache-capacity" | "timezone" | "time-zone" => {}

@@ -80,7 +80,7 @@ fn normalise_option(name: &mut String, value: &mut String) {
             }
         }
         "TABLESPACE" if !value.starts_with('`') && !value.eq_ignore_ascii_case("DEFAULT") => {
-            *value = identifier(value)
+            *value = identifier(value);
         }
         _ => {}
     }

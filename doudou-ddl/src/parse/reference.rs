@@ -197,7 +197,7 @@ fn column_names(
                 names.push(Declared { value, place: part.place });
             }
             _ => {
-                problems.push(Problem::error(part.place, "a foreign key takes plain column names"))
+                problems.push(Problem::error(part.place, "a foreign key takes plain column names"));
             }
         }
     }

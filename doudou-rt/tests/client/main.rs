@@ -12,3 +12,5 @@ mod retries;
 mod secrets;
 mod shutdown;
 mod single;
+#[path = "../stalls/mod.rs"]
+mod stalls;

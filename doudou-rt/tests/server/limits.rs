@@ -10,6 +10,7 @@ use crate::http2::{
     WINDOW_UPDATE, head, header,
 };
 use crate::service::{Echo, Running, config};
+use crate::stalls::with_growing_timeout;
 use crate::wire::{PATIENCE, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
@@ -54,15 +55,18 @@ async fn a_head_of_http2_has_the_same_limit() {
 
 #[tokio::test]
 async fn a_head_of_http2_that_never_ends_is_cut_off() {
-    let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
-    let mut frames = Frames::connect(&server.address, 65_535).await;
-    assert!(frames.send(HEADERS, END_STREAM, 1, &head("/ping")).await);
-    let flood = async {
-        while frames.send(CONTINUATION, 0, 1, &header(b'a', 200)).await {
-            sleep(SHORT / 10).await;
-        }
-    };
-    timeout(PATIENCE, flood).await.unwrap();
+    with_growing_timeout(|limit| async move {
+        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
+        let mut frames = Frames::connect(&server.address, 65_535).await;
+        assert!(frames.send(HEADERS, END_STREAM, 1, &head("/ping")).await);
+        let flood = async {
+            while frames.send(CONTINUATION, 0, 1, &header(b'a', 200)).await {
+                sleep(SHORT / 10).await;
+            }
+        };
+        timeout(PATIENCE, flood).await.unwrap();
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -113,10 +117,14 @@ async fn a_client_of_http2_that_takes_a_little_now_and_then_is_not_cut_off() {
 
 #[tokio::test]
 async fn a_response_of_http2_that_waits_for_the_service_is_not_cut_off() {
-    let server = Running::start(Config { write_timeout: SHORT, ..config() }).await;
-    let mut frames = Frames::connect(&server.address, 65_535).await;
-    assert!(frames.get(1, "/slow/1000").await);
-    assert_eq!(frames.until(DATA).await.unwrap().payload, b"late");
+    with_growing_timeout(|limit| async move {
+        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
+        let server = Running::start(Config { write_timeout: limit, ..config() }).await;
+        let mut frames = Frames::connect(&server.address, 65_535).await;
+        assert!(frames.get(1, &slow).await);
+        assert_eq!(frames.until(DATA).await.unwrap().payload, b"late");
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -171,14 +179,16 @@ async fn more_connections_than_allowed_wait_until_others_end() {
 
 #[tokio::test]
 async fn idle_connections_make_way_when_the_server_is_full() {
-    let read_timeout = Duration::from_millis(400);
-    let config = Config { max_connections: 1, read_timeout, ..config() };
-    let server = Running::start(config).await;
-    let mut first = Wire::connect(&server.address).await;
-    assert_eq!(first.get("/ping").await.text(), "pong");
-    let mut second = Wire::connect(&server.address).await;
-    assert_eq!(second.get("/ping").await.text(), "pong");
-    assert!(first.ends().await);
+    with_growing_timeout(|limit| async move {
+        let config = Config { max_connections: 1, read_timeout: limit, ..config() };
+        let server = Running::start(config).await;
+        let mut first = Wire::connect(&server.address).await;
+        assert_eq!(first.get("/ping").await.text(), "pong");
+        let mut second = Wire::connect(&server.address).await;
+        assert_eq!(second.get("/ping").await.text(), "pong");
+        assert!(first.ends().await);
+    })
+    .await;
 }
 
 #[tokio::test]

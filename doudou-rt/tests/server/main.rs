@@ -16,4 +16,6 @@ mod service;
 mod several;
 mod shutdown;
 mod slow_clients;
+#[path = "../stalls/mod.rs"]
+mod stalls;
 mod wire;

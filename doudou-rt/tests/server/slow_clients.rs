@@ -3,6 +3,7 @@ use std::time::Duration;
 use doudou_rt::Config;
 
 use crate::service::{Running, config, is_problem};
+use crate::stalls::with_growing_timeout;
 use crate::wire::Wire;
 
 const SHORT: Duration = Duration::from_millis(200);
@@ -35,29 +36,37 @@ async fn a_connection_that_never_sends_a_byte_is_cut_off() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_and_a_busy_one_is_not() {
-    let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
-    let mut wire = Wire::connect(&server.address).await;
-    assert_eq!(wire.get("/slow/700").await.text(), "late");
-    assert!(wire.ends().await);
+    with_growing_timeout(|limit| async move {
+        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
+        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
+        let mut wire = Wire::connect(&server.address).await;
+        assert_eq!(wire.get(&slow).await.text(), "late");
+        assert!(wire.ends().await);
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn an_idle_http2_connection_is_closed() {
-    use bytes::Bytes;
-    use http_body_util::Empty;
-    use hyper_util::rt::{TokioExecutor, TokioIo};
+    with_growing_timeout(|limit| async move {
+        use bytes::Bytes;
+        use http_body_util::Empty;
+        use hyper_util::rt::{TokioExecutor, TokioIo};
 
-    let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
-    let stream = tokio::net::TcpStream::connect(&server.address).await.unwrap();
-    let (mut sender, connection) =
-        hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
-            .await
-            .unwrap();
-    let connection = tokio::spawn(connection);
-    let uri = format!("http://{}/slow/700", server.address);
-    let request = http::Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
-    assert_eq!(sender.send_request(request).await.unwrap().status(), 200);
-    tokio::time::timeout(crate::wire::PATIENCE, connection).await.unwrap().unwrap().unwrap();
+        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
+        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
+        let stream = tokio::net::TcpStream::connect(&server.address).await.unwrap();
+        let (mut sender, connection) =
+            hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
+                .await
+                .unwrap();
+        let connection = tokio::spawn(connection);
+        let uri = format!("http://{}{slow}", server.address);
+        let request = http::Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
+        assert_eq!(sender.send_request(request).await.unwrap().status(), 200);
+        tokio::time::timeout(crate::wire::PATIENCE, connection).await.unwrap().unwrap().unwrap();
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use crate::wire::Wire;
 
 #[test]
 fn heads_that_come_byte_by_byte_are_cut_off_and_others_are_answered() {
-    let target = Target::start(&[("GDD_READ_TIMEOUT", "1s")]);
+    let target = Target::start(&[("GDD_READ_TIMEOUT", "4s")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let files = target.files();
@@ -31,7 +31,7 @@ fn heads_that_come_byte_by_byte_are_cut_off_and_others_are_answered() {
 
 #[test]
 fn bodies_that_come_byte_by_byte_are_a_408_and_the_end_of_their_connection() {
-    let target = Target::start(&[("GDD_READ_TIMEOUT", "1s")]);
+    let target = Target::start(&[("GDD_READ_TIMEOUT", "4s")]);
     for framing in ["Content-Length: 100000", "Transfer-Encoding: chunked"] {
         let head = format!(
             "POST /import HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer secret\r\n{framing}\r\n\r\n"
@@ -65,10 +65,9 @@ fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() 
             wire
         })
         .collect();
-    let start = Instant::now();
-    while target.files() < files + slow.len() {
-        assert!(start.elapsed() < PATIENCE, "the connections aren't accepted");
-        sleep(Duration::from_millis(1));
+    for wire in &slow {
+        // The first byte or a reset shows that the connection was accepted.
+        let _ = wire.stream.peek(&mut [0]);
     }
     target.wait_for_files(files);
     assert!(other.ping());

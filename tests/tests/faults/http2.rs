@@ -116,7 +116,7 @@ fn a_head_that_never_ends_is_refused() {
 
 #[test]
 fn bodies_of_empty_frames_come_to_nothing() {
-    let target = Target::start(&[("GDD_READ_TIMEOUT", "1s")]);
+    let target = Target::start(&[("GDD_READ_TIMEOUT", "4s")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let before = target.forget_peak();

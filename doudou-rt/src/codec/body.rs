@@ -4,6 +4,7 @@ use super::pointer::InBody;
 use super::{Rejection, Shape, shorten, strict};
 use crate::body::BodyError;
 use crate::body::disposition::Disposition;
+use crate::context::input::{self, Fields};
 use crate::{Body, BoxError, Problem};
 use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
@@ -81,6 +82,11 @@ pub fn read(
         }
         check_encoding(headers)?;
         let bytes = collect(body, kind.limit).await?;
+        match kind.content {
+            Content::Json => input::keep_fields(Fields::Json, &bytes),
+            Content::Form => input::keep_fields(Fields::Form, &bytes),
+            _ => input::keep_raw(&bytes),
+        }
         match kind.content {
             Content::Form if !is_form(headers) && !bytes.is_empty() => {
                 Err(unsupported(headers, FORM))

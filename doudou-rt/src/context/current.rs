@@ -1,16 +1,11 @@
 //! The thread-local context of the running handler, for logs and outgoing calls.
 
 use std::cell::RefCell;
-use std::fmt::Display;
-use std::sync::Arc;
 use std::time::Instant;
 
 use http::{HeaderMap, HeaderValue};
 
-use super::redact::Redactor;
 use super::{TraceContext, deadline};
-use crate::config::hide_url_passwords;
-use crate::escape::OneLine;
 
 /// The id, trace and deadline of a request.
 #[derive(Clone)]
@@ -19,8 +14,6 @@ pub(crate) struct Current {
     pub(crate) trace: Option<Box<TraceContext>>,
     /// The time at which the caller stops waiting.
     pub(crate) deadline: Option<Instant>,
-    /// Set if the request is written to the access log or the body log.
-    pub(crate) redactor: Option<Arc<Redactor>>,
 }
 
 thread_local! {
@@ -29,7 +22,7 @@ thread_local! {
 
 impl Current {
     /// The empty context, outside of handlers.
-    pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None, redactor: None };
+    pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None };
 
     /// The request whose handler runs on this thread.
     pub(crate) fn get() -> Self {
@@ -91,16 +84,6 @@ impl Current {
         let mut current = Self::get();
         current.trace = Some(Box::new(trace));
         current.swap();
-    }
-
-    /// Formats an error for the log: on one line, and without the secrets known so far.
-    pub(crate) fn loggable(&self, error: impl Display) -> String {
-        let text = error.to_string();
-        let text = match &self.redactor {
-            Some(redactor) => redactor.values().hide(&redactor.text(&text), false),
-            None => hide_url_passwords(&text),
-        };
-        OneLine(text).to_string()
     }
 
     /// The id, for the log.

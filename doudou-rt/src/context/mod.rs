@@ -4,6 +4,7 @@
 mod current;
 pub(crate) mod deadline;
 pub(crate) mod forwarded;
+pub(crate) mod input;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;

@@ -26,15 +26,55 @@ impl Redactor {
         Self { names, values: SecretValues::default() }
     }
 
+    /// Creates a redactor whose values are used only for `text`.
+    pub(super) fn for_text(names: Arc<SecretNames>, text: &str) -> Self {
+        Self { names, values: SecretValues::for_text(text) }
+    }
+
     /// The secret values seen so far.
     pub(crate) fn values(&self) -> &SecretValues {
         &self.values
     }
 
     /// Redacts text of any format by name. A declared content type may be wrong, so JSON members,
-    /// `name=value` and URL passwords are all looked for.
+    /// `Debug` fields, `name=value` and URL passwords are all looked for.
     pub(crate) fn text(&self, text: &str) -> String {
-        hide_url_passwords(&self.assignments(&self.json(text)))
+        hide_url_passwords(&self.assignments(&self.debug_fields(&self.json(text))))
+    }
+
+    /// Redacts a JSON log line by name, including the text in its strings. It stays valid JSON.
+    pub(crate) fn json_line(&self, line: &str) -> String {
+        let line = hide_members(line, |name, _| self.hides_log_field(name));
+        let mut out = String::with_capacity(line.len());
+        let mut rest = line.as_str();
+        while let Some(at) = rest.find('"') {
+            let (string, after) = rest[at..].split_at(string_end(&rest[at..]));
+            out.push_str(&rest[..at]);
+            if string.contains(SEPARATORS) {
+                out.push_str(&serde_json::Value::from(self.text(&unescaped(string))).to_string());
+            } else {
+                out.push_str(string);
+            }
+            rest = after;
+        }
+        out + rest
+    }
+
+    /// Redacts the value of a field of a log line by name.
+    pub(crate) fn log_field<'a>(&self, name: &str, value: &'a str) -> Cow<'a, str> {
+        if self.hides_log_field(name) {
+            HIDDEN.into()
+        } else if value.contains(SEPARATORS) {
+            self.text(value).into()
+        } else {
+            value.into()
+        }
+    }
+
+    /// Whether a log field is secret. Listing a body field `message` must not blank every line.
+    fn hides_log_field(&self, name: &str) -> bool {
+        !matches!(name, "message" | "fields" | "level" | "target" | "timestamp")
+            && self.names.contains(name)
     }
 
     /// Redacts a query or a urlencoded form.
@@ -78,26 +118,28 @@ impl Redactor {
     /// Remembers the values of secret headers, and the tokens, cookies and passwords in them.
     pub(crate) fn remember_headers(&self, headers: &HeaderMap) {
         for (name, value) in headers {
-            if !value.is_sensitive() && !self.names.contains(name.as_str()) {
-                continue;
+            if value.is_sensitive() || self.names.contains(name.as_str()) {
+                self.remember_header(name.as_str(), &String::from_utf8_lossy(value.as_bytes()));
             }
-            let text = String::from_utf8_lossy(value.as_bytes());
-            let cookies = text.split(';').filter_map(|cookie| Some(cookie.split_once('=')?.1));
-            match name.as_str() {
-                "cookie" => cookies.for_each(|value| self.remember_encoded(value)),
-                "set-cookie" => cookies.take(1).for_each(|value| self.remember_encoded(value)),
-                "authorization" | "proxy-authorization" => {
-                    let token = text.split_once(' ').map_or(&*text, |(_, token)| token.trim());
-                    self.values.insert(token);
-                    let basic = BASE64_STANDARD.decode(token).unwrap_or_default();
-                    if let Ok(Some((_, password))) =
-                        str::from_utf8(&basic).map(|it| it.split_once(':'))
-                    {
-                        self.values.insert(password);
-                    }
+        }
+    }
+
+    /// Remembers the value of one secret header.
+    pub(super) fn remember_header(&self, name: &str, text: &str) {
+        let cookies = text.split(';').filter_map(|cookie| Some(cookie.split_once('=')?.1));
+        match name {
+            "cookie" => cookies.for_each(|value| self.remember_encoded(value)),
+            "set-cookie" => cookies.take(1).for_each(|value| self.remember_encoded(value)),
+            "authorization" | "proxy-authorization" => {
+                let token = text.split_once(' ').map_or(text, |(_, token)| token.trim());
+                self.values.insert(token);
+                let basic = BASE64_STANDARD.decode(token).unwrap_or_default();
+                if let Ok(Some((_, password))) = str::from_utf8(&basic).map(|it| it.split_once(':'))
+                {
+                    self.values.insert(password);
                 }
-                _ => self.values.insert(&text),
             }
+            _ => self.values.insert(text),
         }
     }
 
@@ -128,7 +170,7 @@ impl Redactor {
 
     /// Whether a decoded value has a secret inside, as a URL or a JSON document can.
     fn has_secret(&self, value: &str) -> bool {
-        value.contains(['=', ':']) && self.text(value) != value
+        value.contains(SEPARATORS) && self.text(value) != value
     }
 
     /// Redacts the secret members of a JSON document, which may be truncated.
@@ -140,6 +182,28 @@ impl Redactor {
             self.remember_json(&rest[..value_end(rest)]);
             true
         })
+    }
+
+    /// Redacts the secret fields of derived `Debug` output, as in `Login { password: "x" }`.
+    fn debug_fields(&self, text: &str) -> String {
+        let mut out = String::with_capacity(text.len());
+        let mut rest = text;
+        let mut in_struct = false;
+        while let Some((before, after)) = rest.split_once(": ") {
+            out.extend([before, ": "]);
+            rest = after;
+            let lead = before.trim_end_matches(|c: char| c.is_alphanumeric() || c == '_');
+            // Prose such as "invalid token: expired" is kept.
+            in_struct |= lead.contains('{');
+            let is_field = in_struct && lead.trim_end().ends_with(['{', ',']);
+            if is_field && self.names.contains(&before[lead.len()..]) {
+                let value = after[..value_end(after)].trim_end();
+                self.remember_json(value);
+                out.push_str(HIDDEN);
+                rest = &after[value.len()..];
+            }
+        }
+        out + rest
     }
 
     /// Redacts `name=value` in running text, such as the URL in a `Location` header.
@@ -200,6 +264,9 @@ fn hide_members(text: &str, hides: impl Fn(&str, &str) -> bool) -> String {
     out + rest
 }
 
+/// The characters between a name and its value. Text without them has no named secret.
+const SEPARATORS: [char; 2] = ['=', ':'];
+
 const WHITE: [char; 4] = [' ', '\t', '\r', '\n'];
 
 /// Decodes a name or value of a urlencoded form.
@@ -229,7 +296,7 @@ fn string_end(text: &str) -> usize {
     text.len()
 }
 
-/// Returns the length of the JSON value at the start of `text`, or of `text` if it is truncated.
+/// Returns the length of the JSON or `Debug` value at the start of `text`, which may be truncated.
 fn value_end(text: &str) -> usize {
     let mut depth = 0_usize;
     let mut at = 0;
@@ -242,9 +309,9 @@ fn value_end(text: &str) -> usize {
                 }
                 continue;
             }
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' | b',' if depth == 0 => return at,
-            b'}' | b']' => {
+            b'{' | b'[' | b'(' => depth += 1,
+            b'}' | b']' | b')' | b',' if depth == 0 => return at,
+            b'}' | b']' | b')' => {
                 depth -= 1;
                 if depth == 0 {
                     return at + 1;
@@ -303,6 +370,20 @@ mod tests {
             ("é\"", "é\""),
         ] {
             assert_eq!(redact().json(text), expected);
+        }
+    }
+
+    #[test]
+    fn secret_fields_of_debug_output_are_hidden() {
+        for (text, expected) in [
+            (r#"A { password: "x, \"}", b: 1 }"#, "A { password: ***, b: 1 }"),
+            (r#"A { b: 1, token: Some(T("x)")) }"#, "A { b: 1, token: *** }"),
+            ("A {\n token: Some(\n 12,\n ),\n}", "A {\n token: ***,\n}"),
+            ("A { token: 12 }", "A { token: *** }"),
+            ("invalid token: expired, token: old", "invalid token: expired, token: old"),
+        ] {
+            assert_eq!(redact().text(text), expected);
+            assert_eq!(redact().text(expected), expected);
         }
     }
 }

@@ -13,10 +13,14 @@ pub(super) const HIDDEN: &str = "***";
 /// more has its texts hidden entirely.
 const MAX_VALUES: usize = 256;
 
+/// Maximum length in bytes of a text that is searched for any number of values.
+const MAX_SEARCHED: usize = 4096;
+
 /// Values shorter than this many bytes are hidden only where they form a whole word.
 const SHORT: usize = 4;
 
 /// The names in `GDD_LOG_REDACT`, and those of the credentials that routes declare.
+#[derive(Default)]
 pub(crate) struct SecretNames(Vec<Vec<u8>>);
 
 impl SecretNames {
@@ -35,7 +39,7 @@ impl SecretNames {
     }
 
     /// Whether `name`, or a part of a nested name like `user[password]`, is secret.
-    pub(super) fn contains(&self, name: &str) -> bool {
+    pub(crate) fn contains(&self, name: &str) -> bool {
         const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];
         let is_listed = |name| self.0.iter().any(|it| normalized(name).eq(it.iter().copied()));
         is_listed(name) || name.contains(NESTING) && name.split(NESTING).any(is_listed)
@@ -52,24 +56,38 @@ fn normalized(name: &str) -> impl Iterator<Item = u8> {
 pub(crate) struct SecretValues {
     spellings: Mutex<Vec<String>>,
     sensitive_body: AtomicBool,
+    /// If set, values that this text does not quote are ignored.
+    only_in: Option<String>,
 }
 
 impl SecretValues {
+    /// Creates a set for hiding values in one known text, so that an error stays readable even if
+    /// its request has thousands of secrets.
+    pub(super) fn for_text(text: &str) -> Self {
+        Self { only_in: (text.len() <= MAX_SEARCHED).then(|| text.to_owned()), ..Self::default() }
+    }
+
     /// Remembers a value as it is, and as JSON and `Debug` quote it.
     pub(super) fn insert(&self, value: &str) {
-        let mut spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
-        if value.is_empty()
-            || spellings.len() > MAX_VALUES
-            || spellings.iter().any(|it| it == value)
-        {
-            return;
-        }
-        spellings.push(value.to_owned());
+        self.insert_spelling(value);
         if value.contains(|c: char| !c.is_ascii_graphic() || matches!(c, '"' | '\\')) {
             let unquoted = |text: String| text[1..text.len() - 1].to_owned();
             let json = |text: &str| unquoted(serde_json::Value::from(text).to_string());
             let debug = unquoted(format!("{value:?}"));
-            spellings.extend([json(value), json(&debug), debug]);
+            for spelling in [json(value), json(&debug), debug] {
+                self.insert_spelling(&spelling);
+            }
+        }
+    }
+
+    fn insert_spelling(&self, value: &str) {
+        let mut spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
+        if !value.is_empty()
+            && spellings.len() <= MAX_VALUES
+            && self.only_in.as_ref().is_none_or(|text| text.contains(value))
+            && !spellings.iter().any(|it| it == value)
+        {
+            spellings.push(value.to_owned());
         }
     }
 

@@ -1,7 +1,7 @@
 //! Problem details for HTTP APIs (RFC 9457).
 
 use super::Chain;
-use crate::context::Current;
+use crate::context::{Current, input};
 use crate::{Body, Response};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{Response as HttpResponse, StatusCode};
@@ -74,7 +74,7 @@ impl Problem {
         tracing::error!(
             request_id = request.request_id(),
             trace_id = request.trace_id(),
-            error = %request.loggable(Chain(error)),
+            error = %input::loggable(Chain(error)),
             "a request failed"
         );
         Self::new(500).with_detail("the service failed; its log has the cause")

@@ -35,6 +35,7 @@ use super::worker::ConnectionLimit;
 use super::{Stack, framing};
 use crate::body::{Incoming, ServerConnection};
 use crate::codec::Rejection;
+use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID};
 use crate::manage::{Health, Manage};
 use crate::service::RouteError;
@@ -293,6 +294,7 @@ fn answer<S: Stack>(
         let root = &shared.config.route_root_path;
         let refusal = framing::refusal(&request);
         let refused = refusal.is_some();
+        let mut input = Input::default();
         let mut outcome = Outcome::Failed(RouteError::NotFound.into());
         if let Some(problem) = refusal {
             connection.activity.leave_unread();
@@ -308,6 +310,7 @@ fn answer<S: Stack>(
             let answer = Box::pin(manage.answer(head, peer));
             outcome = Outcome::Management(answer.await);
         } else if !shared.only_manage {
+            input = shared.front.input(&request);
             let tee = arrival.tee(request.headers());
             let client = arrival.peer();
             let mut request =
@@ -334,7 +337,9 @@ fn answer<S: Stack>(
                 if is_known {
                     current.swap();
                 }
+                input.swap();
                 let poll = catch_panic_now(|| advance(context));
+                input.swap();
                 if is_known {
                     current.swap();
                 }
@@ -346,6 +351,7 @@ fn answer<S: Stack>(
                 Err(panic) => Some(("a handler panicked", panic.message().to_owned())),
             };
             if let Some((message, error)) = failure {
+                let error = input.loggable(&error);
                 shared.front.log_failure(&arrival.current, &method, path.as_str(), message, &error);
                 let problem =
                     Problem::new(500).with_detail("the service failed; its log has the cause");
@@ -380,6 +386,8 @@ fn answer<S: Stack>(
             // Fails only if the header map is full.
             let _ = headers.try_append(X_REQUEST_ID, id.clone());
         }
+        input.release_large_body();
+        response.body_mut().input = input;
         response.body_mut().request = Some((arrival.current, method, path));
         Ok(response)
     }
@@ -447,6 +455,7 @@ pin_project! {
         watch: Option<Box<Watch>>,
         // Identifies the request in the log if the body panics.
         request: Option<(Current, Method, Path)>,
+        input: Input,
         in_flight: InFlight,
     }
 }
@@ -456,7 +465,7 @@ where
     B: Body<Data = Bytes, Error: Into<BoxError>>,
 {
     fn new(body: Either<B, crate::Body>, in_flight: InFlight) -> Self {
-        Self { body, watch: None, request: None, in_flight }
+        Self { body, watch: None, request: None, input: Input::default(), in_flight }
     }
 
     /// Logs a panic of the body and returns the error that aborts the response.
@@ -465,7 +474,7 @@ where
         const MESSAGE: &str = "a response body panicked";
         if let Some((current, method, path)) = &self.request {
             let front = &self.in_flight.connection.shared.front;
-            front.log_failure(current, method, path.as_str(), MESSAGE, error);
+            front.log_failure(current, method, path.as_str(), MESSAGE, &self.input.loggable(error));
         }
         MESSAGE.into()
     }
@@ -510,6 +519,7 @@ where
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         // A frame counts as waiting until hyper polls for the next one.
         self.as_mut().project().in_flight.offer(false);
+        self.as_mut().project().input.swap();
         let frame = catch_panic_now(|| {
             if self.watch.is_some() {
                 self.as_mut().poll_watched(context)
@@ -517,6 +527,7 @@ where
                 self.as_mut().project().body.poll_frame(context)
             }
         });
+        self.as_mut().project().input.swap();
         let frame =
             frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
         self.project().in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));

@@ -31,6 +31,7 @@ use std::convert::Infallible;
 use std::fmt;
 use std::future::pending;
 use std::net::TcpListener;
+use std::sync::Arc;
 use std::time::Instant;
 
 use http::Request;
@@ -47,6 +48,7 @@ pub use handler::Stack;
 use services::Services;
 
 pub use crate::body::Incoming;
+use crate::context::secrets::SecretNames;
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;
@@ -399,8 +401,9 @@ impl<S: Stack> Server<S> {
         let start = Instant::now();
         let unknown = if self.config.is_none() { config::unknown_variables() } else { Vec::new() };
         let config = self.take_config()?;
-        logging::init(&config)?;
-        panic::install_hook();
+        let secret_names = Arc::new(SecretNames::new(&config.log_redact, &[]));
+        logging::init(&config, secret_names.clone())?;
+        panic::install_hook(secret_names);
         for variable in unknown {
             tracing::warn!("{variable}");
         }

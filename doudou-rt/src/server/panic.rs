@@ -7,10 +7,13 @@ use std::future::poll_fn;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
 use std::pin::Pin;
-use std::sync::Once;
+use std::sync::{Arc, Once};
 use std::task::Poll;
 
-use crate::context::Current;
+use crate::context::input;
+use crate::context::redact::Redactor;
+use crate::context::secrets::SecretNames;
+use crate::escape::OneLine;
 
 thread_local! {
     /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.
@@ -19,7 +22,7 @@ thread_local! {
 
 /// Installs a hook that logs the panics that the server does not catch, such as those of spawned
 /// tasks. The program's own hook still runs.
-pub(super) fn install_hook() {
+pub(super) fn install_hook(names: Arc<SecretNames>) {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
         let previous = take_hook();
@@ -28,7 +31,10 @@ pub(super) fn install_hook() {
         let is_default = std::ptr::eq(&*previous, &*take_hook());
         set_hook(Box::new(move |panic| {
             let message = panic.payload_as_str().unwrap_or("no message");
-            let error = Current::get().loggable(message);
+            // Outside of a request, secrets can be found only by name.
+            let error = input::redacted(message)
+                .unwrap_or_else(|| Redactor::new(names.clone()).text(message));
+            let error = OneLine(error).to_string();
             let location = panic.location().map(ToString::to_string).unwrap_or_default();
             if !CATCHING.get() {
                 tracing::error!(location, %error, "a task or thread panicked");

@@ -2,6 +2,7 @@
 
 use crate::process::{Target, curl};
 
+const JSON: &str = "content-type: application/json";
 const VERBOSE: [(&str, &str); 3] =
     [("GDD_ACCESS_LOG", "on"), ("GDD_LOG_BODIES", "1"), ("GDD_LOG_LEVEL", "debug")];
 
@@ -36,8 +37,17 @@ fn control_characters_are_escaped_in_every_field() {
 
 #[test]
 fn a_secret_is_hidden_wherever_it_comes_from_and_wherever_it_is_quoted() {
-    const JSON: &str = "content-type: application/json";
-    let target = Target::start(&VERBOSE);
+    assert_secrets_are_hidden(true);
+}
+
+#[test]
+fn errors_and_panics_hide_secrets_with_the_default_settings() {
+    assert_secrets_are_hidden(false);
+}
+
+fn assert_secrets_are_hidden(is_verbose: bool) {
+    let target = Target::start(if is_verbose { &VERBOSE } else { &[] });
+    let late = format!(r#"{}{{"password":"s3cret"}}"#, " ".repeat(5000));
     let cases = [
         ("s3cret", JSON, ""),
         ("x?token=s3cret", JSON, ""),
@@ -56,20 +66,25 @@ fn a_secret_is_hidden_wherever_it_comes_from_and_wherever_it_is_quoted() {
         ("x", "transfer-encoding: chunked", "password=s3cret"),
         ("x", "accept: */*", r#"{"password":"s3cret"}"#),
         ("x", "content-type: text/plain", "password=s3cret"),
+        ("x", JSON, &late),
     ];
-    for (path, header, body) in cases {
-        for (how, status) in [("problem", "400"), ("error", "500"), ("panic", "500")] {
-            let url = format!("http://{}/repeat/{how}/{path}", target.address);
-            assert_eq!(curl(&["-H", header, "-d", body], &url), status);
+    let cases = cases.map(|(path, header, body)| (path, ["-H", header, "-d", body]));
+    let parts = ["-F", "password=s3cret1", "-F", r#"login={"token":"s3cret2"}"#];
+    let cases = [&cases[..], &[("x", parts)]].concat();
+    for (path, arguments) in &cases {
+        for how in ["problem", "error", "panic", "stream-error", "stream-panic"] {
+            curl(arguments, &format!("http://{}/repeat/{how}/{path}", target.address));
         }
     }
-    // The server does not scan these bodies for secrets.
-    let late = format!(r#"{}{{"password":"s3cret"}}"#, " ".repeat(5000));
-    for arguments in [["-F", "password=s3cret"], ["-d", &late]] {
-        curl(&arguments, &format!("http://{}/repeat/problem/x", target.address));
-    }
     let log = outputs(target);
-    assert_eq!(log.matches("the body of a response").count(), 3 * cases.len() + 2);
+    for (message, per_case) in [
+        ("the body of a response", if is_verbose { 5 } else { 0 }),
+        ("a request failed", 2),
+        ("a handler panicked", 1),
+        ("a response body panicked request_id", 1),
+    ] {
+        assert_eq!(log.matches(message).count(), per_case * cases.len(), "{message}");
+    }
     let leaks: Vec<_> =
         log.lines().filter(|it| it.contains("s3cret") || it.contains("1903181512345")).collect();
     assert!(leaks.is_empty(), "{leaks:#?}");
@@ -94,5 +109,28 @@ fn a_failed_start_shows_no_pasted_key() {
         assert_eq!(program.exit_code(), Some(1));
         let error = program.output("stderr");
         assert!(error.contains(&format!("{name} contains a key")) && !error.contains("s3cret"));
+    }
+}
+
+#[test]
+fn an_error_stays_readable_if_its_request_has_many_secrets() {
+    let target = Target::start(&[]);
+    let users: Vec<_> = (0..1000).map(|it| format!(r#"{{"password":"s3cret{it}"}}"#)).collect();
+    let url = format!("http://{}/repeat/brief/x", target.address);
+    curl(&["-H", JSON, "-d", &format!("[{}]", users.join(","))], &url);
+    let log = outputs(target);
+    assert!(log.contains("error=duplicate ***") && !log.contains("s3cret"), "{log}");
+}
+
+#[test]
+fn named_secrets_are_hidden_in_the_lines_of_the_application() {
+    for format in ["text", "json"] {
+        let target = Target::start(&[("GDD_LOG_FORMAT", format)]);
+        curl(&["-d", "s3cret"], &format!("http://{}/repeat/named/x", target.address));
+        let log = outputs(target);
+        assert!(log.matches("shown").count() == 4 && !log.contains("s3cret"), "{log}");
+        for line in log.lines().filter(|line| line.starts_with('{')) {
+            serde_json::from_str::<serde_json::Value>(line).unwrap();
+        }
     }
 }

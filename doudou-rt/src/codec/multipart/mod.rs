@@ -7,6 +7,7 @@ use super::parameter::{invalid, missing, not_utf8, refuse};
 use super::{Place, Rejection, Shape, strict};
 use crate::body::content::Spool;
 use crate::body::disposition::Disposition;
+use crate::context::input::{self, Fields};
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
 use http::HeaderMap;
@@ -148,9 +149,12 @@ async fn receive(
         bytes.extend_from_slice(&chunk);
     }
     if part.kind == PartKind::Json {
-        return Ok(Some(Value::Json(bytes.into())));
+        let bytes = bytes.into();
+        input::keep_fields(Fields::Json, &bytes);
+        return Ok(Some(Value::Json(bytes)));
     }
     let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, part.name))?;
+    input::keep_part(part.name, &text);
     Ok(Some(Value::Text(text)))
 }
 

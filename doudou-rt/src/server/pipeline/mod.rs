@@ -17,6 +17,7 @@ use crate::config::Network;
 use crate::context::Current;
 use crate::context::deadline::{self, X_REQUEST_TIMEOUT};
 use crate::context::forwarded::{Forwarded, Origin};
+use crate::context::input::Input;
 use crate::context::redact::Redactor;
 use crate::context::request_id::{RequestIds, X_REQUEST_ID, random};
 use crate::context::secrets::SecretNames;
@@ -43,6 +44,8 @@ pub(super) struct Front {
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
     secret_names: Arc<SecretNames>,
+    /// Whether a route has a secret path parameter.
+    has_secret_paths: bool,
     root: RootPath,
     route: fn(&Method, &str) -> Option<usize>,
     /// The routes of the services, and then those of the management.
@@ -114,13 +117,19 @@ impl Front {
         timeouts: Box<[Option<Duration>]>,
     ) -> Self {
         let trusted = if defaults.forwarded { config.trusted_proxies.clone() } else { Vec::new() };
+        let secret_names = Arc::new(SecretNames::new(&config.log_redact, &services));
+        let has_secret_paths = services
+            .iter()
+            .flat_map(|route| route.path.split('/'))
+            .any(|pattern| pattern.contains('{') && secret_names.contains(pattern));
         Self {
             metrics: metrics.filter(|_| defaults.metrics),
             ids: defaults.request_id.then(RequestIds::new),
             shows_ids: true,
             trusted,
             logs: Logs::new(config).filter(|_| defaults.access_log),
-            secret_names: Arc::new(SecretNames::new(&config.log_redact, &services)),
+            secret_names,
+            has_secret_paths,
             root: config.route_root_path.clone(),
             route,
             services: services.len(),
@@ -200,11 +209,20 @@ impl Front {
                 is_whole: false,
             });
         }
-        notes.bodies = logs_bodies.then(|| redactor.clone());
-        current.redactor = Some(redactor);
+        notes.bodies = logs_bodies.then_some(redactor);
     }
 
-    /// Logs a panic or a layer's error, with the request that it belongs to.
+    /// Keeps the head of a request whose root path has been stripped.
+    pub(crate) fn input<B>(&self, request: &Request<B>) -> Input {
+        let route = || self.routes.get((self.route)(request.method(), request.uri().path())?);
+        Input::new(
+            &self.secret_names,
+            self.has_secret_paths.then(route).flatten().copied(),
+            request,
+        )
+    }
+
+    /// Logs a panic or a layer's error with its request. `error` must already be redacted.
     #[cold]
     pub(super) fn log_failure(
         &self,
@@ -222,7 +240,7 @@ impl Front {
             trace_id = request.trace_id(),
             %method,
             path,
-            error = %request.loggable(error),
+            %error,
             "{message}"
         );
     }
@@ -245,7 +263,7 @@ impl Front {
         let trace =
             if has_trace { TraceContext::from_headers(headers).map(Box::new) } else { None };
         let deadline = if has_timeout { deadline::of(headers) } else { None };
-        Current { id, trace, deadline, redactor: None }
+        Current { id, trace, deadline }
     }
 
     /// Counts a connection for as long as the value lives.

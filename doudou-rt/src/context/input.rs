@@ -1,0 +1,224 @@
+//! The input of a request, kept so that its secrets can be removed from errors and panics.
+//!
+//! Few requests fail, so the input is searched only when a failure is logged. Until then it lies
+//! unparsed in buffers that each thread reuses.
+
+use std::cell::{Cell, RefCell};
+use std::fmt::Display;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http::Request;
+
+use super::redact::Redactor;
+use super::secrets::SecretNames;
+use crate::Route;
+use crate::config::hide_url_passwords;
+use crate::escape::OneLine;
+
+/// Maximum number of unused buffer sets per thread.
+const MAX_POOLED: usize = 1024;
+
+/// Maximum size in bytes of pooled buffers, and of a body kept during a response stream.
+const MAX_RETAINED: usize = 16 * 1024;
+
+/// Number of bytes kept of a body without named fields.
+const MAX_RAW: usize = 4096;
+
+thread_local! {
+    /// The input of the request whose code runs on this thread.
+    static ACTIVE: Cell<Option<Box<Buffers>>> = const { Cell::new(None) };
+    #[allow(clippy::vec_box, reason = "the boxes themselves are reused")]
+    static POOL: RefCell<Vec<Box<Buffers>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// The input of one request. The default is empty.
+#[derive(Default)]
+pub(crate) struct Input(Option<Box<Buffers>>);
+
+/// A body or a part that has named values.
+pub(crate) enum Fields {
+    Json(Bytes),
+    Form(Bytes),
+    /// A value whose name is secret.
+    Secret(String),
+}
+
+#[derive(Default)]
+struct Buffers {
+    names: Arc<SecretNames>,
+    route: Option<&'static Route>,
+    /// Path and query, without the root path.
+    target: String,
+    /// A line `name:value` for each header.
+    headers: Vec<u8>,
+    raw: Vec<u8>,
+    fields: Vec<Fields>,
+}
+
+impl Input {
+    /// Copies a request head. `route` is needed only if it has a secret path parameter.
+    pub(crate) fn new<B>(
+        names: &Arc<SecretNames>,
+        route: Option<&'static Route>,
+        request: &Request<B>,
+    ) -> Self {
+        let pooled = POOL.try_with(|pool| pool.borrow_mut().pop());
+        let mut buffers = pooled.ok().flatten().unwrap_or_default();
+        // Cloning each time would make all cores write to one reference count.
+        if !Arc::ptr_eq(&buffers.names, names) {
+            buffers.names = names.clone();
+        }
+        buffers.route = route;
+        buffers.target.push_str(request.uri().path_and_query().map_or("", |it| it.as_str()));
+        for (name, value) in request.headers() {
+            buffers.headers.extend_from_slice(name.as_ref());
+            buffers.headers.push(b':');
+            buffers.headers.extend_from_slice(value.as_bytes());
+            buffers.headers.push(b'\n');
+        }
+        Self(Some(buffers))
+    }
+
+    /// Exchanges this input with the thread's. Call it before and after running the request's
+    /// code, even after a panic.
+    #[inline]
+    pub(crate) fn swap(&mut self) {
+        // The thread-local is unavailable while the thread exits.
+        let _ = ACTIVE.try_with(|active| self.0 = active.replace(self.0.take()));
+    }
+
+    /// Frees a large body, because a response stream may stay open for hours.
+    #[inline]
+    pub(crate) fn release_large_body(&mut self) {
+        if let Some(buffers) = &mut self.0
+            && buffers.fields.iter().map(Fields::len).sum::<usize>() > MAX_RETAINED
+        {
+            buffers.fields.clear();
+        }
+    }
+
+    /// Formats an error for the log: on one line, and without the secrets of this input.
+    pub(crate) fn loggable(&self, error: &str) -> String {
+        let text = self.0.as_ref().map_or_else(|| hide_url_passwords(error), |it| it.hide(error));
+        OneLine(text).to_string()
+    }
+}
+
+impl Drop for Input {
+    #[inline]
+    fn drop(&mut self) {
+        if let Some(buffers) = self.0.take() {
+            buffers.recycle();
+        }
+    }
+}
+
+impl Fields {
+    fn len(&self) -> usize {
+        match self {
+            Self::Json(bytes) | Self::Form(bytes) => bytes.len(),
+            Self::Secret(value) => value.len(),
+        }
+    }
+}
+
+impl Buffers {
+    fn hide(&self, error: &str) -> String {
+        let redactor = Redactor::for_text(self.names.clone(), error);
+        // These calls make the redactor remember the values that it finds.
+        redactor.target(&self.target, "", self.route);
+        let headers = String::from_utf8_lossy(&self.headers);
+        for (name, value) in headers.lines().filter_map(|line| line.split_once(':')) {
+            if self.names.contains(name) {
+                redactor.remember_header(name, value);
+            }
+            redactor.text(value);
+        }
+        redactor.text(&String::from_utf8_lossy(&self.raw));
+        for fields in &self.fields {
+            match fields {
+                Fields::Json(bytes) => drop(redactor.text(&String::from_utf8_lossy(bytes))),
+                Fields::Form(bytes) => drop(redactor.pairs(&String::from_utf8_lossy(bytes))),
+                Fields::Secret(value) => redactor.values().insert(value),
+            }
+        }
+        redactor.text(error);
+        // Known values go first: redaction by name would cut a password at its first space.
+        redactor.text(&redactor.values().hide(error, false))
+    }
+
+    fn recycle(mut self: Box<Self>) {
+        let size = self.target.capacity()
+            + self.headers.capacity()
+            + self.raw.capacity()
+            + self.fields.capacity() * size_of::<Fields>();
+        self.target.clear();
+        self.headers.clear();
+        self.raw.clear();
+        self.fields.clear();
+        let _ = POOL.try_with(|pool| {
+            let mut pool = pool.borrow_mut();
+            if size <= MAX_RETAINED && pool.len() < MAX_POOLED {
+                pool.push(self);
+            }
+        });
+    }
+}
+
+fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
+    let mut input = Input::default();
+    input.swap();
+    let result = work(&mut input);
+    input.swap();
+    result
+}
+
+fn keep(add: impl FnOnce(&mut Buffers)) {
+    with_active(|input| input.0.as_deref_mut().map(add));
+}
+
+/// Adds a body of the given format to the current request's input, without copying it.
+pub(crate) fn keep_fields(format: fn(Bytes) -> Fields, body: &Bytes) {
+    keep(|buffers| buffers.fields.push(format(body.clone())));
+}
+
+/// Adds the start of a text or binary body to the current request's input.
+pub(crate) fn keep_raw(body: &[u8]) {
+    keep(|Buffers { raw, .. }| raw.extend_from_slice(&body[..body.len().min(MAX_RAW - raw.len())]));
+}
+
+/// Adds a text part to the current request's input if its name is secret.
+pub(crate) fn keep_part(name: &str, value: &str) {
+    keep(|buffers| {
+        if buffers.names.contains(name) {
+            buffers.fields.push(Fields::Secret(value.to_owned()));
+        }
+    });
+}
+
+/// Returns `text` without the current request's secrets, or `None` outside of a request.
+pub(crate) fn redacted(text: &str) -> Option<String> {
+    with_active(|input| Some(input.0.as_ref()?.hide(text)))
+}
+
+/// Like [`Input::loggable`], for the current request.
+pub(crate) fn loggable(error: impl Display) -> String {
+    let error = error.to_string();
+    with_active(|input| input.loggable(&error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn buffers_are_reused_without_the_previous_secrets() {
+        let names = Arc::new(SecretNames::new(&["token".to_owned()], &[]));
+        let input = |target| Input::new(&names, None, &Request::get(target).body(()).unwrap());
+        assert_eq!(input("/?token=first").loggable("first"), "***");
+        let second = input("/");
+        assert_eq!(second.loggable("first"), "first");
+        assert!(second.0.as_ref().unwrap().target.capacity() >= "/?token=first".len());
+    }
+}

@@ -102,6 +102,9 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
 fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     let visibility = if binding.public { "pub" } else { "pub(crate)" };
     code.push("\n/// A row to insert: the columns that have no default.");
+    if !binding.derives.is_empty() {
+        code.push(&format!("#[derive({})]", binding.derives.join(", ")));
+    }
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {

@@ -25,8 +25,6 @@ mod table;
 mod value;
 
 pub use db::{Db, Isolation, Page, Slice, Transaction};
-#[doc(hidden)]
-pub use doudou_ddl::model;
 pub use doudou_macros::Value;
 pub use error::{BoxError, Error, Index, Result};
 #[doc(hidden)]
@@ -75,5 +73,7 @@ macro_rules! include_tables {
 /// Lets generated code name this crate, whether it is a direct dependency or not.
 #[doc(hidden)]
 pub mod __private {
+    pub use doudou_ddl::model;
+
     pub use crate::*;
 }

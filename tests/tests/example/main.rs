@@ -6,10 +6,13 @@
 mod bodies;
 mod calls;
 mod cluster;
+mod databases;
 mod end;
 mod management;
 mod process;
 mod readme;
 mod refusals;
+#[path = "../ddl/server.rs"]
+mod server;
 mod start;
 mod wire;

@@ -38,6 +38,8 @@ pub(crate) struct TableBinding {
     pub(crate) module: String,
     /// Whether the struct is `pub`.
     pub(crate) public: bool,
+    /// Those of `Debug` and `Clone` that the struct derives, and that its fields therefore have.
+    pub(crate) derives: Vec<String>,
     pub(crate) docs: String,
     pub(crate) layout: Layout,
     /// One field per column, in column order.
@@ -99,8 +101,16 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
         let mut fields = Vec::new();
         let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
         let public = matches!(item.vis, Visibility::Public(_));
-        let docs = docs(&item.attrs);
-        tables.push(TableBinding { table: draft.table, module, public, docs, layout, fields });
+        let (docs, derives) = (docs(&item.attrs), derives(&item.attrs));
+        tables.push(TableBinding {
+            table: draft.table,
+            module,
+            public,
+            derives,
+            docs,
+            layout,
+            fields,
+        });
     }
 
     problems.append(&mut binder.reader.problems);
@@ -114,6 +124,16 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
         diagnostics,
         inputs,
     })
+}
+
+fn derives(attributes: &[syn::Attribute]) -> Vec<String> {
+    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    let tokens =
+        lists.filter(|list| list.path.is_ident("derive")).flat_map(|list| list.tokens.clone());
+    tokens
+        .map(|token| token.to_string())
+        .filter(|name| name == "Debug" || name == "Clone")
+        .collect()
 }
 
 struct Binder {

@@ -68,7 +68,7 @@ impl Open {
         let mut lease = self.slot.lock().await.take().ok_or(Error::Aborted)?;
         let connection = lease.connection()?;
         let result = if commit { connection.commit(self.depth).await } else { Ok(()) };
-        *retry = connection.deadlocked && self.depth == 0;
+        *retry = connection.is_deadlocked() && self.depth == 0;
         // If this fails, the connection stays unusable until it is reset.
         let _ = connection.roll_back(self.depth).await;
         result

@@ -22,9 +22,18 @@ pub(crate) struct Connection {
     link: Option<Link>,
     /// 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
-    /// Set while a statement runs. It stays set if the state of the transaction is unknown.
-    unusable: bool,
-    pub(crate) deadlocked: bool,
+    state: State,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Ready,
+    /// A statement is running, was cancelled, or has lost the connection.
+    Unknown,
+    /// The database may have undone the transaction. Only a full rollback is accepted.
+    Failed {
+        deadlock: bool,
+    },
 }
 
 #[derive(Default)]
@@ -52,21 +61,30 @@ macro_rules! bound {
 
 impl Connection {
     pub(super) fn new(link: Link) -> Self {
-        Self { link: Some(link), depth: 0, unusable: false, deadlocked: false }
+        Self { link: Some(link), depth: 0, state: State::Ready }
+    }
+
+    pub(crate) fn is_deadlocked(&self) -> bool {
+        self.state == State::Failed { deadlock: true }
     }
 
     fn start(&mut self) -> Result<&mut Link> {
-        let unusable = std::mem::replace(&mut self.unusable, true);
-        self.link.as_mut().filter(|_| !unusable).ok_or(Error::Aborted)
+        let link =
+            self.link.as_mut().filter(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
+        self.state = State::Unknown;
+        Ok(link)
     }
 
     fn finish<T>(&mut self, result: Result<T>) -> Result<T> {
         use Error::{Duplicate, ForeignKey, Invalid, Schema};
-        self.deadlocked = matches!(result, Err(Error::Deadlock));
-        self.unusable = match &result {
+        self.state = match &result {
             // These errors undo only their own statement.
-            Ok(_) | Err(Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_)) => false,
-            Err(error) => self.depth > 0 || matches!(error, Error::Connection(_)),
+            Ok(_) | Err(Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_)) => {
+                State::Ready
+            }
+            Err(Error::Connection(_)) => State::Unknown,
+            Err(_) if self.depth == 0 => State::Ready,
+            Err(error) => State::Failed { deadlock: matches!(error, Error::Deadlock) },
         };
         result
     }
@@ -142,14 +160,16 @@ impl Connection {
                 format!("ROLLBACK TO SAVEPOINT doudou_{depth}; RELEASE SAVEPOINT doudou_{depth}");
             return self.control(sql, depth).await;
         }
-        self.unusable &= !std::mem::take(&mut self.deadlocked);
+        if matches!(self.state, State::Failed { .. }) {
+            self.state = State::Ready;
+        }
         self.control("ROLLBACK".to_owned(), 0).await
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        let is_clean = self.depth == 0 && !self.unusable;
+        let is_clean = self.depth == 0 && self.state == State::Ready;
         match (self.link.take(), tokio::runtime::Handle::try_current()) {
             (_, Ok(_)) if is_clean => {}
             // Closing would lose a database in memory.

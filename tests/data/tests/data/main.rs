@@ -7,7 +7,7 @@ macro_rules! on_each {
         mod sqlite {$(
             #[tokio::test]
             async fn $name() {
-                let db = doudou_db::Db::test(doudou_data_tests::dao::TABLES).await;
+                let db = doudou_db::Db::test_on("sqlite::memory:", crate::dao::TABLES).await;
                 // Spawning proves that the futures are `Send`.
                 tokio::spawn(super::$name(db)).await.unwrap();
             }

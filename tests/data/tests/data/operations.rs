@@ -148,7 +148,7 @@ async fn bulk(db: Db) {
     // 18 MiB exceed the server's packet limit.
     let line = log::New {}.with(log::LINE.set("x".repeat(1 << 20)));
     assert_eq!(db.insert_many(vec![line; 18]).await.unwrap(), 18);
-    assert_eq!(db.insert_many([log::New {}, log::New {}]).await.unwrap(), 2);
+    assert_eq!(db.insert_many(vec![log::New {}; 2]).await.unwrap(), 2);
 }
 
 /// The cases of `ddl/query/query_test.go` in go-doudou 0.7.2.

@@ -102,3 +102,16 @@ async fn statements_are_measured_and_logged_without_values() {
         assert!(metrics.contains(line), "{metrics}");
     }
 }
+
+#[tokio::test]
+async fn db_test_url_selects_the_server() {
+    let on_server = Db::test(dao::TABLES).await.backend() == doudou_db::Backend::MySql;
+    assert_eq!(on_server, std::env::var("DB_TEST_URL").is_ok_and(|url| url.starts_with('m')));
+    if !on_server {
+        // Runs this test again, with the variable.
+        let mut again = std::process::Command::new(std::env::current_exe().unwrap());
+        again.arg("db_test_url").env("DB_TEST_URL", &server::servers()[0].url);
+        let output = again.output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
+    }
+}

@@ -11,7 +11,11 @@ use tokio::sync::{Barrier, oneshot};
 
 use crate::{named, names, server, start, urls};
 
-on_each!(only_success_commits, cancelling_at_any_point_leaves_no_open_transaction);
+on_each!(
+    concurrent_upserts_make_one_row,
+    only_success_commits,
+    cancelling_at_any_point_leaves_no_open_transaction
+);
 
 /// Inserts a row in a transaction, and drops the future. Returns the transaction's handle.
 async fn abandon(db: &Db) -> Db {
@@ -164,4 +168,38 @@ async fn a_killed_server_loses_nothing_that_was_acknowledged() {
     };
     tokio::time::timeout(Duration::from_secs(300), recovered).await.unwrap();
     assert_eq!(names(&db).await, ["alone", "committed"]);
+}
+
+#[tokio::test]
+async fn a_lock_timeout_rolls_back_and_leaves_the_connection_usable() {
+    let (urls, _guard) = urls().await;
+    for url in urls {
+        let holder = start(&url, &[]).await.unwrap();
+        holder.insert(named("a")).await.unwrap();
+        let waiter = Db::connect(&url).await.unwrap().connection().await.unwrap();
+        let no_wait = if url.starts_with("sqlite") {
+            "PRAGMA busy_timeout = 0"
+        } else {
+            "SET innodb_lock_wait_timeout = 0"
+        };
+        waiter.execute(no_wait, ()).await.unwrap();
+        let held = holder.transaction(async |db| -> Result<()> {
+            db.patch(1, SCORE.set(1)).await?;
+            let blocked = waiter.transaction(async |db| {
+                db.insert(named("undone")).await?;
+                db.patch(1, SCORE.set(2)).await
+            });
+            fails!(blocked, Error::LockTimeout);
+            Ok(())
+        });
+        held.await.unwrap();
+        assert_eq!(names(&waiter).await, ["a"]);
+    }
+}
+
+async fn concurrent_upserts_make_one_row(db: Db) {
+    let upsert = |score: i32| db.upsert(named("a").with(SCORE.set(score)), user::unique::NAME_IDX);
+    let rows = futures_util::future::try_join_all((0..32).map(upsert)).await.unwrap();
+    assert!(rows.iter().map(|row| row.score).eq((0..32).map(Some)));
+    assert_eq!(names(&db).await, ["a"]);
 }

@@ -3,7 +3,7 @@
 use chrono::TimeDelta;
 use doudou_data_tests::dao::{sample, user};
 use doudou_data_tests::domain::{Id, Level, Sample, User};
-use doudou_db::{Backend, Db, Error, Filter};
+use doudou_db::{Arguments as _, Backend, Db, Error, Filter};
 use rust_decimal::Decimal;
 
 use crate::named;
@@ -38,6 +38,13 @@ async fn types(db: Db) {
     let empty = db.insert(&Sample::default()).await.unwrap();
     assert_eq!(empty, Sample { id: Id(1), twice: Some(0), ..Sample::default() });
     assert_eq!(db.insert(&row).await.unwrap(), row);
+    type Times = (time::Date, time::Time, time::Duration, time::PrimitiveDateTime);
+    let sql = "SELECT day, clock, span, moment FROM sample WHERE id < 0";
+    let (day, clock, span, moment): Times = db.query(sql, ()).await.unwrap()[0];
+    assert_eq!(
+        (day, clock, span, moment).into_arguments(),
+        (row.day, row.clock, row.span, row.moment).into_arguments()
+    );
     use sample::*;
     for order in [
         SINGLE.asc(),

@@ -14,7 +14,9 @@ pub(super) struct Conversion {
 }
 
 /// Converts the quoted column `old`, which may hold values of any storage class.
-pub(super) fn convert(old: &str, ty: &ColumnType) -> Conversion {
+///
+/// `from` is its declared type, if the table records one.
+pub(super) fn convert(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> Conversion {
     let cast = format!("CAST({old} AS {})", storage(ty));
     let differs = |value: &str| {
         let back = ["integer", "real", "text", "blob"]
@@ -44,8 +46,9 @@ pub(super) fn convert(old: &str, ty: &ColumnType) -> Conversion {
             let whole = format!("substr({cast}, 1, {point} - 1)");
             let fraction = format!("substr({cast}, {point} + 1)");
             let digits = format!("ltrim({whole}, '-')");
+            let value = format!("({whole}{})", pad(&fraction, *scale));
             (
-                format!("({whole}{})", pad(&fraction, *scale)),
+                format!("iif({value} GLOB '*[1-9]*', {value}, ltrim({value}, '-'))"),
                 format!("{} OR {}", cut(&fraction, *scale), differs(&cast)),
                 format!(
                     "{digits} = '' OR {digits} GLOB '0?*' OR {digits} || {fraction} GLOB '*[^0-9]*'"
@@ -68,10 +71,32 @@ pub(super) fn convert(old: &str, ty: &ColumnType) -> Conversion {
                 (format!("substr({text}, 1, 10)"), lossy, malformed)
             }
         }
+        ColumnType::Float { double: false, .. } => {
+            // Veltkamp's splitting rounds to the 24 bits of an `f32`.
+            let scaled = format!("{cast} * 536870913.0");
+            let value = format!("({scaled} - ({scaled} - {cast}))");
+            let lossy = differs(&value);
+            (value, lossy, format!("abs({cast}) > {:e}", f32::MAX))
+        }
+        ColumnType::Time(digits) => {
+            let value = format!("({cast} - {cast} % 1e{})", 6_u8.saturating_sub(*digits));
+            let lossy = differs(&value);
+            (value, lossy, "0".to_owned())
+        }
         _ => (cast.clone(), differs(&cast), "0".to_owned()),
     };
+    // A cast would keep the bits of these values, but change their meaning.
+    let is_time = |ty: &ColumnType| matches!(ty, ColumnType::Time(_));
+    let garbled = match ty {
+        _ if from.is_some_and(is_time) != is_time(ty) => format!("{old} NOT NULL"),
+        ColumnType::Binary(length) => {
+            format!("typeof({old}) <> 'blob' AND length({cast}) <> {length}")
+        }
+        _ if storage(ty) == "BLOB" => "0".to_owned(),
+        _ => format!("typeof({old}) = 'blob'"),
+    };
     let fits = fits(ty, &value).unwrap_or_else(|| "1".to_owned());
-    Conversion { value, lossy, invalid: format!("{malformed} OR NOT ({fits})") }
+    Conversion { value, lossy, invalid: format!("{garbled} OR {malformed} OR NOT ({fits})") }
 }
 
 /// Returns the value that existing rows get in a new `NOT NULL` column without a default.

@@ -216,7 +216,23 @@ fn compare_column(
         changes.push(if was_generated { changed } else { dropping(actual, &column.name, changed) });
         return None;
     }
-    let conversion = convert(&name, ty);
+    let comment = old.get(2).and_then(|token| token.strip_prefix("/* ")?.strip_suffix(" */"));
+    for keyword in ["UNIQUE", "REFERENCES", "COLLATE", "CHECK"] {
+        let mentions = |tokens: &[&str]| tokens.iter().any(|it| it.eq_ignore_ascii_case(keyword));
+        // Behind a type comment, the check is part of the type.
+        let is_lost =
+            if keyword == "CHECK" { comment.is_none() } else { !mentions(&tokens(definition)) };
+        if is_lost && mentions(old) {
+            let object = format!("{keyword} clause of `{}`", column.name);
+            changes.push(change(
+                Sign::Remove,
+                object,
+                "only the struct's rules remain",
+                Risk::Rebuild,
+            ));
+        }
+    }
+    let conversion = convert(&name, comment.and_then(|ty| ty.parse().ok()).as_ref(), ty);
     let reason = format!("redefined as {ty}{}", if column.nullable { "" } else { " NOT NULL" });
     changes.push(described(Sign::Change, &reason, Risk::Rebuild));
     let null = (!column.nullable).then(|| (format!("{name} IS NULL"), "rows with NULL", None));
@@ -265,7 +281,14 @@ fn rebuild(
             string(&actual.name)
         ));
     }
-    if copied.is_empty() {
+    // Full-text tables refer to rowids. A single integer key is itself the rowid.
+    let key = table.primary_key.as_ref().filter(|key| key.parts.len() == 1);
+    let key = key.and_then(|key| table.column(key.columns().next()?));
+    let had_rowids =
+        !tokens(&actual.sql).iter().rev().take(4).any(|it| it.eq_ignore_ascii_case("WITHOUT"));
+    if had_rowids && key.is_none_or(|key| write::storage(&key.ty) != "INTEGER") {
+        copied.push(("_rowid_".to_owned(), "_rowid_".to_owned()));
+    } else if copied.is_empty() {
         copied.push(("_rowid_".to_owned(), "NULL".to_owned()));
     }
     let (columns, values): (Vec<String>, Vec<String>) = copied.into_iter().unzip();

@@ -140,7 +140,7 @@ async fn rename_and_plan(
     Ok((Plan { statements, kept: plan.kept }, renames))
 }
 
-/// Runs statements, and fails if they leave more rows without their parent row than before.
+/// Runs statements, and fails if they break a view, a trigger or a reference between rows.
 async fn run_checked(
     connection: &mut SqliteConnection,
     statements: &[Statement],
@@ -152,8 +152,14 @@ async fn run_checked(
     let orphans = || sqlx::query_as::<_, (String, String, u64)>(orphans).persistent(false);
     // The check fails on a malformed foreign key, which the statements may be about to repair.
     let before = orphans().fetch_all(&mut *connection).await.unwrap_or_default();
+    let was_valid = broken_object(connection).await?.is_none();
     for statement in statements {
         run(connection, statement).await?;
+    }
+    if was_valid && let Some(error) = broken_object(connection).await? {
+        let tables: Vec<&str> = statements.iter().map(|statement| &*statement.table).collect();
+        let message = format!("the change would cause an {error}; change or drop that first");
+        return Err(conflict(&tables.join("`, `"), message));
     }
     for (table, parent, rows) in orphans().fetch_all(&mut *connection).await? {
         if !before.iter().any(|old| old.0 == table && old.1 == parent && old.2 >= rows) {
@@ -163,6 +169,14 @@ async fn run_checked(
         }
     }
     Ok(())
+}
+
+/// Returns the error of an invalid view or trigger. SQLite checks all of them in any rename.
+async fn broken_object(connection: &mut SqliteConnection) -> Result<Option<String>, Error> {
+    connection.execute("SAVEPOINT probe; CREATE TABLE doudou_probe (a)").await?;
+    let renamed = connection.execute("ALTER TABLE doudou_probe RENAME TO doudou_probed").await;
+    connection.execute("ROLLBACK TO probe; RELEASE probe").await?;
+    Ok(renamed.err().and_then(|error| Some(error.as_database_error()?.message().to_owned())))
 }
 
 async fn run(connection: &mut SqliteConnection, statement: &Statement) -> Result<(), Error> {

@@ -32,6 +32,11 @@ pub(super) fn type_comment(ty: &ColumnType) -> String {
 /// Returns the condition under which the expression `value` fits a type.
 pub(super) fn fits(ty: &ColumnType, value: &str) -> Option<String> {
     use ColumnType::*;
+    // Comparisons and sums rely on the exact form, so handwritten SQL must keep to it.
+    let fraction = |digits: u8| match digits {
+        0 => String::new(),
+        _ => format!(".{}", "?".repeat(digits.into())),
+    };
     Some(match ty {
         Integer { kind, unsigned, .. } if kind.bits() == 64 => {
             unsigned.then(|| format!("{value} >= 0"))?
@@ -43,7 +48,17 @@ pub(super) fn fits(ty: &ColumnType, value: &str) -> Option<String> {
         Decimal { precision, scale, unsigned, .. } => {
             let sign =
                 if *unsigned { format!(" AND {value} NOT LIKE '-%'") } else { String::new() };
-            format!("length(ltrim({value}, '-0')) <= {}{sign}", precision + u8::from(*scale > 0))
+            let length = precision + u8::from(*scale > 0);
+            let point = if *scale == 0 { "" } else { "." };
+            format!(
+                "{value} GLOB '*[0-9]{}' AND ltrim({value}, '-') NOT GLOB '*[^0-9{point}]*' \
+                 AND length(ltrim({value}, '-0')) <= {length}{sign}",
+                fraction(*scale)
+            )
+        }
+        Date => format!("{value} GLOB '????-??-??'"),
+        DateTime(digits) | Timestamp(digits) => {
+            format!("{value} GLOB '????-??-??T??:??:??{}{}'", fraction(*digits), zone(ty))
         }
         Char(length) | Varchar(length) | Binary(length) | Varbinary(length) => {
             format!("length({value}) <= {length}")
@@ -198,6 +213,9 @@ pub(super) fn literal(ty: &ColumnType, text: &str) -> String {
             let seconds: i64 = parts.map(|(part, unit)| number(part) * unit).sum();
             let sign = if whole.starts_with('-') { -1 } else { 1 };
             (sign * (seconds * 1_000_000 + number(&fraction(6)))).to_string()
+        }
+        ColumnType::Float { double: false, .. } => {
+            text.parse::<f32>().map_or_else(|_| string(text), |n| format!("{:e}", f64::from(n)))
         }
         _ => match storage(ty) {
             "BLOB" => format!("x'{}'", hex(text.as_bytes())),

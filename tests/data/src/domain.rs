@@ -128,3 +128,13 @@ pub struct Student {
     pub create_at: NaiveDateTime,
     pub delete_at: Option<NaiveDateTime>,
 }
+
+/// A key that is less precise than its Rust types.
+#[derive(Debug, Clone, PartialEq, Table)]
+#[dd(pk(at, amount))]
+pub struct Reading {
+    pub at: NaiveDateTime,
+    pub amount: Decimal,
+    #[dd(default = 0.1)]
+    pub level: f32,
+}

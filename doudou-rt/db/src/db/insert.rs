@@ -10,7 +10,7 @@ use super::handle::Db;
 use super::session::Session;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
-use crate::sql::tree::{Change, Changes, Rows};
+use crate::sql::tree::{Change, Changes, Rows, Select};
 use crate::table::{Shape, Table as _};
 use crate::value::{Bound, Row};
 
@@ -121,7 +121,12 @@ impl Session<'_> {
         self.begin().await?;
         let result = match self.run(statement, false).await {
             Ok(done) => {
-                let value = |column: &usize| row.value(*column).cloned().unwrap_or(done.id.into());
+                let value = |column: &usize| {
+                    self.dialect.stored(
+                        row.value(*column).unwrap_or(&done.id.into()),
+                        &shape.columns()[*column],
+                    )
+                };
                 let key = shape.key().iter().map(value).collect();
                 self.read_back(Rows::by(shape, shape.key(), key).with_deleted()).await
             }
@@ -138,11 +143,25 @@ impl Session<'_> {
                 shape.name(), index.name, index.table
             ))
         })?;
+        let stored = |(value, column): (&Bound, &usize)| {
+            self.dialect.stored(value, &shape.columns()[*column])
+        };
+        let key: Vec<Bound> = key.iter().zip(&columns).map(stored).collect();
         let mut changes = row.clone();
         changes.0.retain(|(column, _)| !columns.contains(column) && !shape.key().contains(column));
         if let Some(column) = shape.deleted.filter(|column| row.get(*column).is_none()) {
             let is_time = shape.columns()[column].nullable;
             changes.set(column, Change::To(if is_time { Bound::Null } else { false.into() }));
+        }
+        // A failed insert would keep a shared lock, and two transactions would then deadlock.
+        if self.depth > 0 && !self.dialect.is_sqlite() {
+            let existing = Select::new(Rows::by(shape, &columns, key.clone()).with_deleted());
+            if !self.run(self.dialect.select(&existing)?, true).await?.rows.is_empty() {
+                match self.patch(shape, &columns, key.clone(), &changes, true).await {
+                    Err(Error::NotFound { .. }) => {}
+                    other => return other,
+                }
+            }
         }
         for _ in 0..3 {
             let hit = match self.insert(shape, row).await {

@@ -111,15 +111,38 @@ impl Db {
         size: u32,
     ) -> Result<Slice<T>> {
         let select = continue_at(select, cursor, size)?;
-        let mut rows = self.select(operation, &select).await?;
-        let has_next = rows.len() > size as usize;
-        rows.truncate(size as usize);
-        let items: Vec<T> = Row::read_all(rows)?;
-        let next = items
-            .last()
-            .filter(|_| has_next)
-            .map(|last| write_cursor(&select, &|column| last.bind_column(column)));
+        let mut items: Vec<T> = Row::read_all(self.select(operation, &select).await?)?;
+        let following = if items.len() > size as usize { items.pop() } else { None };
+        let Some((last, following)) = items.last().zip(following) else {
+            return Ok(Slice { items, next: None });
+        };
+        let next = Some(write_cursor(&select, &|column| last.bind_column(column)));
+        let is_tied = |sort: &Sort| {
+            share_sorted_prefix(
+                last.bind_column(sort.term.column),
+                following.bind_column(sort.term.column),
+            )
+        };
+        if next.as_deref() == cursor
+            || !self.dialect().is_sqlite() && select.sorts.iter().any(is_tied)
+        {
+            return Err(Error::Unsupported(format!(
+                "cannot page `{}` by key: a sort value is too long or inexact; use `page`",
+                T::shape().name()
+            )));
+        }
         Ok(Slice { items, next })
+    }
+}
+
+/// MySQL sorts by the first 1,024 bytes only, but compares whole values, and so would skip rows.
+fn share_sorted_prefix(one: Bound, other: Bound) -> bool {
+    match (one, other) {
+        (Bound::Text(a), Bound::Text(b)) => {
+            a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() > 255
+        }
+        (Bound::Bytes(a), Bound::Bytes(b)) => a.len() > 1020 && a.get(..1020) == b.get(..1020),
+        _ => false,
     }
 }
 

@@ -83,6 +83,11 @@ impl Db {
             }
         }
         if lines.is_empty() {
+            for statement in &plan.statements {
+                for Change { sign, object, reason, .. } in &statement.changes {
+                    tracing::info!(table = statement.table, ?sign, "syncing {object}: {reason}");
+                }
+            }
             return Ok(!plan.is_empty());
         }
         let flag = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };

@@ -29,6 +29,15 @@ impl Session<'_> {
     pub(super) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
         let (table, operation) = (statement.shape.map_or("", Shape::name), self.operation);
         let (text, start) = (statement.text.clone(), Instant::now());
+        if self.depth > 0
+            && statement.shape.is_none()
+            && ends_transaction(text.as_str(), self.dialect)
+        {
+            return Err(Error::Unsupported(format!(
+                "`{}` would end the open transaction",
+                text.as_str()
+            )));
+        }
         let result = self.lease.connection()?.run(statement, fetch).await;
         let elapsed = start.elapsed();
         METRICS.statements.with_label_values(&[table, operation]).observe(elapsed.as_secs_f64());
@@ -67,6 +76,17 @@ impl Session<'_> {
             .pop()
             .ok_or(Error::NotFound { table })
     }
+}
+
+/// Recognizes transaction control, and the common statements before which MySQL commits.
+fn ends_transaction(sql: &str, dialect: &Dialect) -> bool {
+    let is = |position, keywords: &[&str]| {
+        let word = sql.split_whitespace().nth(position).unwrap_or_default().trim_end_matches(';');
+        keywords.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
+    };
+    let commits =
+        is(0, &["ALTER", "CREATE", "DROP", "LOCK", "RENAME", "TRUNCATE"]) && !is(1, &["TEMPORARY"]);
+    is(0, &["BEGIN", "COMMIT", "END", "ROLLBACK", "START"]) || commits && !dialect.is_sqlite()
 }
 
 /// Warns, once for each set of columns, of a filter that an index could serve but none does.

@@ -122,7 +122,9 @@ impl Session<'_> {
         }
         for (column, value) in columns.iter().zip(&mut values) {
             match changes.get(*column) {
-                Some(Change::To(new)) => *value = new.clone(),
+                Some(Change::To(new)) => {
+                    *value = self.dialect.stored(new, &shape.columns()[*column])
+                }
                 Some(_) => {
                     return Err(Error::Unsupported(
                         "`patch` cannot compute a key; use `update_where`".into(),

@@ -325,11 +325,18 @@ impl Scope<'_> {
             Change::By(operator, value) => {
                 let (old, amount) =
                     (self.column(column), self.value(value, definition, Purpose::Store)?);
+                let is_single =
+                    matches!(self.definition(column).ty, ColumnType::Float { double: false, .. });
                 Ok(match self.text_decimal(column) {
                     Some(scale) => {
                         let units = Self::units(old).binary(*operator, Self::units(amount));
                         Self::decimal_text(Self::exact(units), scale)
                     }
+                    // SQLite has only doubles. Veltkamp's splitting rounds one to an `f32`.
+                    None if is_single && self.dialect.is_sqlite() => Expr::cust_with_exprs(
+                        "(?) * 536870913.0 - ((?) * 536870913.0 - (?))",
+                        vec![old.binary(*operator, amount); 3],
+                    ),
                     None => old.binary(*operator, amount),
                 })
             }

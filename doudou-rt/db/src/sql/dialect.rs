@@ -73,14 +73,18 @@ impl Statement {
     }
 
     pub(crate) fn into_sql(self) -> Sql {
-        let arguments = self.values.into_iter().map(|value| match value {
-            Value::BigInt(number) => number.into(),
-            Value::BigUnsigned(number) => number.into(),
-            Value::Double(number) => number.into(),
-            Value::String(text) => text.into(),
-            Value::Bytes(bytes) => bytes.into(),
-            _ => Bound::Null,
-        });
+        let arguments = self.values.into_iter().map(to_bound);
         Sql { text: self.text.as_str().to_owned(), arguments: arguments.collect() }
+    }
+}
+
+pub(super) fn to_bound(value: Value) -> Bound {
+    match value {
+        Value::BigInt(number) => number.into(),
+        Value::BigUnsigned(number) => number.into(),
+        Value::Double(number) => number.into(),
+        Value::String(text) => text.into(),
+        Value::Bytes(bytes) => bytes.into(),
+        _ => Bound::Null,
     }
 }

@@ -7,7 +7,7 @@ use doudou_ddl::model::{Column, ColumnType};
 use sea_query::Value;
 
 use super::decimal;
-use super::dialect::Dialect;
+use super::dialect::{Dialect, to_bound};
 use crate::error::{Error, Result};
 use crate::value::Bound;
 
@@ -19,6 +19,11 @@ pub(super) enum Purpose {
 }
 
 impl Dialect {
+    /// Returns a value as a column stores it, to find the row that was just written with it.
+    pub(crate) fn stored(&self, value: &Bound, column: &Column) -> Bound {
+        self.encode(value, Some(column), Purpose::Store).map_or_else(|_| value.clone(), to_bound)
+    }
+
     /// Encodes a value for a column, or for an expression of unknown type.
     pub(super) fn encode(
         &self,

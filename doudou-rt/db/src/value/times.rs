@@ -26,7 +26,12 @@ fn time_of_day(cell: Cell<'_>) -> Result<Duration, BoxError> {
 
 value!(NaiveDate, |date| Bound::Date(*date), |cell| cell.date_time()?.date());
 value!(NaiveDateTime, |time| Bound::DateTime(*time), |cell| cell.date_time()?);
-value!(NaiveTime, |time| (*time - Self::MIN).to_bound(), |cell| Self::MIN + time_of_day(cell)?);
+// A leap second would exceed the day.
+value!(
+    NaiveTime,
+    |time| (*time - Self::MIN).min(TimeDelta::microseconds(86_399_999_999)).to_bound(),
+    |cell| Self::MIN + time_of_day(cell)?
+);
 value!(TimeDelta, |time| duration(time.num_microseconds()), |cell| Self::microseconds(
     i64::from_cell(cell)?
 ));

@@ -56,6 +56,16 @@ async fn a_new_type_cuts_values_only_when_allowed() {
         ("int", "300", "tinyint", "", true),
         ("int", "-3", "decimal(4,2)", "'-3.00'", false),
         ("bigint", "9007199254740993", "double", "9007199254740992.0", true),
+        ("binary(2)", "x'fffe'", "text", "", true),
+        ("text", "'abc'", "binary(2)", "", true),
+        ("time", "45000000", "text", "", true),
+        ("int", "45", "time", "", true),
+        ("time", "45000000", "time(3)", "45000000", false),
+        ("time(3)", "1500000", "time", "1000000", true),
+        ("double", "1.5", "float", "1.5", false),
+        ("double", "1234567.891", "float", "1234567.875", true),
+        ("double", "1e300", "float", "", true),
+        ("decimal(4,2)", "'-0.01'", "decimal(4,1)", "'0.0'", true),
         ("double", "1.5", "int", "1", true),
         ("text", "'007'", "int", "7", true),
         ("text", "'äbc'", "varchar(3)", "'äbc'", false),
@@ -123,4 +133,30 @@ async fn a_rebuild_keeps_children_views_triggers_and_the_id_counter() {
     assert_eq!(db.run("INSERT INTO q (n, b) VALUES (1, 'z'); SELECT * FROM v").await, "1x 3z");
     assert_eq!(db.run("SELECT quote(p) FROM c").await, "1 3");
     assert_eq!(db.run("DELETE FROM q WHERE n = 0; SELECT quote(p) FROM c").await, "3");
+}
+
+#[tokio::test]
+async fn a_rebuild_keeps_rowids_and_does_not_break_a_trigger() {
+    let mut db = Database::new(
+        "struct T { #[dd(pk)] a: String, b: u8 }",
+        "INSERT INTO t (rowid, a, b) VALUES (7, 'x', 1);
+         CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT new.b; END",
+    )
+    .await;
+    assert!(!db.sync("struct T { #[dd(pk)] a: String }", &[Allow::Drop]).await);
+    assert!(db.sync("struct T { #[dd(pk)] a: String, b: u8, c: u8 }", &[]).await);
+    assert_eq!(db.run("SELECT rowid || a || b || c FROM t").await, "7x10");
+}
+
+#[tokio::test]
+async fn the_plan_lists_handwritten_constraints_that_it_removes() {
+    let create =
+        "CREATE TABLE log (line text unique references t collate nocase check (line > ''))";
+    let mut db = Database::new("struct T { #[dd(pk)] a: String }", create).await;
+    let schema = crate::dao::TABLES.schema("");
+    let plan = sqlite::plan(&mut db.0, &schema, &Options::default()).await.unwrap();
+    assert_eq!(
+        plan.changes().filter(|change| change.object.ends_with("clause of `line`")).count(),
+        4
+    );
 }

@@ -201,5 +201,10 @@ async fn concurrent_upserts_make_one_row(db: Db) {
     let upsert = |score: i32| db.upsert(named("a").with(SCORE.set(score)), user::unique::NAME_IDX);
     let rows = futures_util::future::try_join_all((0..32).map(upsert)).await.unwrap();
     assert!(rows.iter().map(|row| row.score).eq((0..32).map(Some)));
+    let upsert = |score: i32| {
+        let row = named("a").with(SCORE.set(score));
+        db.transaction(async |db| db.upsert(row, user::unique::NAME_IDX).await)
+    };
+    futures_util::future::try_join_all((0..8).map(upsert)).await.unwrap();
     assert_eq!(names(&db).await, ["a"]);
 }

@@ -8,7 +8,7 @@ use rust_decimal::Decimal;
 
 use crate::named;
 
-on_each!(types, decimals, texts);
+on_each!(inexact_values, types, decimals, texts);
 
 async fn types(db: Db) {
     let row = Sample {
@@ -145,5 +145,41 @@ async fn texts(db: Db) {
             assert_eq!(db.query::<String>("SELECT ?", (text,)).await.unwrap(), [text]);
             assert_eq!(db.purge_where(NAME.eq(text)).await.unwrap(), 1);
         }
+    }
+}
+
+async fn inexact_values(db: Db) {
+    use doudou_data_tests::dao::reading::{LEVEL, New, all, unique};
+    let db = db.without_returning();
+    let new = New { at: "2020-01-02T03:04:05.678".parse().unwrap(), amount: Decimal::new(1005, 3) };
+    let row = db.upsert(new.clone(), unique::PRIMARY).await.unwrap();
+    assert_eq!(db.upsert(new, unique::PRIMARY).await.unwrap(), row);
+    assert_eq!(db.update_where(LEVEL.eq(0.1), LEVEL.increase(0.2)).await.unwrap(), 1);
+    let level = db.list(all()).await.unwrap()[0].level;
+    assert!(db.exists(LEVEL.eq(level)).await.unwrap());
+
+    let clock = "23:59:60.5".parse().unwrap();
+    for last in [2, 1] {
+        db.insert(&Sample {
+            bytes: [vec![0; 1100], vec![last]].concat(),
+            clock,
+            ..Sample::default()
+        })
+        .await
+        .unwrap();
+    }
+    if db.backend() == Backend::MySql {
+        fails!(
+            db.page_after(sample::all().sort(sample::BYTES.asc()), None, 1),
+            Error::Unsupported(_)
+        );
+        fails!(
+            db.transaction(async |db| db.execute("TRUNCATE reading", ()).await),
+            Error::Unsupported(_)
+        );
+        return;
+    }
+    for sql in ["UPDATE reading SET amount = 7.5", "UPDATE reading SET at = CURRENT_TIMESTAMP"] {
+        fails!(db.execute(sql, ()), Error::Invalid { .. });
     }
 }

@@ -123,7 +123,7 @@ impl Session<'_> {
         for (column, value) in columns.iter().zip(&mut values) {
             match changes.get(*column) {
                 Some(Change::To(new)) => {
-                    *value = self.dialect.stored(new, &shape.columns()[*column])
+                    *value = self.dialect.stored(new, &shape.columns()[*column]);
                 }
                 Some(_) => {
                     return Err(Error::Unsupported(

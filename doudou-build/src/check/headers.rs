@@ -4,7 +4,12 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::is_token;
 use crate::model::{Method, Place, Service, Verb};
 
-pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(
+    service: &Service,
+    method: &Method,
+    diagnostics: &mut Vec<Diagnostic>,
+    client_only: &mut Vec<Diagnostic>,
+) {
     let has = |places: &[Place]| method.params.iter().any(|param| places.contains(&param.place));
     let has_form = has(&[Place::Form, Place::Part]);
     let has_body = has_form || has(&[Place::Body, Place::Text, Place::Bytes]);
@@ -21,7 +26,7 @@ pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Di
         };
         if is_reserved {
             let help = "remove the parameter; to read the header, take a `Context`";
-            diagnostics.push(reserved(&param.wire, param.span).with_help(help));
+            client_only.push(reserved(&param.wire, param.span).with_help(help));
         }
     }
     for field in method.reply(service).iter().flat_map(|reply| &reply.headers) {

@@ -1,5 +1,7 @@
 //! Checks that depend on whether a type is used in requests or in responses.
 
+use std::collections::BTreeSet;
+
 use crate::diagnostics::Diagnostic;
 use crate::model::{Direction, Field, Service, Type, TypeDef, TypeRef, Wrapper, types};
 
@@ -9,16 +11,19 @@ pub(super) fn check(
     server: bool,
     client: bool,
     diagnostics: &mut Vec<Diagnostic>,
+    client_only: &mut Vec<Diagnostic>,
 ) {
     let methods = service.methods.iter();
     let requests: Vec<_> =
         methods.clone().flat_map(|method| &method.params).map(|param| &param.ty).collect();
+    let bodies =
+        methods.clone().filter_map(|method| Some(&method.reply(service)?.body.as_ref()?.ty));
     let outputs = methods.filter_map(|method| method.output.as_ref());
     let variants = service.errors.iter().flat_map(|error| &error.variants);
     let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
-    let responses: Vec<_> = outputs.clone().chain(members).collect();
+    let responses: Vec<_> = outputs.clone().chain(bodies).chain(members).collect();
 
-    let mut found = Vec::new();
+    let (mut found, mut in_calls) = (Vec::new(), Vec::new());
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
         // The server deserializes requests and serializes responses; the client does the opposite.
         let traits = match direction {
@@ -31,16 +36,21 @@ pub(super) fn check(
             // Rustc reports nested types at the derive of the type that contains them.
             for root in roots.iter().filter(|_| is_generated) {
                 root.ty.each_named(&mut |id| {
-                    found.extend(missing_derive(service.type_def(id), side, needed))
+                    found.extend(missing_derive(service.type_def(id), side, needed));
                 });
             }
         }
         for def in reachable(service, roots) {
             let (parts, fields) = (def.kind.parts(), def.kind.fields());
-            found.extend(parts.iter().filter_map(|ty| one_way_format(ty, direction, client)));
-            if client {
-                found.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
+            for ty in parts {
+                let Some(only) = ty.only_in else { continue };
+                if only != direction || (client && !ty.changes_type) {
+                    found.push(one_way_format(ty, only));
+                } else {
+                    in_calls.push(one_way_format(ty, only));
+                }
             }
+            in_calls.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
         }
     }
     let events = outputs.filter(|output| matches!(output.ty, Type::Events(_)));
@@ -49,9 +59,10 @@ pub(super) fn check(
     found.extend(nested.chain(sent.iter().copied()).filter_map(not_send));
 
     // A type can be reached in both directions, and a generic one once per instantiation.
-    found.sort_by_key(|diagnostic| diagnostic.primary.0);
-    found.dedup_by_key(|diagnostic| diagnostic.primary.0);
-    diagnostics.extend(found);
+    let mut seen = BTreeSet::new();
+    let mut is_new = |diagnostic: &Diagnostic| seen.insert(diagnostic.primary.0);
+    diagnostics.extend(found.into_iter().filter(&mut is_new));
+    client_only.extend(in_calls.into_iter().filter(is_new));
 }
 
 fn reachable<'a>(service: &'a Service, roots: &[&TypeRef]) -> impl Iterator<Item = &'a TypeDef> {
@@ -59,7 +70,7 @@ fn reachable<'a>(service: &'a Service, roots: &[&TypeRef]) -> impl Iterator<Item
     ids.into_iter().map(|id| service.type_def(id))
 }
 
-/// Rejects a field that the generated client would drop or fail to read.
+/// Reports a field that the generated client would drop or fail to read.
 ///
 /// The client shares the server's types, but serializes what the server deserializes.
 fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
@@ -77,15 +88,18 @@ fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
     ))
 }
 
-/// Rejects a custom format that is implemented for one direction but needed in the other.
-fn one_way_format(ty: &TypeRef, direction: Direction, client: bool) -> Option<Diagnostic> {
-    let missing = match ty.only_in.filter(|only| client || *only != direction)? {
+/// Reports a custom format that is implemented for one direction but needed in the other.
+fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
+    let missing = match only {
         Direction::Request => "serialize_with",
         Direction::Response => "deserialize_with",
     };
-    let message = "this value is written in one format and read in another";
     let help = format!("add `{missing}`, or write `with = \"…\"` for both directions");
-    Some(Diagnostic::error(message, ty.span, "").with_help(help))
+    let message = |verb| format!("this value {verb} written in one format and read in another");
+    match ty.changes_type {
+        true => Diagnostic::error(message("is"), ty.span, "").with_help(help),
+        false => Diagnostic::warning(message("may be"), ty.span, "").with_help(help),
+    }
 }
 
 fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {

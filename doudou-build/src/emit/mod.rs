@@ -15,6 +15,7 @@ mod wrap;
 
 use std::collections::BTreeMap;
 
+pub(crate) use client::type_name as client_name;
 use code::{Code, lines};
 pub use openapi::OpenApiVersion;
 

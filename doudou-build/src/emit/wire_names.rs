@@ -123,7 +123,7 @@ impl Tables<'_> {
             match &variant.data {
                 Data::Fields(fields) => structs.push((key, fields)),
                 Data::Value(value) if self.service.has_rules(&value.ty) => {
-                    values.push((key, &value.ty))
+                    values.push((key, &value.ty));
                 }
                 Data::Value(_) | Data::None => {}
             }

@@ -67,11 +67,12 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         Some(module) => parse::parse(modules, module, cargo::package(), &settings.options),
         None => (modules, None),
     };
-    modules.diagnostics.extend(
-        service
-            .iter()
-            .flat_map(|it| check::check(it, settings.products.server, settings.products.client)),
-    );
+    if let Some(service) = &service {
+        let Products { server, client, .. } = settings.products;
+        let is_client_used = || !server || foreign || modules.mentions(&emit::client_name(service));
+        let found = check::check(service, server, client, is_client_used);
+        modules.diagnostics.extend(found);
+    }
     modules.forbidden.extend(manifest.forbidden_lints());
     let products =
         service.as_ref().map(|service| settings.checked_products(service)).transpose()?;

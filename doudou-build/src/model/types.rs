@@ -25,11 +25,13 @@ pub struct TypeRef {
     pub(crate) wrappers: Vec<Wrapper>,
     /// The only direction in which the server uses `ty`, if a custom format covers just one.
     pub(crate) only_in: Option<Direction>,
+    /// Whether a custom format is known to have another JSON type than serde's own.
+    pub(crate) changes_type: bool,
 }
 
 impl TypeRef {
     pub(crate) fn new(ty: Type, rust: String, span: Span) -> Self {
-        Self { ty, rust, span, wrappers: Vec::new(), only_in: None }
+        Self { ty, rust, span, wrappers: Vec::new(), only_in: None, changes_type: false }
     }
 
     /// Records that the type is `outer` around a type with the wrappers `inner`.

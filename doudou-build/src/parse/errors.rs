@@ -108,6 +108,7 @@ impl Types<'_> {
             has_internal: false,
         });
         self.error_items.push(id);
+        self.check_display(id, item);
         let container = self.read_serde(module, &item.attrs, On::Container);
         let previous = std::mem::replace(&mut self.in_signature, false);
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {

@@ -15,6 +15,9 @@ use crate::model::{
     Case, Direction, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel,
 };
 
+/// Chrono's types. They are strings, but serde reads only one of their many formats.
+const TIMES: [&str; 4] = ["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime"];
+
 impl Types<'_> {
     pub(super) fn read_struct(
         &mut self,
@@ -261,16 +264,18 @@ impl Types<'_> {
                 let rust = quote::quote!(#ty).to_string();
                 let is_option = matches!(ty, syn::Type::Path(path)
                     if path.path.segments.last().is_some_and(|last| last.ident == "Option"));
+                let own = json_type(ty);
+                let changes_type = own.is_some_and(|own| declared.kind != Some(own));
                 let only_in = match (serde.serializer, serde.deserializer) {
                     // A function that keeps the JSON type, such as trimming, needs no counterpart.
-                    _ if declared.kind.is_some() && declared.kind == json_type(ty) => None,
+                    _ if own.is_some() && !changes_type && !is_time(ty) => None,
                     (Some(_), None) => Some(Direction::Response),
                     (None, Some(_)) => Some(Direction::Request),
                     _ => None,
                 };
                 let declared = Type::Extern(declared);
                 let ty = if is_option { Type::Option(Box::new(declared)) } else { declared };
-                Some(TypeRef { only_in, ..TypeRef::new(ty, rust, span) })
+                Some(TypeRef { only_in, changes_type, ..TypeRef::new(ty, rust, span) })
             }
             (Some(span), None) => {
                 if let Some(path) = &serde.with
@@ -294,17 +299,28 @@ impl Types<'_> {
     }
 }
 
-/// Returns the JSON type that serde uses for a primitive, a `Vec` or an `Option` of these.
+/// Returns the JSON type that serde uses for a well-known type or an `Option` of one.
 fn json_type(ty: &syn::Type) -> Option<&'static str> {
     let syn::Type::Path(ty) = ty else { return None };
     match &*last_name(&ty.path) {
         "Option" => json_type(types_of(&ty.path).first()?),
-        "Vec" => Some("array"),
+        "Vec" | "VecDeque" | "HashSet" | "BTreeSet" => Some("array"),
+        "HashMap" | "BTreeMap" | "Duration" => Some("object"),
+        "Uuid" | "Url" => Some("string"),
+        name if TIMES.contains(&name) => Some("string"),
         name => scalar(name).map(|ty| match ty {
             Type::Bool => "boolean",
             Type::Integer(_) => "integer",
             Type::Float(_) => "number",
             _ => "string",
         }),
+    }
+}
+
+fn is_time(ty: &syn::Type) -> bool {
+    let syn::Type::Path(ty) = ty else { return false };
+    match &*last_name(&ty.path) {
+        "Option" => types_of(&ty.path).first().is_some_and(|inner| is_time(inner)),
+        name => TIMES.contains(&name),
     }
 }

@@ -5,8 +5,10 @@
 //! conditions mirror the trait implementations of garde 0.23.
 
 use serde_json::Number;
+use syn::{Item, Visibility};
 
 use super::extern_check::check_pattern;
+use super::modules::segments_of;
 use super::pattern::to_ecma;
 use super::types::Types;
 use crate::diagnostics::Diagnostic;
@@ -59,9 +61,26 @@ impl Types<'_> {
             let (message, help) = self
                 .wrong_type(rule, subject, ty, wrappers)
                 .or_else(|| wrong_arguments(rule))
+                .or_else(|| self.private_function(rule))
                 .or_else(|| invalid_pattern(rule))
                 .or_else(|| wrong_bounds(rule, ty.without_option()))?;
             Some(Diagnostic::error(message, rule.span, "").with_help(help))
+        })
+    }
+
+    /// Rejects a `custom` function that generated code can't call.
+    fn private_function(&mut self, rule: &Rule) -> Option<Mismatch> {
+        let path = syn::parse_str(&rule.arguments).ok().filter(|_| rule.name == "custom")?;
+        let root = self.modules.root();
+        let (home, item) = self.modules.resolve_value(root, &segments_of(&path))?;
+        let Item::Fn(function) = &*item else { return None };
+        // Generated code sees private items if it is included in their module or below it.
+        let mut items = self.modules.items(home).iter();
+        let may_include = items.any(|item| matches!(**item, Item::Macro(_) | Item::Mod(_)));
+        let name = &function.sig.ident;
+        (matches!(function.vis, Visibility::Inherited) && !may_include).then(|| {
+            let message = format!("`{name}` is private: the generated code can't call it");
+            (message, format!("write `pub fn {name}`"))
         })
     }
 

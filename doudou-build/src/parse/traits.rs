@@ -11,19 +11,31 @@ use crate::model::{Type, TypeId, TypeRef, ident_text};
 
 const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
 
-/// Common derives and attributes that do not implement serde's traits.
-const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialOrd Schema Table \
-                         Validate allow dd deprecated derive doc example garde serde";
+/// Common derives and attributes that implement neither serde's traits nor `Display`.
+const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialOrd Problem Schema \
+                         Table Validate allow dd deprecated derive doc example garde serde";
 
 impl Types<'_> {
     /// Returns the serde traits that a type's derive list omits and nothing else could supply.
     pub(super) fn missing_derives(&mut self, id: TypeId, attrs: &[Attribute]) -> Vec<&'static str> {
-        let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
-        let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
-        if derives(attrs).next().is_none() || !names.all(is_known) {
+        if !has_only_known_derives(attrs) {
             return Vec::new();
         }
         SERDE.into_iter().filter(|name| !self.may_implement(id, &[name])).collect()
+    }
+
+    /// Rejects an error enum that certainly doesn't implement `Display`.
+    pub(super) fn check_display(&mut self, id: ItemId, item: &syn::ItemEnum) {
+        if item.variants.is_empty() || !has_only_known_derives(&item.attrs) {
+            return;
+        }
+        let (name, impls) = (ident_text(&item.ident), self.impls());
+        // Any manual implementation could be `Display` under another name.
+        if !impls.macro_words.contains(&name) && !impls.traits.iter().any(|(of, _)| *of == id) {
+            let message = format!("`{name}` needs `Display` for the detail of its responses");
+            let help = "derive `thiserror::Error`, with `#[error(\"…\")]` on each variant";
+            self.refuse::<()>(id.0, item.ident.span(), message, Some(help.into()));
+        }
     }
 
     /// Rejects a type whose wire format does not follow from serde's own derives.
@@ -109,6 +121,10 @@ impl Types<'_> {
                 for at in 0..modules.items(module).len() {
                     match &*modules.item((module, at)) {
                         Item::Macro(item) => impls.macro_words.extend(words(&item.mac.tokens)),
+                        // `const _: () = { impl … };`
+                        Item::Const(item) if item.ident == "_" => {
+                            impls.macro_words.extend(words(&item.expr));
+                        }
                         Item::Impl(item) => {
                             if let Some((path, _)) = &item.trait_
                                 && let syn::Type::Path(ty) = &*item.self_ty
@@ -125,6 +141,13 @@ impl Types<'_> {
             impls
         })
     }
+}
+
+/// Whether a type has derives, and no derive or attribute whose effect is unknown.
+fn has_only_known_derives(attrs: &[Attribute]) -> bool {
+    let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
+    let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
+    derives(attrs).next().is_some() && names.all(is_known)
 }
 
 /// Returns the identifiers that occur in a piece of syntax.

@@ -65,3 +65,5 @@ pub struct Id(pub u64);
 pub struct Shared {
     pub name: std::rc::Rc<str>,
 }
+
+pub fn call(_: crate::ServiceClient) {}

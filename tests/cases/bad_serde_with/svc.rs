@@ -76,3 +76,5 @@ pub enum Failure {
         id: u64,
     },
 }
+
+pub fn call(_: crate::ServiceClient) {}

@@ -9,7 +9,7 @@ const RESPONSE: &str = "async fn m(&self) -> Result<S>;";
 /// Returns the schema of a struct `S` with one field, or `None` if the service is rejected.
 fn schema(method: &str, field: &str, client: bool) -> Option<Value> {
     let source = format!(
-        "#[doudou_rt::service] pub trait T {{ {method} }}
+        "#[doudou_rt::service] pub trait T {{ {method} }} fn call(_: TClient) {{}}
         #[serde_as] #[derive(Serialize, Deserialize, Validate)] pub struct S {{ {field} }}"
     );
     let document = crate::generate(configure().client(client), &source).ok()?;

@@ -9,6 +9,7 @@ mod document;
 mod guide;
 mod matrix;
 mod names;
+mod severity;
 mod style;
 #[path = "build/table.rs"]
 mod table;

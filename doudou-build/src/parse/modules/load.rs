@@ -219,7 +219,7 @@ impl Modules {
     }
 
     /// Returns the root module. Reads `lib.rs` or `main.rs` unless the root is known already.
-    pub(super) fn root(&mut self) -> ModuleId {
+    pub(crate) fn root(&mut self) -> ModuleId {
         let path = vec!["crate".to_owned()];
         if let Some(root) = self.by_path.get(&path) {
             return *root;

@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
+use proc_macro2::{TokenStream, TokenTree};
+use quote::ToTokens;
 use syn::Item;
 
 use super::resolve::Query;
@@ -53,6 +55,13 @@ impl Modules {
             tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
         };
         self.search(|_, _, _| true, has_inclusion).is_some()
+    }
+
+    /// Whether an identifier occurs in the crate's code. Comments and strings don't count.
+    pub(crate) fn mentions(&mut self, name: &str) -> bool {
+        self.load_all();
+        let mut items = self.ids().flat_map(|module| self.items(module));
+        items.any(|item| has_ident(item.to_token_stream(), name))
     }
 
     /// Reads every module of the crate. Files that can't be read are skipped without an error.
@@ -120,4 +129,12 @@ impl Modules {
             || module.bindings.contains_key(name)
             || module.globs.keys().any(|source| self.modules[source.0].file.is_none())
     }
+}
+
+fn has_ident(tokens: TokenStream, name: &str) -> bool {
+    tokens.into_iter().any(|token| match token {
+        TokenTree::Ident(ident) => ident == name,
+        TokenTree::Group(group) => has_ident(group.stream(), name),
+        _ => false,
+    })
 }

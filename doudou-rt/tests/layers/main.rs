@@ -12,6 +12,7 @@ mod concurrency;
 mod cors;
 mod defaults;
 mod ids;
+mod in_axum;
 mod log;
 mod proxies;
 mod rate;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod calls;
+mod in_axum;
 #[allow(dead_code, reason = "the other tests use the rest")]
 #[path = "../layers/log.rs"]
 mod log;

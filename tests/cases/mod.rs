@@ -1,16 +1,16 @@
-//! The services of the golden cases, each with what is generated for it.
+//! The services of the golden cases and their generated code.
 
 macro_rules! case {
     ($name:ident) => {
         case!($name {});
     };
     ($name:ident { $($beside:item)* }) => {
-        // As `include_service!` has it; the lints of rustc stay.
+        // The same attributes as in `include_service!`. rustc's lints still apply.
         #[allow(missing_docs, clippy::all, clippy::pedantic, clippy::use_self)]
         pub mod $name {
             pub mod svc;
             $($beside)*
-            /// What is generated.
+            /// The generated code.
             pub mod api {
                 include!(concat!(env!("OUT_DIR"), "/", stringify!($name), "_svc.rs"));
             }

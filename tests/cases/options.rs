@@ -1,6 +1,6 @@
 // The builder of each case; shared by the build script and the tests.
 
-/// What the build script of a service like this would say.
+/// Returns the builder with the options of a case.
 pub(crate) fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
     let builder =
         doudou_build::configure().root(cases).module(format!("crate::cases::{name}::svc"));

@@ -39,7 +39,7 @@ pub(super) async fn respell(
 }
 
 /// Rewrites the declared partitioning as the server stores it, with evaluated bounds and in the
-/// spelling of `actual`. Temporary tables can't be partitioned, so no trial shows this form.
+/// spelling of `actual`. A temporary table can't show this form, because it can't be partitioned.
 pub(super) async fn respell_partitions(
     connection: &mut Connection,
     declared: &mut Table,

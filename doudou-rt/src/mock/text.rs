@@ -45,8 +45,8 @@ enum Kind {
     Uuid,
 }
 
-/// The formats of OpenAPI and of its format registry
-/// (<https://spec.openapis.org/registry/format/>) that a text may have.
+/// The supported string formats of OpenAPI and its format registry
+/// (<https://spec.openapis.org/registry/format/>).
 const FORMATS: &[(&str, Kind)] = &[
     ("byte", Kind::Base64),
     ("char", Kind::Letter),
@@ -153,13 +153,13 @@ const CITIES: &[&str] = &["Accra", "Bergen", "Chengdu", "Dublin", "Essen", "Faro
 const COUNTRIES: &[&str] =
     &["Austria", "Brazil", "China", "Denmark", "Egypt", "Finland", "Ghana", "India"];
 
-/// A text of this format.
+/// Generates a string of an OpenAPI format. Returns `None` for an unknown format.
 pub(super) fn of_format(format: &str, random: &mut Random) -> Option<String> {
     let (_, kind) = FORMATS.iter().find(|(known, _)| *known == format)?;
     Some(text(*kind, random))
 }
 
-/// A text that fits the name of a property: `workEmail` is an email address, and so is each of
+/// Generates a string that suits a property name, such as an email address for `workEmail` or
 /// `emails`.
 pub(super) fn of_name(name: &str, random: &mut Random) -> Option<String> {
     let name = snake_case(name);
@@ -173,7 +173,7 @@ pub(super) fn of_name(name: &str, random: &mut Random) -> Option<String> {
     Some(text(kind, random))
 }
 
-/// Words whose number of characters is in this range.
+/// Generates words with a total length of `least` to `most` characters.
 pub(super) fn words(least: usize, most: usize, random: &mut Random) -> String {
     let mut text = word(random).to_owned();
     text.push(' ');
@@ -189,7 +189,7 @@ pub(super) fn words(least: usize, most: usize, random: &mut Random) -> String {
     text
 }
 
-/// `createdAt`, `created_at` and `created-at` are `created_at`.
+/// Converts `createdAt` and `created-at` to `created_at`.
 fn snake_case(name: &str) -> String {
     let mut snake = String::with_capacity(name.len() + 4);
     let mut after_lower = false;

@@ -1,6 +1,6 @@
 //! Compares the generated client with a hand-written reqwest client.
 //!
-//! `cargo bench -p doudou-tests --bench client`; see `README.md` in this folder.
+//! `cargo bench -p doudou-tests --bench client`; see `docs/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

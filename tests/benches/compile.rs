@@ -1,6 +1,6 @@
 //! Compares the compile time of a service with its equivalents in other frameworks.
 //!
-//! `cargo bench -p doudou-tests --bench compile`; see `README.md` in this folder.
+//! `cargo bench -p doudou-tests --bench compile`; see `docs/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

@@ -1,6 +1,6 @@
 //! Times the generator on 1,000 methods, and `cargo check` on its output.
 //!
-//! `cargo bench -p doudou-tests --bench generator`; see `README.md` in this folder.
+//! `cargo bench -p doudou-tests --bench generator`; see `docs/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

@@ -1,6 +1,6 @@
 //! Compares the generated server with a hand-written hyper server and with other frameworks.
 //!
-//! `cargo bench -p doudou-tests --bench requests`; see `README.md` in this folder.
+//! `cargo bench -p doudou-tests --bench requests`; see `docs/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

@@ -1,6 +1,6 @@
 //! Measures the time to read, compare and create 1,000 tables.
 //!
-//! `cargo bench -p doudou-tests --bench tables`; see `README.md` in this folder.
+//! `cargo bench -p doudou-tests --bench tables`; see `docs/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 #![allow(clippy::unwrap_used, reason = "shared with the tests, whose panics say why")]

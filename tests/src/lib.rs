@@ -6,6 +6,8 @@
 #[cfg(not(test))]
 #[path = "../cases/mod.rs"]
 pub mod cases;
+#[cfg(all(doctest, feature = "full"))]
+mod pages;
 #[cfg(not(test))]
 pub mod shop;
 // A failed setup step fails the test.

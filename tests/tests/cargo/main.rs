@@ -5,6 +5,7 @@
 mod imports;
 mod layouts;
 mod mistakes;
+mod pages;
 
 use std::collections::BTreeSet;
 use std::fs::File;

@@ -20,6 +20,10 @@ use crate::server::{Database, TestServer, servers};
 pub(crate) fn executable() -> &'static Path {
     static PATH: OnceLock<PathBuf> = OnceLock::new();
     PATH.get_or_init(|| {
+        // `tests/run` has built it already. Building it alone would compile its dependencies again.
+        if std::env::var_os("DOUDOU_WORKSPACE_BUILT").is_some() {
+            return Path::new(env!("CARGO_BIN_EXE_kitchen-sink")).with_file_name("doudou-ddl");
+        }
         let output = Command::new(env!("CARGO"))
             .args(["build", "--offline", "--quiet", "--message-format=json-render-diagnostics"])
             .args(["--package=doudou-ddl", "--bin=doudou-ddl"])

@@ -1,0 +1,10 @@
+//! Uses of every public item of the released crates. The test is that they compile.
+//!
+//! `tests/tools/api/snapshot.py` generates the included files at a release. Don't edit them.
+#![allow(warnings, clippy::all, clippy::pedantic, clippy::nursery, reason = "generated code")]
+
+fn uses() {
+    include!("doudou_build.rs.in");
+    include!("doudou_ddl.rs.in");
+    include!("doudou_rt.rs.in");
+}

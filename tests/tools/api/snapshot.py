@@ -1,0 +1,296 @@
+#!/usr/bin/env python3
+"""Writes Rust code that uses every public item of the crates in the given rustdoc JSON files.
+
+usage: snapshot.py OUTPUT_DIR CRATE.json...
+
+The code names every public path, calls every function with its declared types, destructures every
+struct, matches every enum, implements every trait and asserts the trait implementations. It stops
+compiling when a later version breaks one of these uses. CONTRIBUTING.md has the command that
+creates the JSON files.
+"""
+
+import json
+import re
+import sys
+from pathlib import Path
+
+# Public paths of foreign items that are not exported as `crate::Name` or `std::module::Name`.
+FOREIGN = {
+    "futures_core::Stream": "futures_util::Stream",
+    "http::Parts": "http::request::Parts",
+    "opentelemetry::Tracer": "opentelemetry::trace::Tracer",
+    "serde::DeserializeOwned": "serde::de::DeserializeOwned",
+    "tokio::JoinHandle": "tokio::task::JoinHandle",
+    "tower_http::CompressionBody": "tower_http::compression::CompressionBody",
+    "tower_http::CorsLayer": "tower_http::cors::CorsLayer",
+    "tower_http::Predicate": "tower_http::compression::Predicate",
+}
+FACADES = {"serde_core": "serde", "sqlx_core": "sqlx", "tracing_core": "tracing"}
+PRELUDE = "Box Clone Copy Default Eq From Into Option Ord PartialEq PartialOrd Send String Sync Vec"
+# Unstable traits, and auto traits that are not part of the promise.
+IGNORED = "Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone UnsafeUnpin UnwindSafe"
+
+
+class Unnameable(Exception):
+    """A signature contains an item that has no public path."""
+
+
+def tagged(value):
+    """Splits a serialised Rust enum into its variant name and its content."""
+    return (value, None) if isinstance(value, str) else next(iter(value.items()))
+
+
+def angled(items):
+    return f"<{', '.join(items)}>" if items else ""
+
+
+class Crate:
+    """The public items of a crate, and the Rust syntax of their signatures."""
+
+    def __init__(self, file):
+        self.json = json.loads(Path(file).read_text())
+        root = self.item(self.json["root"])
+        self.name, self.exports, self.public, self.self_type = root["name"], [], {}, "Self"
+        self.visit(root, self.name)
+
+    def item(self, key):
+        return self.json["index"].get(str(key))
+
+    def visit(self, module, prefix):
+        for key in module["inner"]["module"]["items"]:
+            item = self.item(key)
+            name = item["name"]
+            if use := item["inner"].get("use"):
+                name, item = use["name"], self.item(use["id"])
+                if use["is_glob"]:
+                    if item:
+                        self.visit(item, prefix)
+                    continue
+            self.exports.append(f"{prefix}::{name}")
+            if item and "module" in item["inner"]:
+                self.visit(item, f"{prefix}::{name}")
+            elif item:
+                self.public.setdefault(item["id"], f"{prefix}::{name}")
+
+    def path(self, path):
+        return self.path_name(path["id"]) + self.arguments(path["args"])
+
+    def path_name(self, key):
+        if key in self.public:
+            return self.public[key]
+        summary = self.json["paths"].get(str(key))
+        if not summary or summary["crate_id"] == 0:
+            raise Unnameable
+        crate, *modules, name = summary["path"]
+        if crate in ("alloc", "core", "std"):
+            return name if name in PRELUDE.split() else f"std::{modules[0]}::{name}"
+        if crate == "tokio" and modules[0] == "sync":
+            return f"tokio::sync::{modules[1]}::{name}"
+        short = f"{FACADES.get(crate, crate)}::{name}"
+        return FOREIGN.get(short, short)
+
+    def arguments(self, arguments):
+        if not arguments:
+            return ""
+        kind, value = tagged(arguments)
+        if kind == "parenthesized":
+            return f"({', '.join(map(self.type, value['inputs']))}){self.returns(value)}"
+        items = []
+        for kind, argument in map(tagged, value["args"]):
+            if kind == "const":
+                argument = argument["expr"]
+            items.append(self.type(argument) if kind == "type" else argument)
+        for constraint in value["constraints"]:
+            kind, bound = tagged(constraint["binding"])
+            is_type = kind == "equality"
+            text = f" = {self.type(bound['type'])}" if is_type else f": {self.bounds(bound)}"
+            items.append(constraint["name"] + text)
+        return angled(items)
+
+    def returns(self, signature):
+        return f" -> {self.type(signature['output'])}" if signature["output"] else ""
+
+    def bounds(self, bounds):
+        texts = []
+        for kind, bound in map(tagged, bounds):
+            if kind == "outlives":
+                texts.append(bound)
+            elif kind == "trait_bound":
+                binder = angled([it["name"] for it in bound["generic_params"]])
+                prefix = "?" if bound["modifier"] == "maybe" else binder and f"for{binder} "
+                texts.append(prefix + self.path(bound["trait"]))
+        return " + ".join(texts)
+
+    def type(self, ty):
+        kind, value = tagged(ty)
+        match kind:
+            case "resolved_path":
+                return self.path(value)
+            case "generic" | "primitive":
+                return {"Self": self.self_type, "never": "!"}.get(value, value)
+            case "tuple":
+                return f"({''.join(self.type(it) + ',' for it in value)})"
+            case "slice":
+                return f"[{self.type(value)}]"
+            case "array":
+                return f"[{self.type(value['type'])}; {value['len']}]"
+            case "borrowed_ref":
+                lifetime = value["lifetime"] + " " if value["lifetime"] else ""
+                return f"&{lifetime}{'mut ' * value['is_mutable']}{self.type(value['type'])}"
+            case "impl_trait":
+                return f"(impl {self.bounds(value)})"
+            case "dyn_trait":
+                bounds = [self.path(it["trait"]) for it in value["traits"]] + [value["lifetime"]]
+                return f"(dyn {' + '.join(filter(None, bounds))})"
+            case "function_pointer":
+                inputs = ", ".join(self.type(it) for _, it in value["sig"]["inputs"])
+                return f"fn({inputs}){self.returns(value['sig'])}"
+            case "qualified_path":
+                owner = self.type(value["self_type"])
+                if value["trait"]["path"]:
+                    owner = f"<{owner} as {self.path(value['trait'])}>"
+                return f"{owner}::{value['name']}"
+        raise ValueError(f"unsupported kind of type: {kind}")
+
+    def generics(self, *lists):
+        """Returns the parameter list, the where clause and the parameter names."""
+        declarations, clauses, names = [], [], []
+        for generics in lists:
+            for parameter in generics["params"]:
+                name, (kind, value) = parameter["name"], tagged(parameter["kind"])
+                if value.get("is_synthetic"):
+                    continue
+                names.append(name)
+                if kind == "const":
+                    name = f"const {name}: {self.type(value['type'])}"
+                elif value.get("bounds"):
+                    name += f": {self.bounds(value['bounds'])}"
+                declarations.append(name)
+            for _, it in map(tagged, generics["where_predicates"]):
+                clauses.append(f"{self.type(it['type'])}: {self.bounds(it['bounds'])}")
+        declarations.sort(key=lambda it: not it.startswith("'"))
+        return angled(declarations), " where " + ", ".join(clauses) if clauses else "", names
+
+
+def probe(crate, generics, inputs, body, is_async=False):
+    """Returns a function that is type-checked but never called."""
+    parameters, where, _ = crate.generics(*generics)
+    return f"{{ {'async ' * is_async}fn f{parameters}({inputs}){where} {{ {body} }} }}"
+
+
+def call(crate, path, function, *outer):
+    signature, is_async = function["sig"], function["header"]["is_async"]
+    inputs = [f"a{n}: {crate.type(ty)}" for n, (_, ty) in enumerate(signature["inputs"])]
+    types = angled([it for it in crate.generics(function["generics"])[2] if it[0] != "'"])
+    try:
+        output = crate.type(signature["output"] or {"tuple": []})
+    except Unnameable:
+        output = "_"
+    arguments = ", ".join(f"a{n}" for n in range(len(inputs)))
+    value = f"{path}{types and '::' + types}({arguments}){'.await' * is_async}"
+    body = f"let _: {'_' if 'impl ' in output else output} = {value};"
+    return probe(crate, [*outer, function["generics"]], ", ".join(inputs), body, is_async)
+
+
+def match_arm(crate, path, item):
+    """Returns an arm that binds the public fields of a struct or variant to their types."""
+    shape = tagged(tagged(item["inner"])[1]["kind"])[1] or []
+    keys = shape if isinstance(shape, list) else shape["fields"]
+    private = None in keys or (isinstance(shape, dict) and shape["has_stripped_fields"])
+    fields = [crate.item(key) for key in keys if key is not None]
+    names = ["r#type" if it["name"] == "type" else it["name"] for it in fields]
+    pattern = [f"{name}: a{n}" for n, name in enumerate(names)]
+    pattern += [".."] * (private or "non_exhaustive" in item["attrs"])
+    types = [crate.type(it["inner"]["struct_field"]) for it in fields]
+    body = "".join(f"let _: &{ty} = a{n}; " for n, ty in enumerate(types))
+    return f"{path} {{ {', '.join(pattern)} }} => {{ {body}}}"
+
+
+def destructure(crate, path, item):
+    kind, value = tagged(item["inner"])
+    crate.self_type = path + angled(crate.generics(value["generics"])[2])
+    if kind == "struct":
+        arms = [match_arm(crate, path, item)]
+    else:
+        variants = map(crate.item, value["variants"])
+        arms = [match_arm(crate, f"{path}::{it['name']}", it) for it in variants]
+        arms += ["_ => {}"] * ("non_exhaustive" in item["attrs"] or value["has_stripped_variants"])
+    body = f"match a {{ {' '.join(arms)} }}"
+    return probe(crate, [value["generics"]], f"a: &{crate.self_type}", body)
+
+
+def implement(crate, path, trait):
+    """Returns an implementation that defines only the required methods."""
+    crate.self_type, methods = "Self", []
+    for member in map(crate.item, trait["items"]):
+        function = member["inner"].get("function")
+        if not function or "impl_trait" in json.dumps(function["sig"]["output"]):
+            # The released service in tests/tests/released implements these traits.
+            return None
+        if not function["has_body"]:
+            parameters, where, _ = crate.generics(function["generics"])
+            inputs = ", ".join(f"{it}: {crate.type(ty)}" for it, ty in function["sig"]["inputs"])
+            output = crate.returns(function["sig"])
+            methods.append(f"fn {member['name']}{parameters}({inputs}){output}{where} {{ loop {{}} }}")
+    bounds = crate.bounds(trait["bounds"])
+    header = f"impl<T> {path} for Own<T> where Self: {bounds}"
+    return f"{{ struct Own<T>(T); {header} {{ {' '.join(methods)} }} }}"
+
+
+def use_impls(crate, keys):
+    traits = {}
+    for block in (crate.item(key)["inner"]["impl"] for key in keys):
+        trait, generics = block["trait"], block["generics"]
+        if block["blanket_impl"] or block["is_negative"]:
+            continue
+        if trait and trait["path"].split("::")[-1] in IGNORED.split():
+            continue
+        try:
+            crate.self_type = crate.type(block["for"])
+            if trait:
+                key = (crate.self_type, json.dumps(generics))
+                traits[key] = [*traits.get(key, []), crate.path(trait)]
+                continue
+        except Unnameable:
+            continue
+        for member in map(crate.item, block["items"]):
+            yield from use_item(crate, f"<{crate.self_type}>::{member['name']}", member, generics)
+    for (ty, generics), bounds in traits.items():
+        crate.self_type, generics, bounds = ty, json.loads(generics), " + ".join(bounds)
+        try:
+            parameters, where, _ = crate.generics(generics)
+        except Unnameable:
+            continue
+        bounds = re.sub(r"&(?!')", "&'static ", bounds)
+        yield f"{{ fn f{parameters}(a: {ty}) -> impl {bounds}{where} {{ a }} }}"
+
+
+def use_item(crate, path, item, *outer):
+    kind, value = tagged(item["inner"])
+    try:
+        if kind == "function":
+            yield call(crate, path, value, *outer)
+        elif kind in ("constant", "assoc_const"):
+            yield probe(crate, outer, "", f"let _: {crate.type(value['type'])} = {path};")
+        elif kind == "trait" and value["items"]:
+            yield implement(crate, path, value)
+        elif kind in ("struct", "enum"):
+            yield from use_impls(crate, value["impls"])
+            yield destructure(crate, path, item)
+    except Unnameable:
+        print(f"signature not checked: {path}", file=sys.stderr)
+
+
+def main(output, *files):
+    for crate in map(Crate, files):
+        lines = [f"use {path} as _;" for path in sorted(set(crate.exports))]
+        for key, path in sorted(crate.public.items(), key=lambda it: it[1]):
+            lines += filter(None, use_item(crate, path, crate.item(key)))
+        header = "// @generated by tests/tools/api/snapshot.py from the released version.\n"
+        Path(output, f"{crate.name}.rs.in").write_text(header + "{\n" + "\n".join(lines) + "\n}\n")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    main(*sys.argv[1:])

@@ -200,7 +200,10 @@ mod tests {
             }
         };
         assert_eq!(answer("/problem").await, (409, Some("taken".into())));
-        assert_eq!(answer("/away").await, (307, Some("moved".into())));
+        assert_eq!(
+            answer("/away").await,
+            (307, Some("the redirect to `/` was not followed".into()))
+        );
     }
 
     #[tokio::test]

@@ -24,12 +24,18 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
         code,
         "#[derive(Debug, Clone)]
         pub struct {client} {{
-            {unused}client: ::doudou_rt::client::Client,
+            client: ::doudou_rt::client::Client,
         }}
 
         impl ::core::convert::From<::doudou_rt::client::Client> for {client} {{
             fn from(client: ::doudou_rt::client::Client) -> Self {{
                 Self {{ client }}
+            }}
+        }}
+
+        impl ::core::convert::From<{client}> for ::doudou_rt::client::Client {{
+            fn from(client: {client}) -> Self {{
+                client.client
             }}
         }}
 
@@ -59,7 +65,6 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::discover({name:?}, provider).map(|client| Self {{ client }})
             }}",
-        unused = if service.methods.is_empty() { "#[allow(dead_code)]\n" } else { "" },
     );
     push_credentials(service, code);
     for method in &service.methods {
@@ -94,13 +99,11 @@ fn push_credentials(service: &Service, code: &mut Code) {
             ),
         }
     }
-    if service.methods.iter().any(|method| method.context.is_some()) {
-        push(
-            "propagates the id and the trace of a request",
-            "with_context<P>(self, context: &::doudou_rt::Context<P>)",
-            "with_context(context)",
-        );
-    }
+    push(
+        "propagates the id and the trace of a request",
+        "with_context<P>(self, context: &::doudou_rt::Context<P>)",
+        "with_context(context)",
+    );
 }
 
 fn push_method(service: &Service, method: &Method, code: &mut Code) {
@@ -176,7 +179,11 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
 fn push_send(service: &Service, method: &Method, code: &mut Code) {
     let Some(output) = &method.output else { return code.push(".send_empty()") };
     if let Some(reply) = method.reply(service) {
-        lines!(code, ".send_with(|answer| {{\nOk({} {{", without_arguments(&output.rust));
+        code.push(".send_with(|answer| {");
+        if reply.body.is_none() {
+            code.push("answer.reject_html()?;");
+        }
+        lines!(code, "Ok({} {{", without_arguments(&output.rust));
         for header in &reply.headers {
             lines!(code, "{}: answer.header({:?})?,", header.ident, header.wire);
         }

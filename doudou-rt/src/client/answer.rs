@@ -3,7 +3,8 @@
 use super::ClientError;
 use crate::Problem;
 use bytes::{Bytes, BytesMut};
-use http::header::CONTENT_TYPE;
+use doudou_cluster::syntax::redact_url;
+use http::header::{CONTENT_TYPE, LOCATION};
 use http::{HeaderMap, StatusCode};
 use reqwest::Response;
 use serde::Deserialize;
@@ -53,7 +54,7 @@ async fn beginning(mut response: Response) -> Vec<u8> {
 }
 
 fn problem(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Problem {
-    if is_problem(headers)
+    if media_type(headers).eq_ignore_ascii_case("application/problem+json")
         && let Ok(mut members) = serde_json::from_slice::<Map<String, Value>>(body)
     {
         // The HTTP status is authoritative; the JSON member may be absent or stale.
@@ -65,11 +66,16 @@ fn problem(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Problem {
     let text = String::from_utf8_lossy(body);
     let text = text[..text.floor_char_boundary(DETAIL_LIMIT)].trim();
     let problem = Problem::new(status.as_u16());
-    if text.is_empty() { problem } else { problem.with_detail(text) }
+    match headers.get(LOCATION).and_then(|location| location.to_str().ok()) {
+        Some(location) if status.is_redirection() => problem
+            .with_detail(format!("the redirect to `{}` was not followed", redact_url(location))),
+        _ if text.is_empty() => problem,
+        _ => problem.with_detail(text),
+    }
 }
 
-fn is_problem(headers: &HeaderMap) -> bool {
+/// Returns the content type without parameters, or an empty string.
+pub(super) fn media_type(headers: &HeaderMap) -> &str {
     let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let essence = content_type.and_then(|value| value.split(';').next());
-    essence.is_some_and(|found| found.trim().eq_ignore_ascii_case("application/problem+json"))
+    content_type.and_then(|value| value.split(';').next()).unwrap_or_default().trim()
 }

@@ -39,6 +39,7 @@ pub(super) struct CallSpec {
     /// The value already in the request's timeout header.
     header_timeout: Duration,
     mode: ReadMode,
+    idle_timeout: Duration,
     pub(super) key: Option<u64>,
     pub(super) deadline: Instant,
     /// Whether the request is safe to repeat.
@@ -72,11 +73,14 @@ impl Nodes {
         mode: ReadMode,
         start: Instant,
     ) -> Result<CallSpec, ClientError<Problem>> {
-        let (options, given) = (request.options(), request.deadline());
-        let own = start + options.timeout.unwrap_or(self.limits.timeout).min(exchange::NO_LIMIT);
+        let (options, given) =
+            (request.options(), request.inherited_timeout().map(|left| start + left));
+        let own =
+            start + options.timeout.unwrap_or(self.limits.timeout).min(super::timeouts::NO_LIMIT);
         let mut request = request.prepare().map_err(ClientError::Request)?;
         let deadline = given.map_or(own, |given| given.min(own));
         let header_timeout = deadline.saturating_duration_since(start);
+        request.overrides_timeout = options.timeout.is_some() || mode.is_streamed();
         let by_method = failure::is_idempotent(&request.method);
         let default_timeout = options.timeout.is_none().then_some(ATTEMPT);
         let idempotent = options.idempotent.unwrap_or(by_method);
@@ -88,6 +92,7 @@ impl Nodes {
             InFlight::begin(self.metrics.as_ref(), start).end(CallResult::TimedOut);
         })?;
         Ok(CallSpec {
+            idle_timeout: options.idle_timeout.unwrap_or(super::timeouts::idle(own - start)),
             nodes: self,
             request,
             header_timeout,
@@ -173,7 +178,7 @@ impl CallSpec {
         };
         let mut failure = None;
         let until = (now + limit).into();
-        let answer = timeout_at(until, self.finish(sending, &mut failure)).await;
+        let answer = timeout_at(until, self.finish(base_url, sending, &mut failure)).await;
         match answer {
             Ok(answer) => Attempt::new(answer, failure),
             Err(_) => {
@@ -206,17 +211,20 @@ impl CallSpec {
         {
             return fail(error, Failure::TimedOut);
         }
-        exchange::without_limit(&mut request, self.mode);
-        Ok(self.nodes.http.execute(request))
+        Ok(self.nodes.http.send(request))
     }
 
     /// Reads the response and classifies any failure.
     async fn finish(
         &self,
+        base_url: &str,
         sending: impl Future<Output = reqwest::Result<reqwest::Response>>,
         failure: &mut Option<Failure>,
     ) -> Result<Answer, ClientError<Problem>> {
         let response = match sending.await {
+            Ok(response) if response.status().is_redirection() => {
+                Box::pin(self.nodes.http.follow(&self.request, base_url, response)).await?
+            }
             Ok(response) => response,
             Err(error) => {
                 *failure = Failure::of_error(&error);
@@ -224,7 +232,7 @@ impl CallSpec {
             }
         };
         *failure = Failure::of_answer(response.status(), response.headers());
-        let idle_timeout = Some(self.nodes.limits.timeout);
+        let idle_timeout = Some(self.idle_timeout);
         let answer = exchange::read(response, self.mode, idle_timeout).await;
         if let Err(ClientError::Transport(error)) = &answer {
             // The head arrived, so the node has processed the request.

@@ -6,12 +6,9 @@ use std::time::Duration;
 
 use super::balance::{BalanceOptions, Balancer};
 use super::nodes::{Limits, Nodes};
-use super::transport::Transport;
-use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics};
+use super::transport::{Channel, Transport};
+use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics, timeouts};
 use crate::registry::Discover;
-
-/// Default timeout of a call.
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Default connect timeout. It is short because another node can be tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -78,7 +75,7 @@ impl ClientBuilder {
             provider: None,
             options: BalanceOptions::default(),
             limits: Limits {
-                timeout: TIMEOUT,
+                timeout: timeouts::CALL,
                 attempt_timeout: None,
                 retries: Retries::default(),
                 hedge: None,
@@ -192,8 +189,9 @@ impl ClientBuilder {
                     "with `http`, set `connect_timeout` and `http2` on the `reqwest::Client`",
                 ));
             }
-            Some(http) => http,
+            Some(http) => Channel::Custom(http),
             None => connections::to_nodes(connect_timeout.unwrap_or(CONNECT_TIMEOUT), http2)
+                .map(Channel::Default)
                 .map_err(AddressError::System)?,
         };
         let balancer = Balancer::new(provider.watch(&service), options);

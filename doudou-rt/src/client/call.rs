@@ -50,6 +50,11 @@ impl<T, E> Call<T, E> {
         self.change(|request| request.timeout(time))
     }
 
+    /// Sets the idle timeout of a download or event stream. See [`Request::idle_timeout`].
+    pub fn idle_timeout(self, time: Duration) -> Self {
+        self.change(|request| request.idle_timeout(time))
+    }
+
     /// Sets the key for consistent hashing. See [`Request::key`].
     pub fn key<K: Hash + ?Sized>(self, key: &K) -> Self {
         self.change(|request| request.key(key))

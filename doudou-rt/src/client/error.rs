@@ -1,8 +1,8 @@
 //! Client errors.
 
+use crate::error::Chain;
 use crate::{Error, Problem, ProblemType};
 use http::StatusCode;
-use std::error::Error as _;
 
 /// An error from creating a client.
 ///
@@ -22,8 +22,8 @@ pub enum AddressError {
         reason: String,
     },
     /// The HTTP client could not be initialized, for example because CA certificates are missing.
-    #[error(transparent)]
-    System(reqwest::Error),
+    #[error("{}", Chain(.0))]
+    System(#[source] reqwest::Error),
 }
 
 /// An error from a call. `E` is the error type that the method declares.
@@ -47,9 +47,9 @@ pub enum ClientError<E = Error> {
     Request(String),
     /// The connection failed, broke or hit a timeout of the HTTP client. The URL in the error has
     /// no query, since it may contain secrets.
-    #[error(transparent)]
-    Transport(reqwest::Error),
-    /// The call's own timeout or an inherited deadline expired.
+    #[error("{}", Chain(.0))]
+    Transport(#[source] reqwest::Error),
+    /// The call's timeout or an inherited deadline expired.
     #[error("{}", out_of_time(*.attempts))]
     TimedOut {
         /// Number of attempts. 0 means that nothing was sent.
@@ -71,7 +71,7 @@ pub enum ClientError<E = Error> {
         service: String,
     },
     /// Several attempts failed. A declared error is returned as [`Service`](Self::Service) instead.
-    #[error("{last}{}, after {attempts} attempts", cause(.last))]
+    #[error("{last}, after {attempts} attempts")]
     Retried {
         /// Number of attempts.
         attempts: u32,
@@ -86,7 +86,7 @@ pub enum ClientError<E = Error> {
     #[error("the service answered {0}")]
     Problem(Problem),
     /// The call succeeded, but the response does not match the method's return type.
-    #[error("couldn't decode the response with status {}", .status.as_u16())]
+    #[error("couldn't decode the response with status {}: {source}", .status.as_u16())]
     Decode {
         /// The response status.
         status: StatusCode,
@@ -119,20 +119,6 @@ fn out_of_time(attempts: u32) -> String {
         1 => "the call timed out".to_owned(),
         _ => format!("the call timed out after {attempts} attempts"),
     }
-}
-
-/// Formats the source chain of a transport error.
-fn cause<E>(error: &ClientError<E>) -> String {
-    let mut text = String::new();
-    let mut source = match error {
-        ClientError::Transport(error) => error.source(),
-        _ => None,
-    };
-    while let Some(cause) = source {
-        text.extend([": ", &cause.to_string()]);
-        source = cause.source();
-    }
-    text
 }
 
 impl<E> ClientError<E> {

@@ -1,10 +1,10 @@
 //! Credentials and trace context added to every request.
 
-use crate::Context;
 use crate::codec::Place;
 #[cfg(feature = "otel")]
 use crate::context::Current;
 use crate::context::{TraceContext, X_REQUEST_ID};
+use crate::{Context, KeyPlace};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
@@ -23,8 +23,8 @@ pub(super) struct Identity {
     pub(super) deadline: Option<Instant>,
     pub(super) query: Vec<(String, String)>,
     pub(super) cookies: Vec<(String, String)>,
-    /// The first validation error, reported when a request is sent.
-    pub(super) refused: Option<String>,
+    /// Invalid credentials as header name and reason. Requests fail until they are replaced.
+    pub(super) refused: Vec<(String, String)>,
 }
 
 /// Basic credentials (RFC 7617).
@@ -57,20 +57,35 @@ impl Identity {
     }
 
     pub(super) fn basic(&mut self, user: &str, password: &str) {
-        if user.contains(':') {
-            return self.refuse("the user of basic credentials can't have a colon");
-        }
-        self.headers.insert(AUTHORIZATION, basic(user, password));
+        let value = if user.contains(':') {
+            Err("the user of basic credentials can't have a colon".to_owned())
+        } else {
+            Ok(basic(user, password))
+        };
+        self.set_header(AUTHORIZATION, value);
     }
 
     pub(super) fn bearer(&mut self, token: &str) {
         self.secret_header(AUTHORIZATION, &format!("Bearer {token}"));
     }
 
-    pub(super) fn header_key(&mut self, name: &str, key: &str) {
+    pub(super) fn api_key(&mut self, place: KeyPlace, name: &str, key: &str) {
+        let keys = match place {
+            KeyPlace::Header => return self.header_key(name, key),
+            KeyPlace::Query => &mut self.query,
+            KeyPlace::Cookie => &mut self.cookies,
+        };
+        keys.retain(|(other, _)| other != name);
+        keys.push((name.to_owned(), key.to_owned()));
+    }
+
+    fn header_key(&mut self, name: &str, key: &str) {
         match HeaderName::from_bytes(name.as_bytes()) {
             Ok(name) => self.secret_header(name, key),
-            Err(_) => self.refuse(&format!("`{name}` can't be the name of a header")),
+            Err(_) => {
+                self.refused
+                    .push((name.to_owned(), format!("`{name}` can't be the name of a header")));
+            }
         }
     }
 
@@ -91,18 +106,27 @@ impl Identity {
 
     /// Sets a sensitive header. Errors omit the value.
     fn secret_header(&mut self, name: HeaderName, value: &str) {
-        let Ok(mut value) = HeaderValue::from_bytes(value.as_bytes()) else {
-            return self.refuse(&format!(
-                "{} `{name}`: the secret is not a valid header value",
-                Place::Header
-            ));
-        };
-        value.set_sensitive(true);
-        self.headers.insert(name, value);
+        let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|_| {
+            let found = if value.contains(['\r', '\n']) {
+                "a line break; trim it if it was read from a file"
+            } else {
+                "a control character"
+            };
+            format!("{} `{name}`: the secret contains {found}", Place::Header)
+        });
+        self.set_header(name, value);
     }
 
-    fn refuse(&mut self, reason: &str) {
-        self.refused.get_or_insert_with(|| reason.to_owned());
+    /// Replaces the previous value or error of a sensitive header.
+    fn set_header(&mut self, name: HeaderName, value: Result<HeaderValue, String>) {
+        self.refused.retain(|(other, _)| other != name.as_str());
+        match value {
+            Ok(mut value) => {
+                value.set_sensitive(true);
+                self.headers.insert(name, value);
+            }
+            Err(reason) => self.refused.push((name.to_string(), reason)),
+        }
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) struct IdleTimeoutBody {
 
 impl IdleTimeoutBody {
     pub(super) fn new(body: reqwest::Body, timeout: Duration) -> Self {
-        Self { body, timeout, timer: None, waits: false }
+        Self { body, timeout: timeout.min(super::timeouts::NO_LIMIT), timer: None, waits: false }
     }
 }
 
@@ -42,7 +42,7 @@ impl Body for IdleTimeoutBody {
             timer.as_mut().reset(Instant::now() + *timeout);
         }
         timer.as_mut().poll(context).map(|()| {
-            let text = format!("the response was idle for {timeout:?}");
+            let text = format!("the response was idle for {timeout:?}; see `idle_timeout`");
             Some(Err(io::Error::new(io::ErrorKind::TimedOut, text).into()))
         })
     }
@@ -85,6 +85,6 @@ mod tests {
             body.frame().await.unwrap().unwrap();
         }
         let error = body.frame().await.unwrap().unwrap_err();
-        assert_eq!(error.to_string(), "the response was idle for 60s");
+        assert_eq!(error.to_string(), "the response was idle for 60s; see `idle_timeout`");
     }
 }

@@ -26,6 +26,7 @@ mod budget;
 mod builder;
 mod call;
 mod connections;
+mod direct;
 mod error;
 mod exchange;
 mod failure;
@@ -36,8 +37,10 @@ mod metrics;
 mod nodes;
 mod options;
 mod payload;
+mod redirect;
 mod reply;
 mod request;
+mod timeouts;
 mod transport;
 
 pub use balance::Balance;
@@ -61,10 +64,9 @@ use identity::Identity;
 use reqwest::Url;
 use std::sync::Arc;
 use std::time::Duration;
-use transport::{Direct, Transport};
+use transport::{Channel, Transport};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An HTTP client for one service.
 ///
@@ -74,9 +76,16 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// Calls made inside a handler inherit its request id, trace and deadline (see
 /// [`layer`](crate::layer)).
 ///
-/// Clones are cheap and share connections. With a single base URL, the connect timeout is 5 s and
-/// the default call timeout is 60 s. Downloads and event streams only have an idle timeout of 60 s.
-/// Use [`with_http`](Self::with_http) for other limits.
+/// Clones are cheap and share connections.
+///
+/// # Timeouts
+///
+/// A call ends at its timeout, or at an inherited deadline if that is earlier. The timeout is that
+/// of the call, else of its method, else of the client (default: 60 s). It includes all attempts,
+/// and each attempt may use all the remaining time. `Duration::MAX` means no limit.
+///
+/// For a download or event stream, the timeout ends with the response head. The body then has an
+/// [idle timeout](Request::idle_timeout): by default 60 s, or the call's timeout if that is longer.
 #[derive(Debug, Clone)]
 pub struct Client {
     /// Has no trailing slash. Empty for a load-balanced client.
@@ -89,6 +98,8 @@ impl Client {
     /// Creates a client for a base URL: `http://host`, with an optional port and path. Credentials
     /// in the URL are used as in [`with_basic`](Self::with_basic).
     ///
+    /// The connect timeout is 5 s. An idempotent request is sent once more if its connection ends
+    /// before the response. `HTTP_PROXY` and related variables apply, except to loopback hosts.
     /// `https` needs the feature `client-tls`.
     ///
     /// # Errors
@@ -103,9 +114,9 @@ impl Client {
                 redact_url(&base_url)
             )));
         }
-        let http = connections::settings(CONNECT_TIMEOUT).timeout(TIMEOUT).build();
+        let http = connections::to_url(&base_url, CONNECT_TIMEOUT);
         let http = http.map_err(AddressError::System)?;
-        let transport = Transport::Direct(Direct::Network(http, Some(TIMEOUT)));
+        let transport = Transport::Direct(Channel::Default(http));
         Ok(Self { base_url, transport, identity })
     }
 
@@ -166,14 +177,14 @@ impl Client {
         Self::discover(service, nodes)
     }
 
-    /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies, headers
-    /// and certificates.
+    /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies, headers,
+    /// certificates and redirect policy. They replace the defaults, but not the options of a call.
     ///
     /// # Errors
     ///
     /// [`AddressError::Url`] if the base URL is invalid.
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
-        let transport = Transport::Direct(Direct::Network(http, None));
+        let transport = Transport::Direct(Channel::Custom(http));
         let (base_url, identity) = parse(base_url)?;
         Ok(Self { base_url, transport, identity })
     }
@@ -182,7 +193,7 @@ impl Client {
     pub(crate) fn in_memory(
         call: impl Fn(http::Request<Body>) -> BoxFuture<Response> + Send + Sync + 'static,
     ) -> Self {
-        let transport = Transport::Direct(Direct::Memory(Arc::new(call)));
+        let transport = Transport::Direct(Channel::Memory(Arc::new(call)));
         Self { base_url: "http://localhost".into(), transport, identity: Arc::default() }
     }
 
@@ -209,17 +220,12 @@ impl Client {
         self.identified(|identity| identity.bearer(token))
     }
 
-    /// Sends an API key with every request.
+    /// Sends an API key with every request, replacing any key of the same place and name.
     ///
     /// An invalid header name or value makes calls fail.
     #[must_use]
     pub fn with_api_key(self, place: KeyPlace, name: &str, key: &str) -> Self {
-        let pair = || (name.to_owned(), key.to_owned());
-        self.identified(|identity| match place {
-            KeyPlace::Header => identity.header_key(name, key),
-            KeyPlace::Query => identity.query.push(pair()),
-            KeyPlace::Cookie => identity.cookies.push(pair()),
-        })
+        self.identified(|identity| identity.api_key(place, name, key))
     }
 
     /// Returns a client that propagates the request id, trace (`traceparent` and `tracestate`) and

@@ -12,6 +12,7 @@ use super::balance::{Balancer, NoNode, NodeId, Pick, PickRequest};
 use super::budget::{Budget, Retries};
 use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
+use super::transport::Channel;
 use super::{ClientError, exchange};
 use crate::Problem;
 use crate::context::X_REQUEST_TIMEOUT;
@@ -33,7 +34,7 @@ pub(super) struct Nodes {
     pub(super) service: Arc<str>,
     provider: Arc<dyn Discover>,
     balancer: Balancer,
-    pub(super) http: reqwest::Client,
+    pub(super) http: Channel,
     pub(super) limits: Limits,
     pub(super) budget: Budget,
     /// Preformatted timeout headers for the two common values.
@@ -48,7 +49,7 @@ impl Nodes {
         service: Arc<str>,
         provider: Arc<dyn Discover>,
         balancer: Balancer,
-        http: reqwest::Client,
+        http: Channel,
         limits: Limits,
     ) -> Self {
         let Limits { timeout, attempt_timeout, .. } = limits;

@@ -12,8 +12,17 @@ pub(super) struct Options {
     pub(super) idempotent: Option<bool>,
     /// Overrides the client's timeout.
     pub(super) timeout: Option<Duration>,
+    /// Overrides the client's idle timeout for a streamed response.
+    pub(super) idle_timeout: Option<Duration>,
     /// Hashed key for consistent hashing.
     pub(super) key: Option<u64>,
+}
+
+impl Options {
+    /// Returns whether the call is safe to repeat.
+    pub(super) fn is_idempotent(&self, method: &http::Method) -> bool {
+        self.idempotent.unwrap_or_else(|| super::failure::is_idempotent(method))
+    }
 }
 
 /// Hashes a key without a random seed, so that all clients map it to the same node.

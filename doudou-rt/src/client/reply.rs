@@ -1,18 +1,22 @@
 //! Decodes successful responses.
 
 use super::ClientError;
+use super::answer::media_type;
 use super::identity::HeaderNames;
 use crate::body::shape;
 use crate::codec::{Shape, text};
+use crate::escape::OneLine;
 use crate::{Body, Download, EventStream};
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
-use serde::de::{DeserializeOwned, Error};
+use serde::de::{DeserializeOwned, Error, IgnoredAny};
 use std::fmt;
 
 /// The content type of server-sent events.
 pub(super) const EVENTS: &str = "text/event-stream";
+
+/// Maximum bytes of an unexpected body that an error quotes.
+const EXCERPT: usize = 200;
 
 /// A successful response, from which a method's result is decoded.
 #[non_exhaustive]
@@ -56,11 +60,62 @@ impl Answer {
     ///
     /// [`Decode`](ClientError::Decode) if the body is not a valid `T`.
     pub fn json<T: DeserializeOwned, E>(&self) -> Result<T, ClientError<E>> {
-        let bytes = match &self.content {
-            Content::Whole(bytes) => &bytes[..],
+        shape::decode(self.bytes(), self.shape).map_err(|source| self.wrong(self.explain(source)))
+    }
+
+    /// Checks a response whose body is not decoded.
+    ///
+    /// # Errors
+    ///
+    /// [`Decode`](ClientError::Decode) if the body is an HTML page, such as a proxy's sign-in form.
+    pub fn reject_html<E>(&self) -> Result<(), ClientError<E>> {
+        if self.is_html() { Err(self.wrong(self.unexpected("an API response"))) } else { Ok(()) }
+    }
+
+    fn bytes(&self) -> &[u8] {
+        match &self.content {
+            Content::Whole(bytes) => bytes,
             Content::Stream(_) => &[],
+        }
+    }
+
+    fn is_html(&self) -> bool {
+        let body = self.bytes();
+        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start();
+        let has_type = |html| media_type(&self.headers).eq_ignore_ascii_case(html);
+        let begins = |tag: &str| {
+            body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag.as_bytes()))
         };
-        shape::decode(bytes, self.shape).map_err(|source| self.wrong(source))
+        // Some frameworks label every response as HTML, even an empty one.
+        !body.is_empty()
+            && (["text/html", "application/xhtml+xml"].into_iter().any(has_type)
+                || ["<!doctype html", "<html", "<head", "<body"].into_iter().any(begins))
+    }
+
+    /// Replaces the parser's error if the body is not JSON at all. Damaged JSON is not quoted,
+    /// because it may contain secrets.
+    #[cold]
+    fn explain(&self, error: serde_json::Error) -> serde_json::Error {
+        match self.bytes().iter().find(|byte| byte.is_ascii_graphic()) {
+            _ if self.bytes().is_empty() => Error::custom("the body is empty, not JSON"),
+            Some(b'{' | b'[' | b'"') => error,
+            _ if serde_json::from_slice::<IgnoredAny>(self.bytes()).is_ok() => error,
+            _ => self.unexpected("JSON"),
+        }
+    }
+
+    /// Describes the body by its content type and its beginning.
+    #[cold]
+    fn unexpected(&self, expected: &str) -> serde_json::Error {
+        let body = self.bytes().trim_ascii();
+        let text = OneLine(String::from_utf8_lossy(&body[..body.len().min(EXCERPT)]));
+        Error::custom(match media_type(&self.headers) {
+            "" => format!("it has no content type and is not {expected}: {text}"),
+            found if found.ends_with("json") => {
+                format!("it is labelled `{found}`, but is not {expected}: {text}")
+            }
+            found => format!("it is `{found}`, not {expected}: {text}"),
+        })
     }
 
     /// Decodes a header. An `Option` may be absent. A list collects all lines and comma-separated
@@ -76,8 +131,10 @@ impl Answer {
             Ok(lines) => text::read_header(name, &lines).map_err(|error| error.to_string()),
             Err(_) => Err("the value isn't UTF-8".to_owned()),
         };
-        result
-            .map_err(|reason| self.wrong(Error::custom(format_args!("header `{name}`: {reason}"))))
+        result.or_else(|reason| {
+            self.reject_html()?;
+            Err(self.wrong(Error::custom(format_args!("header `{name}`: {reason}"))))
+        })
     }
 
     /// Converts the response to a download.
@@ -94,10 +151,8 @@ impl Answer {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        let content_type = self.headers.get(CONTENT_TYPE).map_or(&[][..], HeaderValue::as_bytes);
-        let essence = content_type.split(|byte| *byte == b';').next().unwrap_or_default();
-        if !essence.trim_ascii().eq_ignore_ascii_case(EVENTS.as_bytes()) {
-            let found = String::from_utf8_lossy(content_type);
+        let found = media_type(&self.headers);
+        if !found.eq_ignore_ascii_case(EVENTS) {
             let wrong =
                 Error::custom(format_args!("the content type is `{found}`, not `{EVENTS}`"));
             return Err(self.wrong(wrong));

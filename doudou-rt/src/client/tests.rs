@@ -244,9 +244,11 @@ async fn a_success_is_read_as_json() {
 async fn a_success_of_another_type_says_where_it_differs() {
     let error = call::<Error>(response("200 OK", "[1,\"2\"]")).await.unwrap_err();
     assert_eq!(error.status().unwrap(), 200);
-    assert_eq!(error.to_string(), "couldn't decode the response with status 200");
     let cause = std::error::Error::source(&error).unwrap().to_string();
     assert_eq!(cause, "invalid type: string \"2\", expected u8 at line 1 column 6");
+    let message = format!("couldn't decode the response with status 200: {cause}");
+    assert_eq!(error.to_string(), message);
+    assert_eq!(format!("{:?}", Error::from(error)), message);
 }
 
 #[derive(Debug, PartialEq)]
@@ -382,8 +384,17 @@ async fn a_server_sees_the_credentials_of_a_client() {
     assert_eq!(seen(client().with_bearer("old").with_bearer("new")).await, "new");
     for place in [KeyPlace::Header, KeyPlace::Query, KeyPlace::Cookie] {
         let name = if place == KeyPlace::Header { "X-Key" } else { "key" };
-        assert_eq!(seen(client().with_api_key(place, name, "k&1;")).await, "k&1;");
+        for old in ["old", "old\n"] {
+            let client = client().with_api_key(place, name, old).with_api_key(place, name, "k&1;");
+            assert_eq!(seen(client).await, "k&1;");
+        }
     }
+    for invalid in [client().with_bearer("old\n"), client().with_basic("a:b", "c")] {
+        assert_eq!(seen(invalid.clone().with_bearer("new")).await, "new");
+        assert_eq!(seen(invalid.with_basic("a", "b")).await, "a with b");
+    }
+    let invalid = client().with_bearer("old\n").with_api_key(KeyPlace::Header, "x-key", "k");
+    assert!(refusal(invalid.request(Method::GET)).contains("contains a line break"));
 }
 
 #[test]

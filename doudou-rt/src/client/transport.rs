@@ -1,15 +1,17 @@
 //! Transports that deliver requests.
 
 use super::nodes::Nodes;
+use super::request::Prepared;
+use super::{ClientError, redirect};
 use crate::service::BoxFuture;
-use crate::{Body, BoxError, Response};
+use crate::{Body, BoxError, Problem, Response};
 use bytes::Bytes;
+use futures_util::future::Either;
 use http_body::{Frame, SizeHint};
 use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 /// A function that calls a service in this process.
 pub(crate) type InMemory = dyn Fn(http::Request<Body>) -> BoxFuture<Response> + Send + Sync;
@@ -18,21 +20,54 @@ pub(crate) type InMemory = dyn Fn(http::Request<Body>) -> BoxFuture<Response> + 
 #[derive(Debug, Clone)]
 pub(super) enum Transport {
     /// A single base URL.
-    Direct(Direct),
+    Direct(Channel),
     /// A load-balanced set of nodes.
     Nodes(Arc<Nodes>),
 }
 
-/// The network, or a direct call as made by [`testing::client`](crate::testing::client).
+/// The means of sending one request.
 #[derive(Clone)]
-pub(super) enum Direct {
-    /// An HTTP client and the idle timeout for streamed responses.
-    Network(reqwest::Client, Option<Duration>),
+pub(super) enum Channel {
+    /// An HTTP client from [`connections`](super::connections).
+    Default(reqwest::Client),
+    /// The user's HTTP client, with its own timeouts and redirect policy.
+    Custom(reqwest::Client),
+    /// A function call, as made by [`testing::client`](crate::testing::client).
     Memory(Arc<InMemory>),
 }
 
+impl Channel {
+    /// Sends a request and waits for the response head.
+    pub(super) fn send(
+        &self,
+        request: reqwest::Request,
+    ) -> impl Future<Output = reqwest::Result<reqwest::Response>> + use<> {
+        match self {
+            Self::Default(http) | Self::Custom(http) => Either::Left(http.execute(request)),
+            Self::Memory(service) => Either::Right(Box::pin(call(service.clone(), request))),
+        }
+    }
+
+    /// Follows the redirects that begin with `response` and returns the last response.
+    pub(super) async fn follow(
+        &self,
+        request: &Prepared,
+        base_url: &str,
+        mut response: reqwest::Response,
+    ) -> Result<reqwest::Response, ClientError<Problem>> {
+        let Self::Default(http) = self else { return Ok(response) };
+        for _ in 0..redirect::LIMIT {
+            let Some(url) = redirect::target(&request.method, &response) else { break };
+            let mut next = request.to(base_url).map_err(ClientError::Request)?;
+            *next.url_mut() = url;
+            response = http.execute(next).await.map_err(ClientError::transport)?;
+        }
+        Ok(response)
+    }
+}
+
 /// Calls a service in this process and waits for the response head.
-pub(super) async fn call(
+async fn call(
     service: Arc<InMemory>,
     request: reqwest::Request,
 ) -> reqwest::Result<reqwest::Response> {
@@ -41,11 +76,11 @@ pub(super) async fn call(
     Ok(response.map(|body| reqwest::Body::wrap(Shared(Mutex::new(body)))).into())
 }
 
-impl fmt::Debug for Direct {
+impl fmt::Debug for Channel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             // reqwest would print default headers and proxy URLs.
-            Self::Network(..) => f.write_str("Network"),
+            Self::Default(_) | Self::Custom(_) => f.write_str("Network"),
             Self::Memory(_) => f.write_str("InMemory"),
         }
     }

@@ -161,10 +161,15 @@ pub(crate) struct Chain<'a>(pub(crate) &'a dyn std::error::Error);
 
 impl fmt::Display for Chain<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)?;
+        let message = self.0.to_string();
+        f.write_str(&message)?;
         let mut source = self.0.source();
         while let Some(cause) = source {
-            write!(f, ": {cause}")?;
+            // Some errors include their causes in their own message.
+            let text = format!(": {cause}");
+            if !message.ends_with(&text) && !format!(": {message}").contains(&format!("{text}: ")) {
+                f.write_str(&text)?;
+            }
             source = cause.source();
         }
         Ok(())

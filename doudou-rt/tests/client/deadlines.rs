@@ -172,7 +172,7 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
             assert!(known.left.unwrap() <= known.told(), "{known:?}");
             // Deadlines are capped at one day. A load-balanced client also limits each attempt.
             let known = relay(&client, how, Some(Duration::MAX)).await.unwrap();
-            let longest = if of_nodes { 15_000 } else { 86_400_000 };
+            let longest = if of_nodes { 15_000 } else { 60_000 };
             assert!((longest - 10_000..=longest).contains(&known.told()), "{known:?}");
         }
         for (how, time) in [("spawned", Some(Duration::from_secs(30))), ("awaited", None)] {

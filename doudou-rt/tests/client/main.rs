@@ -4,6 +4,7 @@
 mod bodies;
 mod deadlines;
 mod discovery;
+mod gateways;
 mod hedges;
 mod http2;
 mod metrics;

@@ -31,6 +31,10 @@ pub(crate) enum Act {
     Answer(u16, u32),
     /// Responds with a status and `Retry-After` in seconds.
     RetryAfter(u16, u32),
+    /// Redirects to `/moved` with this status.
+    Redirect(u16),
+    /// Responds with 200, a content type unless it is empty, and a body.
+    Text(&'static str, &'static str),
     /// Answers after a while.
     After(Duration, u32),
     /// Sends less of the body than `Content-Length` declares.
@@ -143,6 +147,18 @@ async fn answer(
             response.headers_mut().insert("retry-after", seconds.into());
             response
         }
+        Act::Redirect(status) => {
+            let mut response = number(status, 0);
+            response.headers_mut().insert("location", "/moved?token=s3cret".parse().unwrap());
+            response
+        }
+        Act::Text(content_type, text) => {
+            let mut response = Response::builder();
+            if !content_type.is_empty() {
+                response = response.header("content-type", content_type);
+            }
+            response.body(Full::from(text).map_err(|never| match never {}).boxed_unsync()).unwrap()
+        }
         Act::After(time, value) => {
             tokio::time::sleep(time).await;
             number(200, value)
@@ -209,6 +225,11 @@ impl Discover for Manual {
 /// Starts building a round-robin client.
 pub(crate) fn round_robin(endpoints: impl IntoIterator<Item = Endpoint>) -> ClientBuilder {
     Client::builder("numbers").discover(Manual::of(endpoints)).balance(Balance::RoundRobin)
+}
+
+/// Returns a client with one base URL and a load-balanced client.
+pub(crate) fn both_clients(endpoint: Endpoint) -> [Client; 2] {
+    [Client::new(&endpoint.base_url).unwrap(), round_robin([endpoint]).build().unwrap()]
 }
 
 pub(crate) type Answered = Result<u32, ClientError>;

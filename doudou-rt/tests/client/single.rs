@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use doudou_rt::client::{Client, ClientError};
+use doudou_rt::client::{Client, ClientError, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::Endpoint;
 use doudou_rt::{Error, EventStream};
 
-use crate::node::{Act, Node, get, round_robin, with_growing_timeout};
+use crate::node::{
+    Act, Node, both_clients, closed_port, get, post, round_robin, with_growing_timeout,
+};
 
 fn client(node: &Node) -> Client {
     Client::new(&format!("http://{}", node.address)).unwrap()
@@ -70,4 +72,45 @@ async fn the_time_of_a_call_is_told_and_kept() {
         assert_eq!(node.requests(), 2);
     })
     .await;
+}
+
+#[tokio::test]
+async fn an_idempotent_request_on_a_stale_connection_is_sent_once_more() {
+    for (method, idempotent, hang_ups, expected) in [
+        (Method::GET, None, 1, (true, 2)),
+        (Method::PUT, None, 1, (true, 2)),
+        (Method::POST, Some(true), 1, (true, 2)),
+        (Method::GET, None, 2, (false, 2)),
+        (Method::GET, Some(false), 1, (false, 1)),
+        (Method::POST, None, 1, (false, 1)),
+    ] {
+        for is_custom in [false, true] {
+            let act = move |nth| {
+                if (1..=hang_ups).contains(&nth) { Act::HangUp } else { Act::Answer(200, 1) }
+            };
+            let node = Node::start(act).await;
+            let mut client = client(&node);
+            if is_custom {
+                let http = reqwest::Client::builder().no_proxy().build().unwrap();
+                client = Client::with_http(client.base_url(), http).unwrap();
+            }
+            get(&client).await.unwrap();
+            let mut call = client.request(method.clone()).send::<u32, Error>();
+            if let Some(idempotent) = idempotent {
+                call = call.idempotent(idempotent);
+            }
+            assert_eq!((call.await.is_ok(), node.requests() - 1), expected, "{method}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_transport_error_names_its_cause_once() {
+    for client in both_clients(closed_port()) {
+        for error in [get(&client).await.unwrap_err(), post(&client).await.unwrap_err()] {
+            let text = error.to_string();
+            assert_eq!(text.matches("refused").count(), 1, "{text}");
+            assert_eq!(format!("{:?}", Error::from(error)), text);
+        }
+    }
 }

@@ -821,6 +821,12 @@ impl ::core::convert::From<::doudou_rt::client::Client> for ShopClient {
     }
 }
 
+impl ::core::convert::From<ShopClient> for ::doudou_rt::client::Client {
+    fn from(client: ShopClient) -> Self {
+        client.client
+    }
+}
+
 impl ShopClient {
     /// Creates a client for a base URL such as `http://127.0.0.1:6060`.
     ///

@@ -51,7 +51,7 @@ pub enum StreamError {
     #[error("the stream ended: {0}")]
     Problem(Problem),
     /// The connection failed or delivered a malformed event.
-    #[error("the stream broke off: {0}")]
+    #[error("the stream broke off: {}", crate::error::Chain(.0.as_ref()))]
     Broken(#[source] BoxError),
     /// The data of an event couldn't be decoded.
     #[error("an event couldn't be decoded: {0}")]

@@ -6,6 +6,7 @@ mod send;
 use super::identity::{self, HeaderNames, Identity};
 use super::options::{self, Options};
 use super::payload::{Payload, Source};
+use super::timeouts::NO_LIMIT;
 use super::transport::Transport;
 use crate::codec::text::{self, TextError};
 use crate::codec::{Place, header_out};
@@ -73,24 +74,25 @@ pub(super) struct Prepared {
     url: String,
     headers: HeaderMap,
     body: Option<Source>,
+    /// Whether the total timeout of a custom HTTP client is disabled.
+    pub(super) overrides_timeout: bool,
 }
 
 impl Prepared {
-    fn into_request(self) -> Result<reqwest::Request, String> {
-        let url = url(&self.url)?;
-        Ok(request(self.method, url, self.headers, self.body))
-    }
-
     pub(super) fn headers_mut(&mut self) -> &mut HeaderMap {
         &mut self.headers
     }
 
-    /// Builds the request for the node at `base_url`.
+    /// Builds the request for the node at `base_url`, which is empty if the URL is complete.
     pub(super) fn to(&self, base_url: &str) -> Result<reqwest::Request, String> {
-        let mut text = String::with_capacity(base_url.len() + self.url.len());
-        text.extend([base_url, &self.url]);
-        let (method, headers, body) = (&self.method, &self.headers, &self.body);
-        let mut request = request(method.clone(), url(&text)?, headers.clone(), body.clone());
+        let url =
+            if base_url.is_empty() { url(&self.url) } else { url(&[base_url, &self.url].concat()) };
+        let mut request = reqwest::Request::new(self.method.clone(), url?);
+        *request.headers_mut() = self.headers.clone();
+        *request.body_mut() = self.body.clone().map(Into::into);
+        if self.overrides_timeout {
+            *request.timeout_mut() = Some(NO_LIMIT);
+        }
         if base_url.contains('@') {
             let credentials = identity::take_credentials(request.url_mut());
             if let Some(credentials) = credentials {
@@ -103,13 +105,6 @@ impl Prepared {
 
 fn url(text: &str) -> Result<Url, String> {
     Url::parse(text).map_err(|error| format!("URL `{}`: {error}", redact_url(text)))
-}
-
-fn request(method: Method, url: Url, headers: HeaderMap, body: Option<Source>) -> reqwest::Request {
-    let mut request = reqwest::Request::new(method, url);
-    *request.headers_mut() = headers;
-    *request.body_mut() = body.map(Into::into);
-    request
 }
 
 impl Request {
@@ -208,7 +203,7 @@ impl Request {
         self
     }
 
-    /// Sets whether the request is safe to repeat on another node after a failure. Default: `true`
+    /// Sets whether the request is safe to repeat after a failure. Default: `true`
     /// for GET, HEAD, OPTIONS, PUT and DELETE (RFC 9110).
     pub fn idempotent(mut self, idempotent: bool) -> Self {
         self.inner.options.idempotent = Some(idempotent);
@@ -222,6 +217,13 @@ impl Request {
         self
     }
 
+    /// Sets how long a download or event stream may deliver no data. Default: see
+    /// [`Client`](crate::client::Client#timeouts).
+    pub fn idle_timeout(mut self, time: Duration) -> Self {
+        self.inner.options.idle_timeout = Some(time);
+        self
+    }
+
     /// Sets the key for [`Balance::ConsistentHash`](crate::client::Balance::ConsistentHash).
     /// Requests with the same key go to the same node.
     pub fn key<K: Hash + ?Sized>(mut self, key: &K) -> Self {
@@ -230,8 +232,9 @@ impl Request {
     }
 
     /// Builds the reqwest request, or returns the first encoding error.
+    #[cfg(test)]
     pub(super) fn finish(self) -> Result<reqwest::Request, String> {
-        self.prepare()?.into_request()
+        self.prepare()?.to("")
     }
 
     /// Builds a repeatable request, or returns the first encoding error.
@@ -260,6 +263,7 @@ impl Request {
             url: self.inner.url,
             headers: self.inner.headers,
             body,
+            overrides_timeout: false,
         })
     }
 
@@ -275,15 +279,16 @@ impl Request {
         &mut self.inner.headers
     }
 
-    /// Returns the deadline of the parent request.
-    pub(super) fn deadline(&self) -> Option<Instant> {
-        self.inner.identity.deadline.or_else(|| Current::get().deadline)
+    /// Returns the time until the deadline of the parent request.
+    pub(super) fn inherited_timeout(&self) -> Option<Duration> {
+        let deadline = self.inner.identity.deadline.or_else(|| Current::get().deadline)?;
+        Some(deadline.saturating_duration_since(Instant::now()))
     }
 
     /// Adds the client's credentials and trace context.
     fn identify(&mut self) {
         let identity = self.inner.identity.clone();
-        if let Some(refused) = &identity.refused {
+        if let Some((_, refused)) = identity.refused.first() {
             self.refuse(refused);
         }
         for (name, value) in &identity.headers {

@@ -21,9 +21,9 @@ impl Request {
     ///
     /// # Errors
     ///
-    /// As [`send`](Self::send), except [`Decode`](ClientError::Decode).
+    /// As [`send`](Self::send). [`Decode`](ClientError::Decode) means that the body is an HTML page.
     pub fn send_empty<E>(self) -> Call<(), E> {
-        self.send_with(|_| Ok(()))
+        self.send_with(|answer| answer.reject_html())
     }
 
     /// Sends the request and decodes the response, including its headers, with `read`.
@@ -37,9 +37,7 @@ impl Request {
 
     /// Sends the request and returns a download as soon as the response head arrives.
     ///
-    /// The body has no total timeout. Its idle timeout is 60 s, or the call timeout of a
-    /// load-balanced client. With [`with_http`](crate::client::Client::with_http), only that
-    /// client's read timeout applies.
+    /// The body has no total timeout, only an [idle timeout](Self::idle_timeout).
     ///
     /// # Errors
     ///

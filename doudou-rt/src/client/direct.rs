@@ -1,0 +1,80 @@
+//! Calls to a single base URL.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::call::Exchange;
+use super::exchange::{self, ReadMode};
+use super::failure::Failure;
+use super::request::{Prepared, Request};
+use super::transport::Channel;
+use super::{Answer, ClientError, timeouts};
+use crate::Problem;
+
+struct DirectCall {
+    channel: Channel,
+    request: Prepared,
+    mode: ReadMode,
+    idempotent: bool,
+    idle_timeout: Option<Duration>,
+}
+
+/// Prepares a request and returns the future that performs it.
+pub(super) fn begin(
+    channel: Channel,
+    request: Request,
+    mode: ReadMode,
+) -> Result<Exchange, ClientError<Problem>> {
+    let (options, inherited) = (request.options(), request.inherited_timeout());
+    let mut request = request.prepare().map_err(ClientError::Request)?;
+    let default = matches!(channel, Channel::Default(_)).then_some(timeouts::CALL);
+    let own = options.timeout.or(default);
+    let limit = own.into_iter().chain(inherited).min();
+    if let (Some(limit), Some(_)) = (limit, options.timeout.or(inherited)) {
+        exchange::set_timeout_header(request.headers_mut(), limit)?;
+    }
+    request.overrides_timeout =
+        matches!(channel, Channel::Custom(_)) && (own.is_some() || mode.is_streamed());
+    let call = DirectCall {
+        idempotent: options.is_idempotent(&request.method),
+        idle_timeout: options.idle_timeout.or(default.and(own).map(timeouts::idle)),
+        channel,
+        request,
+        mode,
+    };
+    Ok(match limit {
+        Some(limit) => Box::pin(async move {
+            timeout(limit, call.run()).await.unwrap_or(Err(ClientError::TimedOut { attempts: 1 }))
+        }),
+        None => Box::pin(async move { call.run().await }),
+    })
+}
+
+impl DirectCall {
+    async fn run(&self) -> Result<Answer, ClientError<Problem>> {
+        let sending = self.channel.send(self.request.to("").map_err(ClientError::Request)?);
+        let response = match sending.await {
+            Ok(response) if !response.status().is_redirection() => response,
+            other => Box::pin(self.recover(other)).await?,
+        };
+        exchange::read(response, self.mode, self.idle_timeout).await
+    }
+
+    /// Follows redirects, and repeats the request if its connection ended before the response. A
+    /// server may close an idle connection just when a request is on its way.
+    async fn recover(
+        &self,
+        mut result: reqwest::Result<reqwest::Response>,
+    ) -> Result<reqwest::Response, ClientError<Problem>> {
+        for is_first in [true, false] {
+            match result.as_ref().err().and_then(Failure::of_error) {
+                Some(Failure::Unprocessed) => {}
+                Some(Failure::Broken) if self.idempotent && is_first => {}
+                _ => break,
+            }
+            result = self.channel.send(self.request.to("").map_err(ClientError::Request)?).await;
+        }
+        self.channel.follow(&self.request, "", result.map_err(ClientError::transport)?).await
+    }
+}

@@ -1,0 +1,15 @@
+//! Default timeouts. [`Client`](super::Client) documents the rule.
+
+use std::time::Duration;
+
+/// Default timeout of a call.
+pub(super) const CALL: Duration = Duration::from_secs(60);
+
+/// Stands in for "no timeout". Unlike `Duration::MAX`, it can be added to an `Instant`.
+pub(super) const NO_LIMIT: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
+
+/// Returns the default idle timeout of a stream. A short call timeout must not undercut the
+/// server's keep-alive interval.
+pub(super) fn idle(call_timeout: Duration) -> Duration {
+    call_timeout.max(CALL)
+}

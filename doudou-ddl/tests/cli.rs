@@ -84,6 +84,9 @@ fn a_bare_prefix_needs_its_variable() {
     assert!(found.err.starts_with("note: the prefix is `o_`, from DB_PREFIX in other\n"));
     let quiet = folder.run("--pre -q sync", &[]);
     assert!(quiet.error().starts_with("no database is named"), "{quiet:?}");
+    let local = folder.with(".env.local", "# CR\rDB_PREFIX=l_\r").run("--pre sync", &[]);
+    assert!(local.err.starts_with("warning: .env.local:2: DB_PREFIX overrides"), "{local:?}");
+    assert!(local.err.contains("`l_`, from DB_PREFIX in .env.local"), "{local:?}");
 }
 
 #[test]
@@ -143,7 +146,7 @@ fn no_password_is_shown() {
     }
     let folder = folder.with(".env", "DB_PASSWD hunter2\n");
     let error = folder.run("sync", &[]);
-    assert!(error.error().starts_with(".env:1: not of the form NAME=value"), "{error:?}");
+    assert!(error.error().starts_with(".env:1: expected `NAME=value`"), "{error:?}");
     assert!(!error.err.contains("hunter2"), "{error:?}");
 }
 

@@ -21,10 +21,14 @@ pub const DEFAULT_URL: &str = "sqlite://users.db?mode=rwc";
 /// # Errors
 /// A setting is invalid, the database is unavailable, or updating its tables would lose data.
 pub async fn from_env() -> db::Result<Db> {
+    // A malformed `.env` must not lead to the default database.
+    let url = config::try_var("DATABASE_URL")
+        .map_err(|error| db::Error::Config(format!("{:?}", doudou_rt::Error::from(error))))?
+        .filter(|url| !url.is_empty());
     let var = |name: &str| config::var(name).filter(|value| !value.is_empty());
     let default_url = || var("DB_HOST").is_none().then(|| DEFAULT_URL.to_owned());
     let options = Options::from_variables(|name| match name {
-        "DATABASE_URL" => var(name).or_else(|| var("DB_URL")).or_else(default_url),
+        "DATABASE_URL" => url.clone().or_else(|| var("DB_URL")).or_else(default_url),
         // The example also creates its tables in a release build.
         "DB_SYNC" => var(name).or_else(|| Some("apply".to_owned())),
         _ => var(name),

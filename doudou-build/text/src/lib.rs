@@ -1,7 +1,8 @@
-//! Text formats that `doudou-build` and `doudou-rt` must read and write in the same way.
+//! Text formats that the doudou crates must read and write in the same way.
 //!
-//! This crate is an implementation detail of those two.
+//! This crate is an implementation detail of those crates.
 
+pub mod dotenv;
 mod units;
 pub mod yaml;
 

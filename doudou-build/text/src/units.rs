@@ -10,7 +10,35 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
         Ok(seconds) => Some(Duration::from_secs(seconds)),
         // humantime reads `5M` as five months, which is an easy typo for five minutes.
         Err(_) if text.contains('M') => None,
-        Err(_) => humantime::parse_duration(text).ok(),
+        Err(_) => go_duration(text).or_else(|| humantime::parse_duration(text).ok()),
+    }
+}
+
+/// Parses a non-negative duration in the syntax of Go's `time.ParseDuration`. humantime rejects
+/// some of them, such as `.5s` and `+1s`.
+fn go_duration(text: &str) -> Option<Duration> {
+    let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
+    let (mut rest, mut nanos) = (text.strip_prefix('+').unwrap_or(text), 0_u64);
+    loop {
+        let (number, after) = rest.split_at(rest.find(|c| !is_numeric(c))?);
+        let (unit, after) = after.split_at(after.find(is_numeric).unwrap_or(after.len()));
+        let unit: u128 = match unit {
+            "ns" => 1,
+            "us" | "\u{b5}s" | "\u{3bc}s" => 1_000,
+            "ms" => 1_000_000,
+            "s" => 1_000_000_000,
+            "m" => 60_000_000_000,
+            "h" => 3_600_000_000_000,
+            _ => return None,
+        };
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let digits: u128 = [whole, fraction].concat().parse().ok()?;
+        let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+        nanos = nanos.checked_add((digits.checked_mul(unit)? / scale).try_into().ok()?)?;
+        if after.is_empty() {
+            return Some(Duration::from_nanos(nanos));
+        }
+        rest = after;
     }
 }
 
@@ -55,12 +83,16 @@ mod tests {
             ("500ms500ms", 1_000),
             ("30s1h1m", 3_690_000),
             ("1.5s", 1_500),
+            (".5s", 500),
+            ("+5.s", 5_000),
+            ("0.001h0.5m", 33_600),
+            ("100us400\u{b5}s499\u{3bc}s1000.5ns", 1),
             ("2 min", 120_000),
             ("1d", 86_400_000),
         ] {
             assert_eq!(parse_duration(text), Some(Duration::from_millis(millis)), "{text}");
         }
-        for wrong in ["", "s", "-1s", "15x", "1s2", "5M", "99999999999999999999s"] {
+        for wrong in ["", "s", ".s", "1.2.3s", "-1s", "15x", "1s2", "5M", "99999999999999999999s"] {
             assert_eq!(parse_duration(wrong), None, "{wrong}");
         }
     }

@@ -90,7 +90,7 @@ pub(crate) struct Common {
     /// Directory of the structs (default: `src/domain` or `domain`).
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) domain: Option<PathBuf>,
-    /// Read variables from this file (default: `.env`).
+    /// Read variables from this file only (default: `.env`, `.env.local` and those of the profile).
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) env: Option<PathBuf>,
     /// The database: mysql://user:password@host:port/database.

@@ -1,24 +1,22 @@
 //! Resolves settings from arguments, the environment and `.env`.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
+use std::env;
 use std::ffi::{OsStr, OsString};
-use std::path::{Path, PathBuf};
-use std::{env, fs, io};
+use std::path::Path;
 
 use doudou_ddl::database::{ConnectOptions, Tls};
+use doudou_text::dotenv::{self, Files};
 
 use super::arguments::Common;
 use super::outcome::Failure;
 use super::output;
 
-/// The variables of the process and of the `.env` file.
+/// The variables of the process and of the `.env` files.
 #[derive(Debug, Default)]
 pub(crate) struct Variables {
     process: HashMap<OsString, OsString>,
-    file: HashMap<String, String>,
-    path: PathBuf,
-    /// Variables of the file in which a `$` expanded to nothing, with the line number.
-    truncated: HashMap<String, usize>,
+    files: Files,
 }
 
 /// A non-empty variable.
@@ -30,26 +28,33 @@ pub(crate) struct Variable {
 }
 
 impl Variables {
-    /// Reads the environment and the file. A missing file is an error only if it was named
-    /// explicitly.
+    /// Reads the environment and `file`, or else the `.env` files of the working directory.
     pub(crate) fn read(file: Option<&Path>) -> Result<Self, Failure> {
-        let path = file.unwrap_or(Path::new(".env"));
-        let text = match fs::read_to_string(path) {
-            Ok(text) => text,
-            Err(error) if error.kind() == io::ErrorKind::NotFound && file.is_none() => {
-                String::new()
-            }
-            Err(error) => {
-                return Err(Failure::new(format!("{} can't be read: {error}", path.display())));
-            }
+        let files = match file {
+            Some(file) => Files::of_file(file, &dotenv::process),
+            None => Files::of_directory(Path::new(""), &dotenv::process),
         };
-        Self::new(env::vars_os().collect(), path, &text)
+        let files = files.checked().map_err(|error| Failure::new(error.to_string()))?;
+        output::warn(files.warnings(&dotenv::process, dotenv::is_of_database));
+        let variables = Self { process: env::vars_os().collect(), files };
+        output::warn(variables.override_warnings());
+        Ok(variables)
     }
 
-    fn new(process: HashMap<OsString, OsString>, path: &Path, text: &str) -> Result<Self, Failure> {
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let truncated = find_truncated(text, &process);
-        Ok(Self { process, file: parse(path, text)?, path: path.to_owned(), truncated })
+    /// Returns a warning for each database setting by which one file overrides another.
+    fn override_warnings(&self) -> impl Iterator<Item = String> {
+        let host = self.files.entries.get("DB_HOST");
+        self.files.entries.iter().filter_map(move |(name, entry)| {
+            let hides_host = name == "DATABASE_URL" && host.is_some_and(|it| it.file != entry.file);
+            let applies = dotenv::is_of_database(name) && !self.in_environment(name);
+            (applies && (entry.overrides || hides_host)).then(|| {
+                format!(
+                    "{}: {name} overrides another file, as it does for the service (earlier \
+                     versions read only .env); `--env FILE` reads a single file",
+                    entry.location()
+                )
+            })
+        })
     }
 
     fn in_environment(&self, name: &str) -> bool {
@@ -63,93 +68,21 @@ impl Variables {
             let value = value.map_err(|_| Failure::new(format!("{name} isn't UTF-8")))?;
             return Ok(Some(Variable { value, origin: name.to_owned() }));
         }
-        if let Some(line) = self.truncated.get(name) {
+        let Some(entry) = self.files.entries.get(name) else { return Ok(None) };
+        if entry.is_truncated {
             return Err(Failure::new(format!(
-                "{}:{line}: a `$` in {name} starts the name of a variable that is not set; put the \
+                "{}: a `$` in {name} starts the name of a variable that is not set; put the \
                  value in single quotes to keep the `$`, or write ${{NAME}} for a variable",
-                self.path.display()
+                entry.location()
             )));
         }
-        let value = self.file.get(name).filter(|value| !value.is_empty());
-        let origin = || format!("{name} in {}", self.path.display());
-        Ok(value.map(|value| Variable { value: value.clone(), origin: origin() }))
+        let origin = format!("{name} in {}", entry.file.display());
+        Ok((!entry.value.is_empty()).then(|| Variable { value: entry.value.clone(), origin }))
     }
 
     fn value(&self, name: &str) -> Result<Option<String>, Failure> {
         Ok(self.get(name)?.map(|variable| variable.value))
     }
-}
-
-/// Parses a `.env` file. The first assignment to a name wins. Errors never quote a line, which may
-/// contain a password.
-fn parse(path: &Path, text: &str) -> Result<HashMap<String, String>, Failure> {
-    let mut variables = HashMap::new();
-    for item in dotenvy::from_read_iter(text.as_bytes()) {
-        let (name, value) = item.map_err(|error| match error {
-            dotenvy::Error::LineParse(wrong, _) => {
-                let before = text.find(&wrong).and_then(|at| text.get(..at)).unwrap_or_default();
-                let line = before.matches('\n').count() + 1;
-                Failure::new(format!(
-                    "{}:{line}: not of the form NAME=value; single-quote values with spaces, `#` \
-                     or `$`: NAME='a b'",
-                    path.display()
-                ))
-            }
-            error => Failure::new(format!("{} can't be read: {error}", path.display())),
-        })?;
-        variables.entry(name).or_insert(value);
-    }
-    Ok(variables)
-}
-
-/// Finds the assignments that expand an unset variable, directly or through another assignment.
-/// dotenvy silently expands it to nothing, which turns the password `pa$word` into `pa`.
-fn find_truncated(text: &str, process: &HashMap<OsString, OsString>) -> HashMap<String, usize> {
-    let (mut assigned, mut truncated) = (HashSet::new(), HashMap::new());
-    for (number, line) in (1..).zip(text.lines()) {
-        let Some((name, value)) = line.split_once('=') else { continue };
-        let name = name.trim().trim_start_matches("export ").trim();
-        let cause = expanded_names(value.trim())
-            .into_iter()
-            .filter(|it| !process.contains_key(OsStr::new(it)))
-            .find_map(|it| {
-                if assigned.contains(it) { truncated.get(it).copied() } else { Some(number) }
-            });
-        // `A=${B}` forwards a variable, which may be unset on purpose.
-        let inner =
-            value.trim().trim_matches('"').strip_prefix("${").and_then(|it| it.strip_suffix('}'));
-        let forwards = inner.is_some_and(|it| !it.contains('}') && !assigned.contains(it));
-        if assigned.insert(name)
-            && !forwards
-            && let Some(line) = cause
-        {
-            truncated.insert(name.to_owned(), line);
-        }
-    }
-    truncated
-}
-
-/// Returns the names that dotenvy expands in a raw value.
-fn expanded_names(value: &str) -> Vec<&str> {
-    let (mut names, mut quote) = (Vec::new(), None);
-    let mut chars = value.chars();
-    while let Some(c) = chars.next() {
-        match (quote, c) {
-            (Some(open), _) if open == c => quote = None,
-            (Some('\''), _) => {}
-            (None, '\'' | '"') => quote = Some(c),
-            (None, ' ' | '\t') => break,
-            (_, '\\') => {
-                chars.next();
-            }
-            (_, '$') => names.extend(match chars.as_str().strip_prefix('{') {
-                Some(rest) => rest.split('}').next(),
-                None => chars.as_str().split(|c: char| !c.is_alphanumeric()).next(),
-            }),
-            _ => {}
-        }
-    }
-    names
 }
 
 /// Returns the table prefix and an optional note on its source.
@@ -326,7 +259,7 @@ mod tests {
 
     fn variables(process: &[(&str, &str)], file: &str) -> Variables {
         let process = process.iter().map(|(name, value)| (name.into(), value.into())).collect();
-        Variables::new(process, Path::new(".env"), file).unwrap()
+        Variables { process, files: Files::parse(Path::new(".env"), file.as_bytes(), &|_| None) }
     }
 
     fn connect(arguments: &str, variables: &Variables) -> Result<ConnectOptions, String> {
@@ -371,18 +304,11 @@ mod tests {
 
     #[test]
     fn a_dollar_never_shortens_a_value_silently() {
-        for file in [
-            "A=pa$word",
-            "export A = $word",
-            "A=pa$",
-            "\u{feff}A=\"a$word!\"\r\n",
-            "A=a${word}",
-            "B=pa$word\nA=${B}",
-        ] {
+        for file in ["export A = $WORD", "A=a${word}", "B=pa${word}\nA=${B}"] {
             let error = variables(&[], file).get("A").unwrap_err().to_string();
-            assert!(error.starts_with(".env:1: a `$` in A") && !error.contains("word"), "{error}");
+            assert!(error.contains(": a `$` in A") && !error.contains("word"), "{error}");
         }
-        for file in ["A='a$b'", "A=a\\$b # $c", "B='$b'\nA=a${B}", "B=$c\nA='a$b'"] {
+        for file in ["A=a$b", "A='a$b'", "A=a\\$b # $c", "B='$b'\nA=a${B}", "B=$c\nA='a$b'"] {
             assert_eq!(variables(&[], file).value("A").unwrap().unwrap(), "a$b", "{file}");
         }
         assert_eq!(variables(&[], "A=${DOUDOU_UNSET}").get("A").unwrap(), None);
@@ -428,12 +354,5 @@ mod tests {
         assert!(value.is_empty() && note.unwrap().starts_with("no prefix: DB_PREFIX in .env"));
         let error = prefix(Some(&None), &variables(&[], "")).unwrap_err().to_string();
         assert!(error.contains("set DB_PREFIX=biz_"), "{error}");
-    }
-
-    #[test]
-    fn no_line_of_the_file_is_shown() {
-        let error = parse(Path::new(".env"), "A=1\nDB_PASSWD hunter2\n").unwrap_err().to_string();
-        assert!(error.starts_with(".env:2: "), "{error}");
-        assert!(!error.contains("hunter2"), "{error}");
     }
 }

@@ -3,23 +3,29 @@
 mod dotenv;
 mod host;
 mod network;
+mod notice;
 mod parse;
+pub(crate) mod process;
 mod secret;
 mod setting;
 mod unknown;
 mod variables;
 
+use std::env::{self, VarError};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use dotenv::var;
+pub(crate) use dotenv::log_files;
+pub use dotenv::{try_var, var};
+use doudou_text::dotenv::SYNTAX;
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
+pub(crate) use notice::{NOTICE, notice};
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
 pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};
-pub(crate) use setting::{Origin, Setting, cluster_variables, settings};
+pub(crate) use setting::{Origin, Setting, changed_variables, settings, value_warnings};
 use tracing::Level;
 pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
@@ -39,6 +45,8 @@ use doudou_cluster::OnConflict;
 ///
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
+///
+/// `GDD_HEALTH_ENABLE` has no field. A server always reads it with [`var`].
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
@@ -49,12 +57,13 @@ pub struct Config {
     /// `GDD_SERVICE_NAME`: service name advertised to the cluster; empty uses the names of the
     /// served traits. Default: unset.
     pub service_name: String,
-    /// `GDD_BANNER`: prints a banner at startup (on by default, unlike go-doudou). Default: `on`.
+    /// `GDD_BANNER`: prints a banner and the routes at startup. Default: `on`.
     pub banner: bool,
     /// `GDD_BANNER_TEXT`: text of the banner. Default: `doudou`.
     pub banner_text: String,
     /// `GDD_LOG_LEVEL`: minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG`
-    /// overrides it. Default: `info`.
+    /// overrides it. `disabled` is stored as `error`, and turns the log off if [`var`] finds it.
+    /// Default: `info`.
     pub log_level: Level,
     /// `GDD_LOG_FORMAT`: format of log lines. Default: `text`.
     pub log_format: LogFormat,
@@ -112,8 +121,8 @@ pub struct Config {
     /// `GDD_MAX_CONNECTIONS`: maximum number of open connections; further ones wait in the backlog;
     /// 0 is unlimited. Default: `0`.
     pub max_connections: u32,
-    /// `GDD_MANAGE_ENABLE`: serves the management pages, metrics and health checks under
-    /// `/go-doudou/`. Default: `off`.
+    /// `GDD_MANAGE_ENABLE`: serves the management pages and metrics under `/go-doudou/`.
+    /// Default: `off`.
     pub manage_enable: bool,
     /// `GDD_MANAGE_USER`: user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`. Default: unset.
     pub manage_user: String,
@@ -224,7 +233,8 @@ pub struct Config {
     /// `5s`.
     pub etcd_lease: Duration,
     /// `GDD_OUTPUT`: directory in which clients save downloads; empty means the working directory.
-    /// Default: unset.
+    /// Once a server has started with this field, [`Download::save`](crate::Download::save) uses it
+    /// unless the variable is set. Default: unset.
     pub output: PathBuf,
 }
 
@@ -322,7 +332,7 @@ impl fmt::Debug for Config {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("Config");
         for variable in VARIABLES {
-            let (name, value) = (variable.field)(self);
+            let Some((name, value)) = variable.field.map(|field| field(self)) else { continue };
             let is_secret =
                 (variable.show)(self).is_none_or(|text| secret::may_hold_a_secret(&text));
             fields.field(name, if is_secret { &"…" } else { value });
@@ -338,7 +348,7 @@ impl Config {
     /// for the profile `test`), `.env.{GDD_ENV}` and `.env`. The files come from the first
     /// directory that has any: the working directory, the package directory (when started by
     /// cargo), or the parent of the working directory. An empty value counts as unset, but an empty
-    /// `GDD_PORT` picks a free port.
+    /// `GDD_PORT` or `GDD_MEM_PORT` picks a free port.
     ///
     /// [`unknown_variables`] reports misspelled `GDD_*` names.
     ///
@@ -347,7 +357,12 @@ impl Config {
     /// Fails if a file cannot be read or parsed, or with a list of all invalid values.
     pub fn from_env() -> Result<Self, ConfigError> {
         let files = dotenv::load()?;
-        Self::from_lookup(|name| dotenv::look_up(name, &files))
+        let not_utf8 = |it: &&Variable| matches!(env::var(it.name), Err(VarError::NotUnicode(_)));
+        if let Some(Variable { name, .. }) = VARIABLES.iter().find(not_utf8) {
+            let wrong = WrongValue { name, value: "…".to_owned(), accepts: "encoded as UTF-8" };
+            return Err(ConfigError::Values(vec![wrong]));
+        }
+        Self::from_lookup(|name| files.var(name))
     }
 
     /// Reads the settings through a function that returns the value of a variable.
@@ -363,7 +378,7 @@ impl Config {
             if value.is_empty() && !variable.empty_is_a_value {
                 continue;
             }
-            if (variable.set)(&mut config, value.trim()).is_none() {
+            if (variable.set)(&mut config, variable.trim(&value)).is_none() {
                 wrong.push(WrongValue::new(variable, value));
             }
         }
@@ -448,7 +463,7 @@ pub enum ConfigError {
         source: std::io::Error,
     },
     /// A line of a `.env` file isn't an assignment. Its text isn't shown: it may hold a secret.
-    #[error("{}:{line}: expected `NAME=value`; quote a value that has spaces in it", file.display())]
+    #[error("{}:{line}: {SYNTAX}", file.display())]
     Line {
         /// The file.
         file: PathBuf,

@@ -15,10 +15,15 @@ use doudou_cluster::{OnConflict, Seed};
 
 pub(super) fn switch(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
-        "true" | "on" | "1" | "yes" => Some(true),
-        "false" | "off" | "0" | "no" => Some(false),
+        "true" | "t" | "on" | "1" | "yes" => Some(true),
+        "false" | "f" | "off" | "0" | "no" => Some(false),
         _ => None,
     }
+}
+
+/// Whether a log level turns the log off.
+pub(super) fn is_disabled(text: &str) -> bool {
+    matches!(text.to_ascii_lowercase().as_str(), "disabled" | "off")
 }
 
 /// Parses a log level. go-doudou's `panic` and `fatal` mean `error`.
@@ -29,7 +34,7 @@ pub(super) fn level(text: &str) -> Option<Level> {
         "info" => Some(Level::INFO),
         "debug" => Some(Level::DEBUG),
         "trace" => Some(Level::TRACE),
-        _ => None,
+        _ => is_disabled(text).then_some(Level::ERROR),
     }
 }
 
@@ -51,8 +56,7 @@ pub(super) fn mode(text: &str) -> Option<Mode> {
 
 /// Reads the name of a profile, which becomes a part of file names.
 pub(super) fn profile(text: &str) -> Option<String> {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-    text.chars().all(is_part).then(|| text.to_owned())
+    doudou_text::dotenv::is_profile(text).then(|| text.to_owned())
 }
 
 /// Parses comma-separated names and converts them to lower case.

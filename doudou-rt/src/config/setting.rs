@@ -51,10 +51,32 @@ pub(crate) fn settings(config: &Config) -> Vec<Setting> {
     settings_from(config, process, dotenv::var)
 }
 
-/// Returns the names of the cluster variables that differ from their defaults.
-pub(crate) fn cluster_variables(config: &Config) -> impl Iterator<Item = &'static str> {
-    let ours = VARIABLES.iter().filter(|variable| variable.is_of_cluster());
-    ours.filter(|it| !is_unchanged_by(it, it.default, config)).map(|it| it.name)
+/// Returns the names of the variables whose fields differ from their defaults.
+pub(crate) fn changed_variables(config: &Config) -> impl Iterator<Item = &'static str> {
+    VARIABLES.iter().filter(|it| !is_unchanged_by(it, it.default, config)).map(|it| it.name)
+}
+
+/// Returns warnings about variables that the program overrides or that have surrounding spaces.
+pub(crate) fn value_warnings(config: &Config) -> impl Iterator<Item = String> {
+    VARIABLES.iter().filter_map(|it| value_warning(it, &dotenv::var(it.name)?, config))
+}
+
+fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
+    let (name, text) = (variable.name, variable.trim(text));
+    let shown = (variable.show)(config).unwrap_or_default();
+    // A program may add items to a list.
+    let is_extended = text.split(',').all(|item| shown.split(',').any(|it| it == item.trim()));
+    if text.is_empty() || is_unchanged_by(variable, text, config) {
+        (text != text.trim()).then(|| {
+            format!(
+                "{name} starts or ends with spaces, which are kept (earlier versions removed them)"
+            )
+        })
+    } else if name == "GDD_OUTPUT" {
+        (!shown.is_empty()).then(|| format!("`Config::output` has no effect: {name} overrides it"))
+    } else {
+        (!is_extended).then(|| format!("{name} has no effect: the program sets another value"))
+    }
 }
 
 /// Like [`settings`]. `process` looks in the environment; `all` looks in the files too.
@@ -84,7 +106,7 @@ fn settings_from(
 /// Whether setting the variable to `text` produces the effective value.
 fn gives(variable: &Variable, text: &str, config: &Config) -> bool {
     (!text.is_empty() || variable.empty_is_a_value)
-        && is_unchanged_by(variable, text.trim(), config)
+        && is_unchanged_by(variable, variable.trim(text), config)
 }
 
 fn is_unchanged_by(variable: &Variable, text: &str, config: &Config) -> bool {
@@ -260,6 +282,21 @@ mod tests {
         }
         for bytes in [0, 1, 1_023, 1_024, 1_536, 10 << 20, 1 << 30] {
             assert_eq!(parse::size(&Show::show(&bytes).unwrap()), Some(bytes));
+        }
+    }
+
+    #[test]
+    fn a_variable_that_the_program_overrides_is_reported() {
+        let config = Config { output: "a".into(), ..Config::default() };
+        for (name, text, expected) in [
+            ("GDD_PORT", "60", "GDD_PORT has no effect"),
+            ("GDD_OUTPUT", "b", "`Config::output` has no effect"),
+            ("GDD_IDLE_TIMEOUT", " 1m ", ""),
+            ("GDD_LOG_REDACT", "token, cookie", ""),
+        ] {
+            let variable = VARIABLES.iter().find(|it| it.name == name).unwrap();
+            let warning = value_warning(variable, text, &config).unwrap_or_default();
+            assert_eq!(warning.split(": ").next(), Some(expected));
         }
     }
 

@@ -3,7 +3,9 @@
 use std::env;
 use std::fmt;
 
-use super::{VARIABLES, dotenv};
+use doudou_text::dotenv::Files;
+
+use super::VARIABLES;
 
 /// A `GDD_*` variable that the runtime does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,15 +32,16 @@ impl fmt::Display for UnknownVariable {
 /// A file that can't be read counts as empty.
 #[must_use]
 pub fn unknown_variables() -> Vec<UnknownVariable> {
-    let files = dotenv::load().unwrap_or_default();
+    let files = Files::find().entries;
     let process = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     unknown(process.chain(files.into_keys()))
 }
 
 fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
     let is_known = |name: &str| VARIABLES.iter().any(|variable| variable.name == name);
-    let mut names: Vec<String> =
-        names.filter(|name| name.starts_with("GDD_") && !is_known(name)).collect();
+    let mut names: Vec<String> = names
+        .filter(|name| name.to_ascii_uppercase().starts_with("GDD_") && !is_known(name))
+        .collect();
     names.sort_unstable();
     names.dedup();
     names.into_iter().map(|name| UnknownVariable { meant: nearest(&name), name }).collect()

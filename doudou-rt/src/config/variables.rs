@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::path::PathBuf;
 
 use super::setting::Show;
-use super::{Config, parse};
+use super::{Config, parse, process};
 use crate::path::root;
 
 /// A variable that the runtime reads.
@@ -28,11 +28,20 @@ pub struct Variable {
     pub(super) set: fn(&mut Config, &str) -> Option<()>,
     /// Formats the value as `set` accepts it; `None` for a secret.
     pub(super) show: fn(&Config) -> Option<String>,
-    /// Returns the name and value of the variable's field in [`Config`].
-    pub(super) field: fn(&Config) -> (&'static str, &dyn Debug),
+    /// `None` if [`Config`] has no field for the variable.
+    pub(super) field: Option<Field>,
 }
 
+/// Returns the name and value of a field.
+type Field = fn(&Config) -> (&'static str, &dyn Debug);
+
 impl Variable {
+    /// Removes the whitespace around a value. Free text, such as a password, loses only line ends,
+    /// which a secret made from a file often has.
+    pub(super) fn trim<'a>(&self, value: &'a str) -> &'a str {
+        if self.accepts == TEXT { value.trim_matches(['\r', '\n']) } else { value.trim() }
+    }
+
     /// Whether the variable applies only in a cluster.
     pub(super) fn is_of_cluster(&self) -> bool {
         self.name.starts_with("GDD_MEM_") || self.name == "GDD_WEIGHT"
@@ -66,7 +75,25 @@ macro_rules! variable {
                 Some(())
             },
             show: |config| config.$field.show(),
-            field: |config| (stringify!($field), &config.$field),
+            field: Some(|config| (stringify!($field), &config.$field)),
+        }
+    };
+}
+
+/// A variable that is validated here and read with [`process::non_empty`]. A new field would break
+/// the programs that list all fields of [`Config`].
+macro_rules! fieldless {
+    ($name:literal, $accepts:expr, $default:literal, $parse:expr, $doc:literal) => {
+        Variable {
+            name: $name,
+            accepts: $accepts,
+            default: $default,
+            doc: $doc,
+            is_secret: false,
+            empty_is_a_value: false,
+            set: |_, value| $parse(value).map(|_| ()),
+            show: |_| process::non_empty($name).or_else(|| text($default)),
+            field: None,
         }
     };
 }
@@ -89,11 +116,12 @@ pub const VARIABLES: &[Variable] = &[
     variable!("GDD_SERVICE_NAME", LABEL, "", service_name = text,
         "service name advertised to the cluster; empty uses the names of the served traits"),
     variable!("GDD_BANNER", SWITCH, "on", banner = parse::switch,
-        "prints a banner at startup (on by default, unlike go-doudou)"),
+        "prints a banner and the routes at startup (on by default, unlike go-doudou)"),
     variable!("GDD_BANNER_TEXT", TEXT, "doudou", banner_text = text,
-        "text of the banner"),
-    variable!("GDD_LOG_LEVEL", "`error`, `warn`, `info`, `debug` or `trace`", "info", log_level = parse::level,
-        "minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG` overrides it"),
+        "text of the banner; printed plainly if it has characters other than ASCII letters, digits, spaces and `-._`"),
+    Variable { show: |config| if config.is_log_disabled() { text("disabled") } else { config.log_level.show() },
+    ..variable!("GDD_LOG_LEVEL", "`error`, `warn`, `info`, `debug`, `trace` or `disabled`", "info", log_level = parse::level,
+        "minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG` overrides it") },
     variable!("GDD_LOG_FORMAT", "`text` or `json`", "text", log_format = parse::log_format,
         "format of log lines"),
     variable!("GDD_LOG_PATH", FOLDER, "", log_path = path,
@@ -136,7 +164,9 @@ pub const VARIABLES: &[Variable] = &[
     variable!("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
         "maximum number of open connections; further ones wait in the backlog; 0 is unlimited"),
     variable!("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
-        "serves the management pages, metrics and health checks under `/go-doudou/`"),
+        "serves the management pages and metrics under `/go-doudou/`"),
+    fieldless!("GDD_HEALTH_ENABLE", SWITCH, "on", parse::switch,
+        "serves the health checks under `/go-doudou/health/`, with or without the management pages"),
     variable!("GDD_MANAGE_USER", TEXT, "", manage_user = text,
         "user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`"),
     Variable { is_secret: true,

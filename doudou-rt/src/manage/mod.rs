@@ -6,6 +6,7 @@ mod access;
 mod cluster;
 mod document;
 mod documentation;
+mod endpoints;
 mod frame;
 mod health;
 mod html;
@@ -23,6 +24,7 @@ use access::Access;
 use cluster::Cluster;
 use document::Document;
 use documentation::TryOut;
+pub(crate) use endpoints::Endpoints;
 use frame::Frame;
 pub(crate) use health::{Check, Health};
 use html::Html;
@@ -144,8 +146,6 @@ impl Manage {
     }
 
     /// Answers a request from `peer`.
-    ///
-    /// Health endpoints need no password, but show error details only to authorized callers.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
         let (method, path, headers) = (&head.method, head.uri.path(), &head.headers);
         let refusal = self.access.refuse(&head, peer);
@@ -154,13 +154,7 @@ impl Manage {
             // No challenge here: it would cover `/`, and browsers would send the password to the
             // service too (RFC 7617, section 2.2).
             (None, _) if is_read => to_first_page(),
-            (Some("health/live"), _) if is_read => {
-                json_response(&serde_json::json!({ "state": "alive" }))
-            }
-            (Some("health/ready"), refusal) if is_read => {
-                self.health.response(refusal.is_none()).await
-            }
-            (None | Some("health/live" | "health/ready"), _) => method_not_allowed(),
+            (None, _) => method_not_allowed(),
             (Some(_), Some(refusal)) => refusal,
             (Some(place), None) => match self.resource(place, headers).await {
                 Some(_) if !is_read => method_not_allowed(),

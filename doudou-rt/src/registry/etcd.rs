@@ -1,12 +1,14 @@
 //! Connects the etcd provider to the settings.
 
 use std::fmt;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use doudou_cluster::discover::{self, EtcdError, Registration};
 use doudou_cluster::{Discover, Endpoint, Endpoints};
 use tokio::sync::watch;
 
+use crate::config::process::USES_ETCD;
 use crate::config::{Config, Secret};
 
 /// Discovers services in etcd v3, and registers [a server](Self::announce) or [any
@@ -75,6 +77,7 @@ impl Etcd {
     ///
     /// Fails if `GDD_ETCD_ENDPOINTS` is unset or invalid.
     pub fn from_config(config: &Config) -> Result<Self, EtcdError> {
+        USES_ETCD.store(true, Relaxed);
         let etcd = discover::Etcd::from_variable("GDD_ETCD_ENDPOINTS", &config.etcd_endpoints)?;
         let etcd = Self(etcd).with_lease(config.etcd_lease);
         Ok(match config.etcd_user.as_str() {

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
 use doudou_cluster::node::{self, Node, NodeConfig, RunningNode};
@@ -11,6 +12,7 @@ use tokio::sync::{broadcast, watch};
 
 use super::{About, JoinError, describe, node_config};
 use crate::config::Config;
+use crate::config::process::USES_CLUSTER;
 
 /// A node's view of its cluster. Clones share the same state.
 ///
@@ -46,6 +48,7 @@ impl Registry {
     ///
     /// Fails if the settings are invalid or the gossip port cannot be bound.
     pub async fn join(config: &Config) -> Result<Membership, JoinError> {
+        USES_CLUSTER.store(true, Relaxed);
         let node = node_config(config, config.host.parse().ok())?;
         let record = describe(config, &node, &[], 0, None, About::default());
         Ok(Membership::start(Node::bind(node, record).await?, Self::new()))

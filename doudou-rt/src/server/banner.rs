@@ -3,11 +3,15 @@
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
+use crate::escape::OneLine;
+
 /// Renders `text` three lines high with half-block characters.
 ///
-/// Characters without a glyph are skipped.
+/// A text with a character that has no glyph is printed plainly.
 pub(super) fn banner(text: &str, colour: bool) -> String {
-    let glyphs: Vec<&Glyph> = text.to_lowercase().chars().filter_map(glyph).collect();
+    let Some(glyphs) = text.to_lowercase().chars().map(glyph).collect::<Option<Vec<_>>>() else {
+        return text.lines().map(|line| OneLine(line).to_string() + "\n").collect();
+    };
     let mut lines = String::new();
     if glyphs.is_empty() {
         return lines;
@@ -124,9 +128,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_banner_draws_what_it_can() {
-        assert_eq!(banner("D.!", false), "█▀▀▄\n█  █\n▀▀▀  ▀\n");
-        assert_eq!(banner("嘟嘟", true), "");
+    fn the_banner_omits_no_character() {
+        assert_eq!(banner("D.", false), "█▀▀▄\n█  █\n▀▀▀  ▀\n");
+        assert_eq!(banner("嘟嘟", true), "嘟嘟\n");
+        assert_eq!(banner("Hi,\nyou!\r", false), "Hi,\nyou!\\r\n");
         assert!(banner("doudou", true).lines().all(|line| line.starts_with("\x1b[32m")));
     }
 

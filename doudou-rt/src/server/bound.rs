@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::future::pending;
-use std::io::{self, IsTerminal, Write};
+use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
+use super::announce::Announcement;
 use super::cluster::{self, Cluster};
 use super::connection::{PortOptions, Shared};
 use super::cores::Workers;
@@ -20,13 +21,14 @@ use super::handle::{Command, EndGuard, Handle, Stage};
 use super::listen::{self, Listeners, Sockets};
 use super::panic::catch_panic;
 use super::pipeline::Front;
-use super::services::{self, Services};
+use super::services::Services;
 use super::ticks::Ticks;
 use super::tls::Tls;
-use super::{Options, ServeError, Stack, banner, worker};
+use super::unused::Usage;
+use super::{Options, ServeError, Stack, worker};
 use crate::Config;
-use crate::config::{self, Mode};
-use crate::manage::{self, Health, Manage};
+use crate::config::process::health_enabled;
+use crate::manage::{self, Endpoints, Health, Manage};
 use crate::metrics::Metrics;
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
@@ -47,6 +49,7 @@ pub struct Bound<S> {
     manage: Option<(TcpListener, Arc<Shared>)>,
     hooks: Vec<Hook>,
     cluster: Option<Cluster>,
+    usage: Usage,
 }
 
 impl<S> Bound<S> {
@@ -63,6 +66,15 @@ impl<S> Bound<S> {
         let timeouts = services.timeouts()?;
         let Options { end_guard, defaults, layered, hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
+        // Without the pages, a service may implement the health checks itself.
+        let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
+        let usage = Usage {
+            defaults,
+            has_registry: options.metadata.registry.is_some(),
+            has_checks: !checks.is_empty(),
+            serves_health: health_enabled()? && (config.manage_enable || !has_own_health),
+        };
+        config.publish_output();
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
         let Sockets { service: listeners, address, manage: manage_listener } =
@@ -93,6 +105,8 @@ impl<S> Bound<S> {
             let registry = cluster.as_ref().map(Cluster::registry);
             Manage::new(&config, descriptions, address, metrics, health.clone(), registry)
         });
+        let manage =
+            Some(Endpoints { pages: manage, health: usage.serves_health.then(|| health.clone()) });
         let front = || {
             let (metrics, routes) = (metrics.clone(), services.routes().collect());
             let mut front =
@@ -127,6 +141,7 @@ impl<S> Bound<S> {
             manage,
             hooks,
             cluster,
+            usage,
         })
     }
 
@@ -146,59 +161,21 @@ impl<S> Bound<S> {
 
     /// Shows the banner and the routes, and logs that the server has started.
     pub(super) fn announce(&self, start: Instant) {
-        let config = &self.shared.config;
-        let mut text = String::new();
-        let mut out = io::stdout().lock();
-        if config.banner {
-            text += &banner::banner(&config.banner_text, out.is_terminal());
-        }
-        let root = &config.route_root_path;
-        let mut rows = self.services.rows(root);
-        if self.manage().is_some() {
-            let pages = manage::routes(&self.services.descriptions).iter();
-            rows.extend(pages.map(|page| services::row(page, root)));
-        }
-        text += &banner::table(&rows);
-        // A closed standard output is no reason not to serve.
-        let _ = out.write_all(text.as_bytes());
-
-        self.announce_address("listening on", self.address);
-        if let Some(address) = self.end_guard.0.manage_addr() {
-            self.announce_address(&format!("{} is on", manage::PREFIX), address);
-        } else if config.manage_port.is_some() && !config.manage_enable {
-            tracing::warn!("GDD_MANAGE_PORT has no effect without GDD_MANAGE_ENABLE");
-        }
-        let idle = (config.mode == Mode::Mono).then(|| config::cluster_variables(config));
-        for name in idle.into_iter().flatten() {
-            tracing::warn!("{name} has no effect: with GDD_MODE=mono there is no cluster");
-        }
         if let Listeners::PerCore(listeners) = &self.listeners {
             tracing::info!("{} runtimes, one for each core", listeners.len());
         }
-        if self.manage().is_some_and(Manage::is_open) {
-            tracing::warn!(
-                "{root}{} answers this machine only, but a proxy on this machine can open it to \
-                 everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS",
-                manage::PREFIX
-            );
-        }
-        tracing::info!("{} started in {:.1?}", self.services.names(), start.elapsed());
-    }
-
-    fn manage(&self) -> Option<&Manage> {
-        let shared = self.manage.as_ref().map_or(&self.shared, |(_, shared)| shared);
-        shared.manage.as_ref()
-    }
-
-    fn announce_address(&self, what: &str, address: SocketAddr) {
-        let scheme = self.shared.scheme();
-        let root = &self.shared.config.route_root_path;
-        if address.ip().is_unspecified() {
-            let port = address.port();
-            tracing::info!("{what} {scheme}://localhost:{port}{root} and all other addresses");
-        } else {
-            tracing::info!("{what} {scheme}://{address}{root}");
-        }
+        let management = self.manage.as_ref().map_or(&self.shared, |(_, shared)| shared);
+        let announcement = Announcement {
+            config: &self.shared.config,
+            services: &self.services,
+            endpoints: management.manage.as_ref(),
+            usage: self.usage,
+            scheme: self.shared.scheme(),
+            address: self.address,
+            manage_address: self.end_guard.0.manage_addr(),
+            gossip_address: self.cluster.as_ref().map(Cluster::local_addr),
+        };
+        announcement.write(start);
     }
 }
 

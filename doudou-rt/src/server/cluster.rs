@@ -88,6 +88,11 @@ impl Cluster {
         self.registry.clone()
     }
 
+    /// Returns the address of the gossip sockets.
+    pub(super) fn local_addr(&self) -> SocketAddr {
+        self.node.local_addr()
+    }
+
     /// Returns the collector of the cluster metrics.
     pub(super) fn metrics(&self) -> Result<ClusterMetrics, ServeError> {
         Ok(self.node.metrics(self.registry.0.clone())?)

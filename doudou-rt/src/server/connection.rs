@@ -37,7 +37,7 @@ use crate::body::{Incoming, ServerConnection};
 use crate::codec::Rejection;
 use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID};
-use crate::manage::{Health, Manage};
+use crate::manage::{Endpoints, Health};
 use crate::service::RouteError;
 use crate::{BoxError, Config, Peer, Problem};
 
@@ -50,7 +50,7 @@ pub(super) struct Shared {
     http1: http1::Builder,
     http2: http2::Builder<TokioExecutor>,
     pub(super) front: Front,
-    pub(super) manage: Option<Manage>,
+    pub(super) manage: Option<Endpoints>,
     pub(super) health: Arc<Health>,
     /// Whether requests get the [`Peer`] extension.
     peer: bool,
@@ -75,7 +75,7 @@ impl Shared {
     pub(super) fn new(
         config: Config,
         front: Front,
-        manage: Option<Manage>,
+        manage: Option<Endpoints>,
         health: Arc<Health>,
         peer: bool,
         options: PortOptions,
@@ -302,7 +302,7 @@ fn answer<S: Stack>(
         } else if !root.is_empty() && !connection.root_path.strip(root, request.uri_mut()) {
             // Paths outside the prefix get the default outcome, a 404.
         } else if let Some(manage) = &shared.manage
-            && Manage::owns(request.uri().path())
+            && manage.owns(request.uri().path())
         {
             let peer = arrival.address().unwrap_or(connection.peer.ip());
             let head = request.into_parts().0;

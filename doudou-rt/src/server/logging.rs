@@ -19,7 +19,8 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::ServeError;
 use crate::Config;
-use crate::config::LogFormat;
+use crate::config::process::non_empty;
+use crate::config::{LogFormat, NOTICE, changed_variables, notice};
 use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 use crate::error::Chain;
@@ -31,19 +32,7 @@ const FILE: &str = "app.log";
 /// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up
 /// its own logging.
 pub(super) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), ServeError> {
-    let filter = match env::var("RUST_LOG") {
-        Ok(directives) if !directives.is_empty() => EnvFilter::new(directives),
-        _ => {
-            let filter = EnvFilter::default().add_directive(config.log_level.into());
-            // Never make the cluster's log more verbose than the rest.
-            if config.mem_log_disable && config.log_level > Level::WARN {
-                let quiet = "doudou_rt::registry=warn".parse::<Directive>().ok();
-                quiet.into_iter().fold(filter, EnvFilter::add_directive)
-            } else {
-                filter
-            }
-        }
-    };
+    let (filter, warnings) = filter(config);
     let has_file = !config.log_path.as_os_str().is_empty();
     let writer = if has_file {
         BoxMakeWriter::new(io::stdout.and(Arc::new(open(&config.log_path)?)))
@@ -61,10 +50,51 @@ pub(super) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
             builder.json().map_event_format(|format| SafeJson(format, names)).try_init()
         }
     };
-    if installed.is_err() && has_file {
-        tracing::warn!("GDD_LOG_PATH has no effect: the program has set up its own logging");
+    if installed.is_ok() {
+        for warning in warnings {
+            notice(format_args!("{warning}"));
+        }
+    } else {
+        let of_subscriber = ["GDD_LOG_LEVEL", "GDD_LOG_FORMAT", "GDD_LOG_PATH"];
+        for name in changed_variables(config).filter(|name| of_subscriber.contains(name)) {
+            tracing::warn!("{name} has no effect: the program has set up its own logging");
+        }
     }
     Ok(())
+}
+
+/// Builds the filter from `RUST_LOG` or the level. Also returns warnings about what it ignored.
+fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
+    let is_exported = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
+    let rust_log = non_empty("RUST_LOG").unwrap_or_default();
+    let (mut directives, mut warnings) = (Vec::new(), Vec::new());
+    if !rust_log.is_empty() && !is_exported("RUST_LOG") && is_exported("GDD_LOG_LEVEL") {
+        warnings
+            .push("RUST_LOG has no effect: GDD_LOG_LEVEL in the environment overrides it".into());
+    } else {
+        for directive in rust_log.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+            match directive.parse::<Directive>() {
+                Ok(_) => directives.push(directive),
+                Err(error) => warnings.push(format!("ignoring `{directive}` in RUST_LOG: {error}")),
+            }
+        }
+    }
+    if directives.is_empty() {
+        directives.push(if config.is_log_disabled() { "off" } else { config.log_level.as_str() });
+        // Never make the cluster's log more verbose than the rest.
+        if config.mem_log_disable && config.log_level > Level::WARN {
+            directives.push("doudou_rt::registry=warn");
+        }
+    } else if config.log_level != Level::INFO {
+        warnings.push("GDD_LOG_LEVEL has no effect: RUST_LOG overrides it".into());
+    } else if !is_exported("RUST_LOG") && directives.iter().all(|it| it.parse::<Level>().is_err()) {
+        warnings.push(
+            "RUST_LOG in a .env file applies (earlier versions ignored it) and hides even the \
+             errors of other targets; add a level for them, like `info,my_crate=debug`"
+                .into(),
+        );
+    }
+    (EnvFilter::new(format!("{},{NOTICE}=warn", directives.join(","))), warnings)
 }
 
 /// Opens the log file for appending, and creates its directory if needed.

@@ -1,6 +1,7 @@
 //! The HTTP server: connections, limits, startup and shutdown.
 
 mod activity;
+mod announce;
 mod banner;
 mod bound;
 mod cluster;
@@ -25,6 +26,7 @@ mod systemd;
 mod ticks;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod tls;
+mod unused;
 mod worker;
 
 use std::convert::Infallible;
@@ -218,7 +220,8 @@ impl<S> Server<S> {
         self.defaults(Defaults::NOTHING)
     }
 
-    /// Uses these settings instead of those from the environment.
+    /// Uses these settings instead of those from the environment. Variables without a field in
+    /// [`Config`] still apply.
     #[must_use]
     pub fn config(mut self, config: Config) -> Self {
         self.config = Some(config);
@@ -348,8 +351,7 @@ impl<S> Server<S> {
     /// password, so results are cached for one second. Only callers with access to the other
     /// management pages see the error text. It is logged when a check starts failing.
     ///
-    /// Checks do not run during shutdown, when readiness always fails, or without
-    /// `GDD_MANAGE_ENABLE`.
+    /// Checks do not run during shutdown, when readiness always fails.
     ///
     /// # Cancel safety
     ///
@@ -399,16 +401,22 @@ impl<S: Stack> Server<S> {
     /// Dropping the future closes the listener, and each connection at its next await point.
     pub async fn run(mut self) -> Result<(), ServeError> {
         let start = Instant::now();
-        let unknown = if self.config.is_none() { config::unknown_variables() } else { Vec::new() };
         let config = self.take_config()?;
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &[]));
         logging::init(&config, secret_names.clone())?;
-        panic::install_hook(secret_names);
-        for variable in unknown {
+        let is_json = config.log_format == config::LogFormat::Json;
+        panic::install_hook(secret_names, is_json);
+        config::log_files();
+        for variable in config::unknown_variables() {
             tracing::warn!("{variable}");
         }
         let mut signals = signals::Signals::install().map_err(ServeError::Signal)?;
-        let bound = self.bind_to(config, inherited_sockets()?).await?;
+        let bound = self.bind_to(config, inherited_sockets()?).await.inspect_err(|error| {
+            // `main` prints the error as plain text, which a log collector may drop.
+            if is_json {
+                tracing::error!(?error, "the start failed");
+            }
+        })?;
         let reloads = signals::Hangups::install(bound.tls()).map_err(ServeError::Signal)?;
         bound.announce(start);
 

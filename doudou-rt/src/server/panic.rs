@@ -21,8 +21,8 @@ thread_local! {
 }
 
 /// Installs a hook that logs the panics that the server does not catch, such as those of spawned
-/// tasks. The program's own hook still runs.
-pub(super) fn install_hook(names: Arc<SecretNames>) {
+/// tasks. The program's own hook still runs. With `is_json`, the log replaces the default hook.
+pub(super) fn install_hook(names: Arc<SecretNames>, is_json: bool) {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
         let previous = take_hook();
@@ -38,6 +38,15 @@ pub(super) fn install_hook(names: Arc<SecretNames>) {
             let location = panic.location().map(ToString::to_string).unwrap_or_default();
             if !CATCHING.get() {
                 tracing::error!(location, %error, "a task or thread panicked");
+            }
+            if is_json && is_default && tracing::enabled!(tracing::Level::ERROR) {
+                let backtrace = Backtrace::capture();
+                if backtrace.status() == BacktraceStatus::Captured {
+                    tracing::error!(location, %backtrace, "source of the panic");
+                } else if CATCHING.get() {
+                    tracing::error!(location, "source of the panic");
+                }
+                return;
             }
             if !is_default || error == message {
                 return previous(panic);

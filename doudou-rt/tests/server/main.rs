@@ -13,6 +13,7 @@ mod peer;
 mod per_core;
 mod root_path;
 mod service;
+mod settings;
 mod several;
 mod shutdown;
 mod slow_clients;

@@ -14,5 +14,6 @@ mod readme;
 mod refusals;
 #[path = "../ddl/server.rs"]
 mod server;
+mod settings;
 mod start;
 mod wire;

@@ -75,12 +75,11 @@ fn below_a_root_path_the_start_shows_where_everything_is() {
 }
 
 #[test]
-fn without_banner_and_management_the_start_shows_the_routes_alone() {
+fn without_banner_and_management_the_start_logs_how_to_enable_the_pages() {
     let example = Example::start_with(&[("GDD_BANNER", "off"), ("GDD_MANAGE_ENABLE", "off")]);
     let log = example.log();
-    assert!(log.starts_with('+'), "{log}");
-    assert_eq!(rows(&log).len(), ROUTES.len());
-    assert!(!log.contains("go-doudou"), "{log}");
+    assert!(log.lines().all(|line| line.contains(" INFO ")), "{log}");
+    assert!(log.contains("set GDD_MANAGE_ENABLE=on for the documentation"), "{log}");
     let mut wire = Wire::connect(&example.address);
     wire.get("/go-doudou/doc").problem(404);
     wire.get("/go-doudou/prometheus").problem(404);
@@ -88,11 +87,10 @@ fn without_banner_and_management_the_start_shows_the_routes_alone() {
 
 #[test]
 fn a_log_for_collectors_is_a_json_object_a_line() {
-    let example = Example::start_with(&[("GDD_LOG_FORMAT", "json"), ("GDD_BANNER", "off")]);
+    let example = Example::start_with(&[("GDD_LOG_FORMAT", "json"), ("RUST_LOG", "info,a=b")]);
     let log = example.log();
-    let lines: Vec<_> = log.lines().filter(|line| !line.starts_with(['+', '|'])).collect();
-    assert!(lines.len() >= 2, "{log}");
-    for line in lines {
+    assert!(log.contains(r#""path":"/user""#) && log.contains("ignoring `a=b`"), "{log}");
+    for line in (log + &example.output("stderr")).lines() {
         let event: serde_json::Value = serde_json::from_str(line).unwrap();
         assert!(event["fields"]["message"].is_string(), "{line}");
     }
@@ -103,7 +101,7 @@ fn the_environment_wins_over_the_file_in_the_working_directory() {
     let home = home();
     std::fs::write(home.join(".env"), "GDD_BANNER=off\nGDD_MANAGE_ENABLE=off\n").unwrap();
     let example = Example::spawn(home, &[("GDD_MANAGE_ENABLE", "on")]).started();
-    assert!(example.log().starts_with('+'), "{}", example.log());
+    assert!(!example.log().contains('█'), "{}", example.log());
     assert_eq!(Wire::connect(&example.address).get("/go-doudou/doc").status, 200);
 }
 
@@ -239,6 +237,7 @@ fn a_socket_of_the_service_manager_is_served_instead_of_the_port() {
     let mut early = Wire::connect(&address);
     let example = Example::spawn_on(socket, &[("GDD_PORT", "1")]).started();
     assert_eq!(example.address, address);
+    assert!(example.log().contains("GDD_PORT has no effect: LISTEN_FDS"));
     assert_eq!(early.get("/user?id=1").status, 200);
     assert_eq!(Wire::connect(&address).get("/user?id=1").status, 200);
 }

@@ -27,9 +27,10 @@ fn control_characters_are_escaped_in_every_field() {
             );
         }
         let log = outputs(target);
-        assert!(log.contains(r"\nforged\r\u{1b}[31m") && !log.contains("\nforged"), "{log}");
+        let unescaped = if format == "json" { log.replace(r"\\", r"\") } else { log.clone() };
+        assert!(unescaped.contains(r"\nforged\r\u{1b}[31m") && !log.contains("\nforged"), "{log}");
         assert!(!log.contains(['\r', '\u{1b}', '\u{85}', '\u{2028}', '\u{202e}']), "{log:?}");
-        for line in log.lines().filter(|line| line.starts_with('{')) {
+        for line in log.lines().filter(|line| format == "json" && !line.starts_with("pings: ")) {
             serde_json::from_str::<serde_json::Value>(line).unwrap();
         }
     }
@@ -128,7 +129,9 @@ fn named_secrets_are_hidden_in_the_lines_of_the_application() {
         let target = Target::start(&[("GDD_LOG_FORMAT", format)]);
         curl(&["-d", "s3cret"], &format!("http://{}/repeat/named/x", target.address));
         let log = outputs(target);
-        assert!(log.matches("shown").count() == 4 && !log.contains("s3cret"), "{log}");
+        // With text, standard error repeats the panic.
+        let shown = if format == "text" { 4 } else { 3 };
+        assert!(log.matches("shown").count() == shown && !log.contains("s3cret"), "{log}");
         for line in log.lines().filter(|line| line.starts_with('{')) {
             serde_json::from_str::<serde_json::Value>(line).unwrap();
         }

@@ -62,8 +62,7 @@ pub(super) fn render(
         ("GDD_GRACE_TIMEOUT", format!("{grace}s")),
     ];
     for name in ["DB_SYNC", "DB_PREFIX"] {
-        variables
-            .extend(package.in_folder(|| doudou_rt::config::var(name))?.map(|value| (name, value)));
+        variables.extend(package.variable(name)?.map(|value| (name, value)));
     }
     let mut environment = Vec::new();
     if kind == Kind::StatefulSet {

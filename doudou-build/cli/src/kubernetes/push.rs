@@ -32,7 +32,7 @@ pub(crate) fn push(arguments: &Push) -> Result<Outcome> {
     })?;
     update_manifests(&workspace, package, &image, true)?;
 
-    let database = package.in_folder(|| doudou_rt::config::var("DATABASE_URL"))?;
+    let database = package.variable("DATABASE_URL")?;
     if database.is_some_and(|url| url.starts_with("sqlite:")) {
         output::note(format_args!(
             "a SQLite file would be lost with its pod: set DATABASE_URL in the secret `{name}` to a \

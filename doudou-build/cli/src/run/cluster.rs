@@ -42,7 +42,8 @@ impl Cluster {
             ("GDD_MANAGE_ENABLE", "on"),
             ("GDD_MEM_HOST", host.trim_matches(['[', ']'])),
             ("GDD_MEM_PORT", &port.to_string()),
-            ("GDD_MEM_SEED", &seeds.join(",")),
+            // A space is an empty list; an empty value would select the seeds of `.env`.
+            ("GDD_MEM_SEED", &format!("{:1}", seeds.join(","))),
         ]);
         Ok(format!("{host}:{port}"))
     }

@@ -18,7 +18,7 @@
           #   kubectl create secret generic @name@ --from-env-file .env.prod.local
           envFrom: [{ secretRef: { name: @name@ } }]
           env:@environment@
-            - { name: GDD_MANAGE_ENABLE, value: "on" } # serves the probes
+            - { name: GDD_MANAGE_ENABLE, value: "on" } # serves the metrics
           startupProbe: # allows five minutes, for changes of tables
             httpGet: { path: "@root@/go-doudou/health/live", port: @probe_port@ }
             periodSeconds: 2

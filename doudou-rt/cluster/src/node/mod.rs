@@ -131,6 +131,11 @@ impl<S: Sockets> Node<S> {
         ClusterMetrics::new(registry, self.stats.clone())
     }
 
+    /// Returns the address of the gossip sockets, with the actual port.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.local
+    }
+
     /// Returns whether seeds or a snapshot file are configured.
     pub fn has_seeds(&self) -> bool {
         !self.config.settings.seeds.is_empty() || self.config.snapshot.is_some()

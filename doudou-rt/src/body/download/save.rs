@@ -16,14 +16,15 @@ use crate::config;
 const UNNAMED: &str = "download";
 
 impl Download {
-    /// Calls [`save_in`](Self::save_in) with the folder `GDD_OUTPUT`, by default the working
-    /// directory.
+    /// Calls [`save_in`](Self::save_in) with the folder `GDD_OUTPUT`. If that is unset, uses
+    /// [`Config::output`](crate::Config::output) of the last server that started with one, or else
+    /// the working directory.
     ///
     /// # Errors
     ///
     /// See [`save_in`](Self::save_in).
     pub async fn save(self) -> io::Result<PathBuf> {
-        self.save_in(config::var("GDD_OUTPUT").unwrap_or_default()).await
+        self.store(&config::process::output(), "; set GDD_OUTPUT to a writable directory").await
     }
 
     /// Saves the download as a new file in `folder` and returns its path. Creates the folder if
@@ -37,19 +38,30 @@ impl Download {
     ///
     /// Fails if the folder isn't writable or the download can't be read.
     pub async fn save_in(self, folder: impl AsRef<Path>) -> io::Result<PathBuf> {
-        let folder = match folder.as_ref() {
+        self.store(folder.as_ref(), "").await
+    }
+
+    /// Saves the download. `advice` ends the error message for an unusable folder.
+    async fn store(self, folder: &Path, advice: &str) -> io::Result<PathBuf> {
+        let folder = match folder {
             folder if folder.as_os_str().is_empty() => PathBuf::from("."),
             folder => folder.to_owned(),
         };
         let name = self.file_name().and_then(file_name::sanitize);
         let name = name.unwrap_or_else(|| UNNAMED.to_owned());
+        let unusable = |error: io::Error| {
+            let message =
+                format!("couldn't create a file in `{}`: {error}{advice}", folder.display());
+            io::Error::new(error.kind(), message)
+        };
         let mut file = {
             let folder = folder.clone();
             blocking(move || {
                 std::fs::create_dir_all(&folder)?;
                 new_file(&folder)
             })
-            .await?
+            .await
+            .map_err(unusable)?
         };
         let mut chunks = self.chunks();
         while let Some(chunk) = chunks.next().await {

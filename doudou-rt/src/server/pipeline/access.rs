@@ -11,7 +11,7 @@ use crate::context::trace::TraceId;
 use crate::path::RootPath;
 
 /// The target of the access log.
-pub(super) const ACCESS: &str = "doudou_rt::access";
+pub(crate) const ACCESS: &str = "doudou_rt::access";
 
 /// An access log entry. It is written on drop, when the response is complete or aborted.
 #[derive(Debug)]

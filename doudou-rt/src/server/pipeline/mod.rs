@@ -11,7 +11,8 @@ use http::header::{HeaderMap, HeaderName, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
-use self::access::{ACCESS, Record};
+pub(super) use self::access::ACCESS;
+use self::access::Record;
 use crate::body::tee::{BODIES, Direction, Tee};
 use crate::config::Network;
 use crate::context::Current;

@@ -1,0 +1,51 @@
+//! Settings and facts that belong to the process rather than to one [`Config`].
+
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, PoisonError};
+
+use tracing::Level;
+
+use super::{Config, ConfigError, WrongValue, parse, var};
+
+/// Whether the program has called `Registry::join`, which uses the cluster settings in any mode.
+pub(crate) static USES_CLUSTER: AtomicBool = AtomicBool::new(false);
+
+/// Whether the program has called `Etcd::from_config`.
+pub(crate) static USES_ETCD: AtomicBool = AtomicBool::new(false);
+
+/// [`Config::output`] of the last server that started with one.
+static OUTPUT: Mutex<PathBuf> = Mutex::new(PathBuf::new());
+
+/// Returns the trimmed value of a variable, unless it is empty.
+pub(crate) fn non_empty(name: &str) -> Option<String> {
+    var(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+}
+
+/// Reads `GDD_HEALTH_ENABLE`.
+pub(crate) fn health_enabled() -> Result<bool, ConfigError> {
+    let name = "GDD_HEALTH_ENABLE";
+    let Some(value) = non_empty(name) else { return Ok(true) };
+    parse::switch(&value).ok_or_else(|| ConfigError::Values(vec![WrongValue::of(name, &value)]))
+}
+
+/// Returns the directory for downloads.
+pub(crate) fn output() -> PathBuf {
+    let of_server = || OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    non_empty("GDD_OUTPUT").map_or_else(of_server, PathBuf::from)
+}
+
+impl Config {
+    /// Passes the field `output`, if it is set, to [`output`].
+    pub(crate) fn publish_output(&self) {
+        if !self.output.as_os_str().is_empty() {
+            OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&self.output);
+        }
+    }
+
+    /// Whether `GDD_LOG_LEVEL=disabled` applies, which a [`Level`] can't express.
+    pub(crate) fn is_log_disabled(&self) -> bool {
+        self.log_level == Level::ERROR
+            && non_empty("GDD_LOG_LEVEL").is_some_and(|level| parse::is_disabled(&level))
+    }
+}

@@ -1,9 +1,14 @@
 //! The retry budget of a client.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+
+use tokio::time::Instant;
 
 /// Limits on retries, per call and per client.
+///
+/// The client's budget is the larger of `percent` and `per_second`. It does not apply to retries
+/// that cannot multiply the load: the node did not process the request, the node was ejected or
+/// removed during the attempt, or the retry waits for `Retry-After`.
 ///
 /// ```
 /// use doudou_rt::client::Retries;
@@ -17,16 +22,20 @@ pub struct Retries {
     pub attempts: u32,
     /// Extra attempts allowed per 100 calls. Default: 20.
     ///
-    /// Keeps retries from multiplying the load when all nodes fail. The window is about ten
-    /// seconds.
+    /// Keeps retries from multiplying the load when all nodes fail. Unused allowance halves every
+    /// second.
     pub percent: u32,
-    /// Extra attempts allowed per second in addition to `percent`. Default: 10.
+    /// Extra attempts allowed per second, if that is more than `percent`. Default: 10.
     pub per_second: u32,
 }
 
 impl Retries {
     /// Disables retries.
     pub const NONE: Self = Self { attempts: 1, percent: 0, per_second: 0 };
+
+    pub(super) fn has_budget(self) -> bool {
+        self.percent > 0 || self.per_second > 0
+    }
 }
 
 impl Default for Retries {
@@ -35,66 +44,64 @@ impl Default for Retries {
     }
 }
 
-/// Seconds after which the counters are halved. They then cover one to two periods of traffic.
-const PERIOD: u64 = 5;
+/// The credit that one extra attempt costs. A call earns `percent`.
+const COST: i64 = 100;
 
-/// Lock-free counters of calls and extra attempts. They may be slightly off at a period boundary.
+/// Lock-free counters of extra attempts. Concurrent calls may overdraw them slightly.
 #[derive(Debug)]
 pub(super) struct Budget {
-    percent: u64,
-    floor: u64,
+    retries: Retries,
     start: Instant,
-    /// Number of whole periods since `start`.
-    period: AtomicU64,
-    requests: AtomicU64,
+    /// Whole seconds since `start`.
+    second: AtomicU64,
+    credit: AtomicI64,
+    /// Extra attempts in the current second.
     added: AtomicU64,
 }
 
 impl Budget {
     pub(super) fn new(retries: Retries, now: Instant) -> Self {
-        Self {
-            percent: u64::from(retries.percent),
-            floor: u64::from(retries.per_second) * 2 * PERIOD,
-            start: now,
-            period: AtomicU64::new(0),
-            requests: AtomicU64::new(0),
-            added: AtomicU64::new(0),
-        }
+        Self { retries, start: now, second: 0.into(), credit: 0.into(), added: 0.into() }
     }
 
     /// Counts a call.
     pub(super) fn request(&self, now: Instant) {
         self.age(now);
-        self.requests.fetch_add(1, Ordering::Relaxed);
+        self.credit.fetch_add(self.retries.percent.into(), Ordering::Relaxed);
     }
 
     /// Takes one extra attempt from the budget. Returns `false` if it is spent.
     pub(super) fn take(&self, now: Instant) -> bool {
         self.age(now);
-        let requests = self.requests.load(Ordering::Relaxed);
-        let allowed = requests.saturating_mul(self.percent) / 100 + self.floor;
-        let take = |added: u64| (added < allowed).then_some(added + 1);
-        self.added.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
+        let may = self.credit.load(Ordering::Relaxed) >= COST
+            || self.added.load(Ordering::Relaxed) < u64::from(self.retries.per_second);
+        if may {
+            // Both allowances are charged, so that they do not add up.
+            self.credit.fetch_sub(COST, Ordering::Relaxed);
+            self.added.fetch_add(1, Ordering::Relaxed);
+        }
+        may
     }
 
     fn age(&self, now: Instant) {
-        let period = now.saturating_duration_since(self.start).as_secs() / PERIOD;
-        let known = self.period.load(Ordering::Relaxed);
-        if period > known {
-            self.begin(known, period);
+        let second = (now - self.start).as_secs();
+        let known = self.second.load(Ordering::Relaxed);
+        if second > known {
+            self.begin(known, second);
         }
     }
 
     #[cold]
-    fn begin(&self, known: u64, period: u64) {
+    fn begin(&self, known: u64, second: u64) {
         let relaxed = Ordering::Relaxed;
-        if self.period.compare_exchange(known, period, relaxed, relaxed).is_err() {
+        if self.second.compare_exchange(known, second, relaxed, relaxed).is_err() {
             return;
         }
-        let halves = (period - known).min(63);
-        for counter in [&self.requests, &self.added] {
-            let _ = counter.fetch_update(relaxed, relaxed, |count| Some(count >> halves));
-        }
+        self.added.store(0, relaxed);
+        // Credit for one attempt is kept, or a client with few calls could never earn it.
+        let halve =
+            |credit: i64| Some((credit >> (second - known).min(63)).max(credit.clamp(0, COST)));
+        let _ = self.credit.fetch_update(relaxed, relaxed, halve);
     }
 }
 
@@ -124,6 +131,14 @@ mod tests {
     }
 
     #[test]
+    fn the_budget_is_the_larger_allowance_from_the_first_second() {
+        for (calls, seconds, expected) in [(100, 1, 20), (100, 5, 100), (30, 1, 10), (30, 5, 50)] {
+            assert_eq!(added(Retries::default(), calls, seconds), expected);
+        }
+        assert_eq!(added(Retries { per_second: 0, ..Retries::default() }, 1, 50), 10);
+    }
+
+    #[test]
     fn few_requests_are_tried_again_all_the_same() {
         assert_eq!(added(Retries::default(), 10, 60), 600);
         let bounded = added(Retries { percent: 0, ..Retries::default() }, 1000, 60);
@@ -134,13 +149,14 @@ mod tests {
     }
 
     #[test]
-    fn what_was_long_ago_gives_nothing() {
+    fn old_calls_leave_credit_for_one_retry() {
         let start = Instant::now();
         let budget = Budget::new(Retries { per_second: 0, ..Retries::default() }, start);
         for _ in 0..1_000_000 {
             budget.request(start);
         }
         assert!(budget.take(start));
+        assert!(budget.take(start + Duration::from_secs(3600)));
         assert!(!budget.take(start + Duration::from_secs(3600)));
     }
 }

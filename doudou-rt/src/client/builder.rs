@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::balance::{BalanceOptions, Balancer};
-use super::nodes::{Limits, Nodes};
+use super::nodes::{Channels, Limits, Nodes};
+use super::timeouts::NO_LIMIT;
 use super::transport::{Channel, Transport};
-use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics, timeouts};
+use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics};
 use crate::registry::Discover;
 
 /// Default connect timeout. It is short because another node can be tried.
@@ -44,6 +45,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// the node refused the HTTP/2 stream. Otherwise a lost request or response is a
 /// [`Transport`](super::ClientError::Transport) error.
 ///
+/// Calls that wait for `Retry-After` return one at a time, and more slowly if refused again.
+///
 /// A retry sends the whole body again. A streamed response is not retried after its head arrives.
 #[must_use = "a builder does nothing until its client is built"]
 pub struct ClientBuilder {
@@ -53,7 +56,7 @@ pub struct ClientBuilder {
     limits: Limits,
     connect_timeout: Option<Duration>,
     http2: bool,
-    http: Option<reqwest::Client>,
+    pub(super) http: Option<Channel>,
 }
 
 /// Omits the HTTP client, whose default headers and proxy URLs may contain secrets.
@@ -74,12 +77,7 @@ impl ClientBuilder {
             service: service.into(),
             provider: None,
             options: BalanceOptions::default(),
-            limits: Limits {
-                timeout: timeouts::CALL,
-                attempt_timeout: None,
-                retries: Retries::default(),
-                hedge: None,
-            },
+            limits: Limits::default(),
             connect_timeout: None,
             http2: false,
             http: None,
@@ -98,6 +96,16 @@ impl ClientBuilder {
         self
     }
 
+    /// Sets the time in which a new or restored node reaches its full share. Zero disables slow
+    /// start. Default: 10 s.
+    ///
+    /// The node starts at a tenth of its share, or higher if the other nodes would get more than
+    /// 1.2 times theirs. [`Balance::ConsistentHash`] has no slow start.
+    pub fn slow_start(mut self, time: Duration) -> Self {
+        self.options.slow_start = Some(time);
+        self
+    }
+
     /// Prefers nodes in this zone. Default: no preference.
     pub fn zone(mut self, zone: &str) -> Self {
         self.options.zone = zone.into();
@@ -105,7 +113,7 @@ impl ClientBuilder {
     }
 
     /// Sets the retry limits. Default: 3 attempts per call, within a budget of 20 % of the calls
-    /// plus 10 per second.
+    /// or 10 per second, whichever is more.
     pub fn retries(mut self, retries: Retries) -> Self {
         self.limits.retries = retries;
         self
@@ -118,30 +126,44 @@ impl ClientBuilder {
     }
 
     /// Sets the timeout of a call, including retries. A method or call can override it. Default:
-    /// 60 s.
-    ///
-    /// For downloads and event streams, it limits the wait for the response head and then each idle
-    /// period. A call made by a handler also ends at the deadline of the handler's request.
+    /// 60 s. See [`Client`](Client#timeouts).
     pub fn timeout(mut self, timeout: Duration) -> Self {
-        self.limits.timeout = timeout;
+        self.limits.timeout = Some(timeout.min(NO_LIMIT));
         self
     }
 
-    /// Sets the timeout of each attempt of an idempotent call, except the last. Default: 15 s, or
-    /// none if the method or call sets its own timeout.
+    /// Sets how long an idempotent call waits for an attempt before it starts another, if
+    /// [`retries`](Self::retries) allows one. The slow attempt continues and the first success wins.
+    ///
+    /// Default: a quarter of the call's time, and at most 15 s unless the method or call sets its
+    /// own timeout. The default applies only if an untried node exists and the request body is at
+    /// most 1 MiB.
     pub fn attempt_timeout(mut self, timeout: Duration) -> Self {
-        self.limits.attempt_timeout = Some(timeout);
+        self.limits.attempt_timeout = Some(timeout.min(NO_LIMIT));
+        self
+    }
+
+    /// Sets how long a download or event stream may deliver no data. A call can override it.
+    /// Default: 60 s, or the call's timeout if that is longer.
+    ///
+    /// A doudou server sends a keep-alive comment after 15 s without events.
+    pub fn idle_timeout(mut self, timeout: Duration) -> Self {
+        self.limits.idle_timeout = Some(timeout);
         self
     }
 
     /// Sets the timeout for establishing a connection. Default: 1 s.
     pub fn connect_timeout(mut self, timeout: Duration) -> Self {
-        self.connect_timeout = Some(timeout);
+        self.connect_timeout = Some(timeout.min(NO_LIMIT));
         self
     }
 
     /// Limits the in-flight requests across all nodes. Further calls fail with
     /// [`Busy`](super::ClientError::Busy). Default: unlimited.
+    ///
+    /// A download or event stream counts until it ends or is dropped. A hedge needs a free slot.
+    /// An attempt after the [attempt timeout](Self::attempt_timeout) does not, because a hanging
+    /// node may hold all slots.
     pub fn concurrency(mut self, requests: u32) -> Self {
         self.options.limit = Some(requests);
         self
@@ -153,17 +175,23 @@ impl ClientBuilder {
         self
     }
 
-    /// Uses HTTP/2 with prior knowledge, so that requests to a node share one connection. Default:
-    /// HTTP/1.1, or the protocol that TLS negotiates.
+    /// Uses HTTP/2 with prior knowledge. Default: HTTP/1.1, or the protocol that TLS negotiates.
+    ///
+    /// Requests to a node share two connections: one for streams and non-idempotent calls, and one
+    /// for the rest. A server closes a connection if many of its requests are cancelled at once (a
+    /// doudou server: more than 400), which breaks the other requests on that connection.
     pub fn http2(mut self, http2: bool) -> Self {
         self.http2 = http2;
         self
     }
 
-    /// Uses a custom [`reqwest::Client`], with its certificates, proxies, headers and connection
-    /// limits. Disable its own retries: they go to the same node and bypass the budget.
+    /// Uses a custom [`reqwest::Client`], with its certificates, proxies, headers and redirect
+    /// policy. Disable its own retries: they go to the same node and bypass the budget.
+    ///
+    /// Its total timeout limits each attempt, unless this builder, the method or the call sets a
+    /// timeout.
     pub fn http(mut self, http: reqwest::Client) -> Self {
-        self.http = Some(http);
+        self.http = Some(Channel::Custom(http));
         self
     }
 
@@ -183,19 +211,21 @@ impl ClientBuilder {
         let Some(provider) = provider else {
             return Err(refuse("no endpoint provider; call `discover`"));
         };
-        let http = match http {
+        let connect = || {
+            let http = connections::to_nodes(connect_timeout.unwrap_or(CONNECT_TIMEOUT), http2);
+            http.map(Channel::Default).map_err(AddressError::System)
+        };
+        let channels = match http {
             Some(_) if http2 || connect_timeout.is_some() => {
                 return Err(refuse(
                     "with `http`, set `connect_timeout` and `http2` on the `reqwest::Client`",
                 ));
             }
-            Some(http) => Channel::Custom(http),
-            None => connections::to_nodes(connect_timeout.unwrap_or(CONNECT_TIMEOUT), http2)
-                .map(Channel::Default)
-                .map_err(AddressError::System)?,
+            Some(main) => Channels { main, unrepeatable: None },
+            None => Channels { main: connect()?, unrepeatable: http2.then(connect).transpose()? },
         };
         let balancer = Balancer::new(provider.watch(&service), options);
-        let nodes = Arc::new(Nodes::new(service, provider, balancer, http, limits));
+        let nodes = Arc::new(Nodes::new(service, provider, balancer, channels, limits));
         metrics::watch(&nodes);
         Ok(Client {
             base_url: Arc::default(),

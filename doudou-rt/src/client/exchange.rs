@@ -1,13 +1,14 @@
 //! Sends a request and receives its response.
 
 use std::future::ready;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use http::header::{ACCEPT, HeaderMap, HeaderValue};
 
 use super::call::Exchange;
 use super::idle_timeout::IdleTimeoutBody;
 use super::request::Request;
+use super::spec::CallSpec;
 use super::transport::Transport;
 use super::{Answer, ClientError, answer, direct};
 use crate::context::X_REQUEST_TIMEOUT;
@@ -37,13 +38,10 @@ pub(super) fn begin(mut request: Request, mode: ReadMode) -> Exchange {
         request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static(accept));
     }
     match request.transport().clone() {
-        Transport::Nodes(nodes) => {
-            let start = Instant::now();
-            match nodes.spec(request, mode, start) {
-                Ok(spec) => Box::pin(async move { spec.call(start).await }),
-                Err(error) => failed(error),
-            }
-        }
+        Transport::Nodes(nodes) => match CallSpec::new(nodes, request, mode) {
+            Ok(spec) => Box::pin(async move { spec.call().await }),
+            Err(error) => failed(error),
+        },
         Transport::Direct(channel) => direct::begin(channel, request, mode).unwrap_or_else(failed),
     }
 }

@@ -74,18 +74,10 @@ impl Failure {
         matches!(self, Self::Unreachable | Self::Unprocessed)
     }
 
-    /// Returns the delay required before a retry on any node.
-    pub(super) fn wait(self) -> Option<Duration> {
+    /// Returns the delay that the server asked for, unless it is zero.
+    pub(super) fn retry_after(self) -> Option<Duration> {
         match self {
-            Self::TooMany(wait) => Some(wait),
-            _ => None,
-        }
-    }
-
-    /// Returns the delay required before a retry on the same node.
-    pub(super) fn wait_for_node(self) -> Option<Duration> {
-        match self {
-            Self::Unavailable(wait) => wait,
+            Self::TooMany(wait) | Self::Unavailable(Some(wait)) if !wait.is_zero() => Some(wait),
             _ => None,
         }
     }

@@ -1,20 +1,16 @@
 //! Hedged requests.
 
-use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use futures_util::future::{Either, select};
-use tokio::time::timeout;
-
-use super::attempts::{Attempt, CallSpec, Progress};
-use super::balance::Pick;
-use super::metrics::AttemptResult;
+use super::spec::CallSpec;
+use super::timeouts::NO_LIMIT;
 
 /// The delay after which a call is also sent to a second node. The first response wins and the
 /// other request is cancelled.
 ///
-/// Only idempotent calls are hedged. Each hedge counts against [`Retries`](super::Retries).
+/// Only idempotent calls are hedged. Each hedge counts against [`Retries`](super::Retries). With
+/// retries disabled, a call is still hedged once; with a budget of zero, hedges get the default one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Hedge {
@@ -25,86 +21,12 @@ pub enum Hedge {
 }
 
 impl CallSpec {
-    /// Returns the hedge delay, or `None` if this attempt is not hedged.
-    pub(super) fn hedge_delay(&self, progress: &Progress) -> Option<Duration> {
-        let hedge = self.nodes.limits.hedge?;
-        // The hedge counts as an attempt.
-        let room = progress.attempts + 1 < self.nodes.limits.retries.attempts;
-        if !self.idempotent || !room {
-            return None;
-        }
-        match hedge {
-            Hedge::After(delay) => Some(delay),
+    /// Returns the hedge delay, or `None` if the call is not hedged.
+    pub(super) fn hedge_delay(&self) -> Option<Duration> {
+        match self.nodes.limits.hedge.filter(|_| self.idempotent)? {
+            Hedge::After(delay) => Some(delay.min(NO_LIMIT)),
             Hedge::P95 => self.nodes.latencies.as_ref()?.p95(),
         }
-    }
-
-    /// Sends the request, and a hedge after `delay`. The cancelled one does not count as a failure.
-    pub(super) async fn hedged(
-        &self,
-        first: Pick,
-        now: Instant,
-        delay: Duration,
-        progress: &mut Progress,
-    ) -> Attempt {
-        let limit = self.begin(now, progress);
-        let base_url = first.base_url().clone();
-        let mut running = pin!(self.attempt(&base_url, now, limit));
-        let in_time = timeout(delay, running.as_mut()).await;
-        progress.tried.push(first.node());
-        if let Ok(attempt) = in_time {
-            self.settle(first, &attempt);
-            return attempt;
-        }
-        let Some(second) = self.second(progress) else {
-            let attempt = running.await;
-            self.settle(first, &attempt);
-            return attempt;
-        };
-        let now = Instant::now();
-        let limit = self.begin(now, progress);
-        progress.tried.push(second.node());
-        let base_url = second.base_url().clone();
-        let other = pin!(self.attempt(&base_url, now, limit));
-        match select(running, other).await {
-            Either::Left((attempt, other)) => self.decide(first, attempt, second, other).await,
-            Either::Right((attempt, other)) => self.decide(second, attempt, first, other).await,
-        }
-    }
-
-    /// Picks another node for the hedge, if time and budget allow.
-    fn second(&self, progress: &Progress) -> Option<Pick> {
-        if self.left().is_zero() {
-            return None;
-        }
-        let second = self.nodes.pick_another(self.key, &progress.tried)?;
-        if !self.take_from_budget() {
-            return None;
-        }
-        if let Some(metrics) = &self.nodes.metrics {
-            metrics.hedges.inc();
-        }
-        Some(second)
-    }
-
-    /// Returns the first result, or waits for the other attempt after a retryable failure.
-    async fn decide(
-        &self,
-        ended: Pick,
-        attempt: Attempt,
-        other: Pick,
-        running: impl Future<Output = Attempt>,
-    ) -> Attempt {
-        self.settle(ended, &attempt);
-        if attempt.failure.is_some() {
-            let attempt = running.await;
-            self.settle(other, &attempt);
-            return attempt;
-        }
-        if let Some(metrics) = &self.nodes.metrics {
-            metrics.attempt(AttemptResult::Cancelled);
-        }
-        attempt
     }
 }
 

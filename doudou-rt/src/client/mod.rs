@@ -20,7 +20,7 @@
 //! ```
 
 mod answer;
-mod attempts;
+mod attempt;
 mod balance;
 mod budget;
 mod builder;
@@ -31,15 +31,19 @@ mod error;
 mod exchange;
 mod failure;
 mod hedge;
+mod held;
 mod identity;
 mod idle_timeout;
 mod metrics;
 mod nodes;
 mod options;
+mod pacing;
 mod payload;
 mod redirect;
 mod reply;
 mod request;
+mod retry;
+mod spec;
 mod timeouts;
 mod transport;
 

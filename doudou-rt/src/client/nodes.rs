@@ -2,31 +2,38 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use http::header::{HeaderMap, HeaderValue};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
-use super::attempts::ATTEMPT;
-use super::balance::{Balancer, NoNode, NodeId, Pick, PickRequest};
+use super::balance::{Balancer, NoNode, Pick, PickRequest};
 use super::budget::{Budget, Retries};
 use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
+use super::pacing::Pacer;
 use super::transport::Channel;
-use super::{ClientError, exchange};
+use super::{ClientError, exchange, timeouts};
 use crate::Problem;
 use crate::context::X_REQUEST_TIMEOUT;
 use crate::registry::Discover;
 
-/// Timeout, retry and hedge settings.
-#[derive(Debug, Clone)]
+/// Timeout, retry and hedge settings. A timeout is `None` unless it was configured.
+#[derive(Debug, Clone, Default)]
 pub(super) struct Limits {
-    /// Timeout of a call, including retries.
-    pub(super) timeout: Duration,
-    /// Timeout of one attempt, if configured.
+    pub(super) timeout: Option<Duration>,
     pub(super) attempt_timeout: Option<Duration>,
+    pub(super) idle_timeout: Option<Duration>,
     pub(super) retries: Retries,
     pub(super) hedge: Option<Hedge>,
+}
+
+/// The connection pools of a client.
+pub(super) struct Channels {
+    pub(super) main: Channel,
+    /// With HTTP/2, separate connections for calls and streams that cannot be repeated. Servers
+    /// close a connection on which many requests are cancelled.
+    pub(super) unrepeatable: Option<Channel>,
 }
 
 /// The balancer, connections and retry budget for one service.
@@ -34,11 +41,12 @@ pub(super) struct Nodes {
     pub(super) service: Arc<str>,
     provider: Arc<dyn Discover>,
     balancer: Balancer,
-    pub(super) http: Channel,
+    pub(super) channels: Channels,
     pub(super) limits: Limits,
     pub(super) budget: Budget,
-    /// Preformatted timeout headers for the two common values.
-    usual: [(Duration, HeaderValue); 2],
+    pub(super) pacer: Pacer,
+    /// The client's timeout and its preformatted header.
+    usual: (Duration, HeaderValue),
     /// Call latencies, tracked only for [`Hedge::P95`].
     pub(super) latencies: Option<Latencies>,
     pub(super) metrics: Option<Metrics>,
@@ -49,20 +57,22 @@ impl Nodes {
         service: Arc<str>,
         provider: Arc<dyn Discover>,
         balancer: Balancer,
-        http: Channel,
+        channels: Channels,
         limits: Limits,
     ) -> Self {
-        let Limits { timeout, attempt_timeout, .. } = limits;
-        let usual = [attempt_timeout.unwrap_or(ATTEMPT).min(timeout), timeout];
+        let timeout = limits.timeout.unwrap_or(timeouts::CALL);
+        // Without a budget for retries, only hedges draw from the default one.
+        let rates = if limits.retries.has_budget() { limits.retries } else { Retries::default() };
         Self {
-            usual: usual.map(|time| (time, exchange::timeout_header(time))),
-            budget: Budget::new(limits.retries, Instant::now()),
+            usual: (timeout, exchange::timeout_header(timeout)),
+            budget: Budget::new(rates, Instant::now()),
+            pacer: Pacer::default(),
             latencies: (limits.hedge == Some(Hedge::P95)).then(Latencies::new),
             metrics: Metrics::of(&service),
             service,
             provider,
             balancer,
-            http,
+            channels,
             limits,
         }
     }
@@ -73,36 +83,40 @@ impl Nodes {
         headers: &mut HeaderMap,
         time: Duration,
     ) -> Result<(), ClientError<Problem>> {
-        match self.usual.iter().find(|(usual, _)| *usual == time && !time.is_zero()) {
-            Some((_, timeout_header)) => {
-                headers.insert(X_REQUEST_TIMEOUT, timeout_header.clone());
-                Ok(())
-            }
-            None => exchange::set_timeout_header(headers, time),
+        if time != self.usual.0 || time.is_zero() {
+            return exchange::set_timeout_header(headers, time);
         }
+        headers.insert(X_REQUEST_TIMEOUT, self.usual.1.clone());
+        Ok(())
     }
 
-    /// Picks a node for the first attempt without waiting.
-    pub(super) fn pick_at_once(&self, key: Option<u64>, now: Instant) -> Option<Pick> {
-        self.balancer.pick(&PickRequest { key, avoid: &[], now: Some(now) }).ok()
+    /// Takes an extra attempt from the budget. Returns `false` if it is spent.
+    pub(super) fn take_from_budget(&self, is_hedge: bool) -> bool {
+        let may =
+            (is_hedge || self.limits.retries.has_budget()) && self.budget.take(Instant::now());
+        if let (false, Some(metrics)) = (may, &self.metrics) {
+            metrics.exhausted.inc();
+        }
+        may
     }
 
-    /// Picks a node, preferring untried ones. Waits only for the provider's first result.
+    /// Picks a node without waiting.
+    pub(super) fn try_pick(&self, request: &PickRequest<'_>) -> Option<Pick> {
+        self.balancer.pick(request).ok()
+    }
+
+    /// Picks a node. Waits only for the provider's first result.
     pub(super) async fn pick(
         &self,
-        key: Option<u64>,
-        tried: &[NodeId],
-        now: Instant,
+        request: PickRequest<'_>,
         deadline: Instant,
     ) -> Result<Pick, ClientError<Problem>> {
-        let want = PickRequest { key, avoid: tried, now: Some(now) };
-        let found = match self.balancer.pick(&want) {
+        let found = match self.balancer.pick(&request) {
             Err(NoNode::None) => {
-                let time = deadline.saturating_duration_since(now);
-                if timeout(time, self.balancer.known()).await.is_err() {
+                if timeout_at(deadline, self.balancer.known()).await.is_err() {
                     return Err(self.unknown());
                 }
-                self.balancer.pick(&PickRequest { now: None, ..want })
+                self.balancer.pick(&request)
             }
             found => found,
         };
@@ -117,10 +131,8 @@ impl Nodes {
         self.balancer.counts()
     }
 
-    /// Picks an untried node without waiting.
-    pub(super) fn pick_another(&self, key: Option<u64>, tried: &[NodeId]) -> Option<Pick> {
-        let pick = self.balancer.pick(&PickRequest { key, avoid: tried, now: None }).ok()?;
-        (!tried.contains(&pick.node())).then_some(pick)
+    pub(super) fn has_concurrency_limit(&self) -> bool {
+        self.balancer.has_limit()
     }
 
     #[cold]

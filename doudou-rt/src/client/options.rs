@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use doudou_cluster::hash::{Fnv1a, GOLDEN};
+use doudou_cluster::hash::{Fnv1a, GOLDEN, fnv1a};
 
 /// Overrides for a single call.
 #[derive(Debug, Clone, Copy, Default)]
@@ -16,9 +16,15 @@ pub(super) struct Options {
     pub(super) idle_timeout: Option<Duration>,
     /// Hashed key for consistent hashing.
     pub(super) key: Option<u64>,
+    /// Hash of the HTTP method and the literal parts of the path. It identifies the service method.
+    pub(super) route: u64,
 }
 
 impl Options {
+    pub(super) fn extend_route(&mut self, text: &str) {
+        self.route = self.route.wrapping_mul(GOLDEN) ^ fnv1a(text.as_bytes());
+    }
+
     /// Returns whether the call is safe to repeat.
     pub(super) fn is_idempotent(&self, method: &http::Method) -> bool {
         self.idempotent.unwrap_or_else(|| super::failure::is_idempotent(method))

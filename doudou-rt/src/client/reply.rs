@@ -2,6 +2,8 @@
 
 use super::ClientError;
 use super::answer::media_type;
+use super::balance::Pick;
+use super::held::HeldBody;
 use super::identity::HeaderNames;
 use crate::body::shape;
 use crate::codec::{Shape, text};
@@ -52,6 +54,14 @@ impl Answer {
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
         Self { status, headers, content: Content::Stream(body), shape: None }
+    }
+
+    /// Keeps the request in flight until a streamed body ends.
+    pub(super) fn holding(mut self, pick: Pick) -> Self {
+        if let Content::Stream(body) = &mut self.content {
+            *body = Body::stream(HeldBody { body: std::mem::take(body), pick: Some(pick) });
+        }
+        self
     }
 
     /// Decodes the body as JSON.

@@ -13,3 +13,9 @@ pub(super) const NO_LIMIT: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 6
 pub(super) fn idle(call_timeout: Duration) -> Duration {
     call_timeout.max(CALL)
 }
+
+/// Returns the default attempt timeout for a call that has `limit` in total. A call with its own
+/// long timeout is expected to be slow.
+pub(super) fn attempt(limit: Duration, has_own_timeout: bool) -> Duration {
+    (if has_own_timeout { limit } else { limit.min(CALL) }) / 4
+}

@@ -130,7 +130,9 @@ fn protocols(
         http1.writev(false);
     }
     let mut http2 = http2::Builder::new(TokioExecutor::new());
-    // hyper and h2 allow 200 concurrent streams, and 20 that are reset before being accepted.
+    // hyper allows 200 concurrent streams, and a client may cancel them all at once. With h2's
+    // default of 20, that would close the connection under the client's other requests.
+    http2.max_pending_accept_reset_streams(400);
     http2.max_header_list_size(u32::try_from(config.header_limit).unwrap_or(u32::MAX));
     (http1, http2)
 }

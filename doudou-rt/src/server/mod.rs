@@ -93,7 +93,7 @@ use crate::{BoxError, Config, Service, config};
 ///
 /// A head above `GDD_HEADER_LIMIT`, or with more than 100 headers over HTTP/1, gets 431. A path
 /// above 64 KiB gets 414, and a body above `GDD_BODY_LIMIT` gets 413. An HTTP/2 connection may have
-/// 200 concurrent requests. It is closed if the client resets more than 20 pending streams or
+/// 200 concurrent requests. It is closed if the client resets more than 400 pending streams or
 /// causes 1,024 resets by the server (CVE-2023-44487, CVE-2025-8671).
 ///
 /// Connections beyond `GDD_MAX_CONNECTIONS` wait in the backlog. While the server is full, it

@@ -13,7 +13,7 @@ use doudou_rt::{
 use serde::{Deserialize, Serialize};
 use tokio::task::AbortHandle;
 
-use crate::node::{Act, Node, round_robin, until, with_growing_timeout};
+use crate::node::{Node, round_robin, until};
 
 /// The deadline of a call as seen by the service.
 #[derive(Debug, Serialize, Deserialize, PartialEq)]
@@ -170,14 +170,13 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
             let known = relay(&client, how, Some(time)).await.unwrap();
             assert!((1..=30_000).contains(&known.told()), "{known:?}");
             assert!(known.left.unwrap() <= known.told(), "{known:?}");
-            // Deadlines are capped at one day. A load-balanced client also limits each attempt.
+            // The client's own timeout applies if it is shorter.
             let known = relay(&client, how, Some(Duration::MAX)).await.unwrap();
-            let longest = if of_nodes { 15_000 } else { 60_000 };
-            assert!((longest - 10_000..=longest).contains(&known.told()), "{known:?}");
+            assert_eq!(known.told(), 60_000);
         }
         for (how, time) in [("spawned", Some(Duration::from_secs(30))), ("awaited", None)] {
             let known = relay(&client, how, time).await.unwrap();
-            let unbounded = if of_nodes { Some("15000") } else { None };
+            let unbounded = if of_nodes { Some("60000") } else { None };
             assert_eq!(known.header.as_deref(), unbounded, "{how}");
         }
     }
@@ -200,43 +199,6 @@ async fn a_handler_whose_time_is_over_runs_on_but_calls_nobody() {
         }
     }
     assert_eq!(node.requests(), 0);
-}
-
-#[tokio::test]
-async fn a_call_that_its_caller_gives_up_isnt_tried_again() {
-    with_growing_timeout(|time| async move {
-        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
-        let client = round_robin([hole.endpoint(), node.endpoint()]).build().unwrap();
-        let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
-        let error = call.timeout(time).await.unwrap_err();
-        assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
-        assert_eq!(hole.requests() + node.requests(), 1);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn each_attempt_says_what_is_left_for_it() {
-    with_growing_timeout(|time| async move {
-        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
-        let client = round_robin([hole.endpoint(), node.endpoint()])
-            .timeout(Duration::from_secs(20))
-            .attempt_timeout(time)
-            .build()
-            .unwrap();
-        for _ in 0..2 {
-            crate::node::get(&client).await.unwrap();
-        }
-        let told = |node: &Node| -> Vec<u64> {
-            let heads = node.seen.heads.lock().unwrap();
-            let told =
-                heads.iter().map(|(_, headers)| headers["x-request-timeout"].to_str().unwrap());
-            told.map(|time| time.parse().unwrap()).collect()
-        };
-        assert!(told(&hole).iter().all(|sent| u128::from(*sent) == time.as_millis()));
-        assert!(told(&node).iter().all(|sent| u128::from(*sent) == time.as_millis()));
-    })
-    .await;
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use doudou_rt::client::{AddressError, Balance, Client, ClientError, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::{Endpoint, StaticList};
 
-use crate::node::{Act, Manual, Node, get, post, round_robin, until};
+use crate::node::{AMPLE_RETRIES, Act, Manual, Node, get, post, round_robin, until};
 
 #[tokio::test]
 async fn a_call_waits_until_the_provider_knows_something() {
@@ -50,7 +50,8 @@ async fn without_a_node_an_error_says_who_was_asked_and_what_to_look_at() {
 #[tokio::test]
 async fn nodes_come_and_go_and_no_call_fails() {
     let told = Manual::nothing();
-    let client = Client::builder("numbers").discover(told.clone()).build().unwrap();
+    let client =
+        Client::builder("numbers").discover(told.clone()).retries(AMPLE_RETRIES).build().unwrap();
     let (first, second) = (Node::answering(1).await, Node::answering(2).await);
     told.set([first.endpoint(), second.endpoint()]);
     let ends = Arc::new(AtomicBool::new(false));

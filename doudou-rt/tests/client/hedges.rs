@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use doudou_rt::client::{ClientError, Hedge, Retries};
+use doudou_rt::client::{Hedge, Retries};
 
-use crate::node::{Act, Node, get, post, round_robin, until, with_growing_timeout};
+use crate::node::{AMPLE_RETRIES, Act, Node, get, post, round_robin, until};
 
 const HEDGE: Hedge = Hedge::After(Duration::from_millis(20));
 
@@ -53,7 +53,7 @@ async fn second_nodes_take_from_the_budget() {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
     let sent = one.requests() + two.requests();
-    // The budget allows 8 of 40 hedges. Its periodic halving rounds, and a hedge may lose the race.
+    // The budget allows 8 of 40 hedges. A hedge may lose the race.
     assert!((41..=52).contains(&sent), "{sent}");
 }
 
@@ -62,23 +62,9 @@ async fn a_slow_answer_is_known_by_those_before() {
     let slow = Node::start(|nth| if nth < 100 { Act::Answer(200, 1) } else { Act::Wait }).await;
     let fast = Node::answering(1).await;
     let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(Hedge::P95);
-    let client = client.build().unwrap();
+    let client = client.retries(AMPLE_RETRIES).build().unwrap();
     for _ in 0..220 {
         assert_eq!(get(&client).await.unwrap(), 1);
     }
     assert!(slow.requests() > 100);
-}
-
-#[tokio::test]
-async fn two_nodes_that_never_answer_are_given_up_together() {
-    with_growing_timeout(|time| async move {
-        let (one, two) = (Node::start(|_| Act::Wait).await, Node::start(|_| Act::Wait).await);
-        let client = round_robin([one.endpoint(), two.endpoint()]).hedge(HEDGE);
-        let client = client.timeout(time * 3).build().unwrap();
-        let error = get(&client).await.unwrap_err();
-        assert!(matches!(error, ClientError::TimedOut { attempts: 2 }), "{error:?}");
-        assert_eq!(one.requests() + two.requests(), 2);
-        until(|| one.seen.given_up() + two.seen.given_up() == 2).await;
-    })
-    .await;
 }

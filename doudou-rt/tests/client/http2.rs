@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use crate::deadlines::{Running, Tells};
-use crate::node::{post, round_robin};
+use crate::node::{get, post, round_robin};
 
 /// Starts a node that resets the first `refused` streams, or closes the connection if `ends` is
 /// set.
@@ -79,4 +79,35 @@ async fn a_stream_that_may_have_been_read_is_not() {
     let error = post(&client).await.unwrap_err();
     assert!(matches!(error, ClientError::Transport(_)), "{error:?}");
     assert_eq!(drain(&mut seen), [false]);
+}
+
+#[tokio::test]
+async fn a_post_survives_the_loss_of_the_connection_that_gets_use() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoint = Endpoint::new(&format!("http://{}", listener.local_addr().unwrap()));
+    let (sender, mut posts) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        loop {
+            let (stream, sender) = (listener.accept().await.unwrap().0, sender.clone());
+            tokio::spawn(async move {
+                let mut connection = h2::server::handshake(stream).await.unwrap();
+                while let Some(Ok((request, respond))) = connection.accept().await {
+                    if request.method() == "POST" {
+                        sender.send((request, respond)).unwrap();
+                    } else {
+                        // The reaction of a server to too many cancelled requests.
+                        connection.abrupt_shutdown(Reason::ENHANCE_YOUR_CALM);
+                    }
+                }
+            });
+        }
+    });
+    let client = round_robin([endpoint]).http2(true).build().unwrap();
+    let (posted, ()) = tokio::join!(post(&client), async {
+        let (_request, mut respond) = posts.recv().await.unwrap();
+        get(&client).await.unwrap_err();
+        let mut body = respond.send_response(Response::new(()), false).unwrap();
+        body.send_data("1".into(), true).unwrap();
+    });
+    assert_eq!(posted.unwrap(), 1);
 }

@@ -13,5 +13,4 @@ mod retries;
 mod secrets;
 mod shutdown;
 mod single;
-#[path = "../stalls/mod.rs"]
-mod stalls;
+mod timeouts;

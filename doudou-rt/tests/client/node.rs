@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use doudou_rt::client::{Balance, Client, ClientBuilder, ClientError};
+use doudou_rt::client::{Balance, Client, ClientBuilder, ClientError, Retries};
 use doudou_rt::http::{HeaderMap, Method, Request, Response};
 use doudou_rt::registry::{Discover, Endpoint, Endpoints};
 use futures_util::StreamExt;
@@ -25,6 +25,9 @@ use tokio::task::{AbortHandle, JoinSet};
 /// Generous deadline for conditions that must become true.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
+/// A budget that does not depend on the speed of the machine.
+pub(crate) const AMPLE_RETRIES: Retries = Retries { attempts: 3, percent: 0, per_second: u32::MAX };
+
 /// The scripted reaction to a request.
 pub(crate) enum Act {
     /// Answers with a status and a number.
@@ -41,6 +44,8 @@ pub(crate) enum Act {
     BreakOff,
     /// Reads the request and ends the connection.
     HangUp,
+    /// Sends the head, but no body.
+    Silence,
     /// Never responds.
     Wait,
 }
@@ -178,6 +183,9 @@ async fn answer(
             given_up.0 = None;
             return Err(io::Error::other("hung up"));
         }
+        Act::Silence => {
+            Response::new(StreamBody::new(futures_util::stream::pending()).boxed_unsync())
+        }
         Act::Wait => std::future::pending().await,
     };
     given_up.0 = None;
@@ -193,8 +201,6 @@ pub(crate) fn closed_port() -> Endpoint {
     std::mem::forget(socket);
     endpoint
 }
-
-pub(crate) use crate::stalls::with_growing_timeout;
 
 /// A provider controlled by the test.
 #[derive(Debug)]

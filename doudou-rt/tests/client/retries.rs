@@ -6,9 +6,7 @@ use doudou_rt::client::{ClientError, Retries};
 use doudou_rt::http::Method;
 use doudou_rt::{Error, Problem, ProblemType};
 
-use crate::node::{
-    Act, Answered, ClosingNode, Node, closed_port, get, post, round_robin, with_growing_timeout,
-};
+use crate::node::{Act, Answered, ClosingNode, Node, closed_port, get, post, round_robin};
 
 #[tokio::test]
 async fn no_call_fails_because_of_a_dead_node() {
@@ -19,29 +17,6 @@ async fn no_call_fails_because_of_a_dead_node() {
         assert_eq!(post(&client).await.unwrap(), 1);
     }
     assert_eq!(node.requests(), 100);
-}
-
-#[tokio::test]
-async fn a_node_that_never_answers_costs_what_may_be_repeated_one_attempt_and_the_rest_its_time() {
-    with_growing_timeout(|time| async move {
-        let (hole, node) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
-        let client = round_robin([hole.endpoint(), node.endpoint()])
-            .attempt_timeout(time)
-            .timeout(time * 5)
-            .build()
-            .unwrap();
-        for _ in 0..4 {
-            assert_eq!(get(&client).await.unwrap(), 1);
-        }
-        assert!(hole.requests() > 0);
-        let before = hole.requests() + node.requests();
-        let answers = [post(&client).await, post(&client).await];
-        let late =
-            answers.iter().filter(|it| matches!(it, Err(ClientError::TimedOut { attempts: 1 })));
-        assert_eq!(late.count(), 1, "{answers:?}");
-        assert_eq!(hole.requests() + node.requests(), before + 2);
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -105,7 +80,10 @@ async fn a_call_says_itself_whether_it_may_be_repeated() {
 async fn any_time_may_be_allowed() {
     let node = Node::answering(1).await;
     for time in [Duration::MAX, Duration::from_secs(u64::MAX / 2)] {
-        let client = round_robin([node.endpoint()]).timeout(time).attempt_timeout(time);
+        let client = round_robin([node.endpoint()])
+            .timeout(time)
+            .attempt_timeout(time)
+            .connect_timeout(time);
         let client = client.build().unwrap();
         assert_eq!(get(&client).await.unwrap(), 1);
         let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
@@ -177,7 +155,7 @@ async fn a_storm_is_kept_within_the_budget() {
         get(&client).await.unwrap_err();
     }
     let sent = one.requests() + two.requests();
-    // 20 % on top of 500 calls, give or take the rounding when the budget is halved.
+    // 20 % on top of 500 calls, and one retry per ejection.
     assert!((580..=620).contains(&sent), "{sent}");
 
     let node = Node::start(|_| Act::Answer(503, 0)).await;

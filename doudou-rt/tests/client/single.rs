@@ -1,15 +1,11 @@
 //! Clients with a single base URL.
 
-use std::time::Duration;
-
-use doudou_rt::client::{Client, ClientError, reqwest};
+use doudou_rt::Error;
+use doudou_rt::client::{Client, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::Endpoint;
-use doudou_rt::{Error, EventStream};
 
-use crate::node::{
-    Act, Node, both_clients, closed_port, get, post, round_robin, with_growing_timeout,
-};
+use crate::node::{Act, Node, both_clients, closed_port, get, post, round_robin};
 
 fn client(node: &Node) -> Client {
     Client::new(&format!("http://{}", node.address)).unwrap()
@@ -48,30 +44,6 @@ async fn a_user_in_a_base_url_is_who_calls_and_isnt_shown() {
     assert_eq!(sent, ["Basic YW5uOmh1bnRlcjI=", "Bearer t", "Basic YW5uOmh1bnRlcjI=", "Bearer t"]);
     let error = Client::new("http://ann:hunter2@a?").unwrap_err().to_string();
     assert!(!error.contains("hunter2"), "{error}");
-}
-
-#[tokio::test]
-async fn the_time_of_a_call_is_told_and_kept() {
-    with_growing_timeout(|time| async move {
-        let node = Node::start(|_| Act::Wait).await;
-        let client = client(&node);
-
-        let call = client.request(Method::GET).literal("/number").send::<u32, Error>();
-        let error = call.timeout(time).await.unwrap_err();
-        assert!(matches!(error, ClientError::TimedOut { attempts: 1 }), "{error:?}");
-        assert_eq!(error.to_string(), "the call timed out");
-        assert_eq!(told(&node, 0).unwrap(), time.as_millis().to_string());
-
-        let call = client.request(Method::GET).send_events::<u32, Error>().timeout(time);
-        let result: Result<EventStream<u32>, _> = call.await;
-        assert!(matches!(result, Err(ClientError::TimedOut { .. })));
-
-        let call = client.request(Method::GET).send_empty::<Error>().timeout(Duration::ZERO);
-        let error = call.await.unwrap_err();
-        assert_eq!(error.to_string(), "the deadline expired before the request was sent");
-        assert_eq!(node.requests(), 2);
-    })
-    .await;
 }
 
 #[tokio::test]

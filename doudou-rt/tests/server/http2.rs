@@ -32,6 +32,11 @@ pub(crate) struct Frame {
     pub(crate) payload: Vec<u8>,
 }
 
+fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+    let [_, a, b, c] = u32::try_from(payload.len()).unwrap().to_be_bytes();
+    [&[a, b, c, kind, flags][..], &stream.to_be_bytes(), payload].concat()
+}
+
 impl Frames {
     /// Connects with an initial stream window of `window` bytes.
     pub(crate) async fn connect(address: &str, window: u32) -> Self {
@@ -45,11 +50,21 @@ impl Frames {
 
     /// Sends a frame; `false` when the connection has ended.
     pub(crate) async fn send(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) -> bool {
-        let [_, a, b, c] = u32::try_from(payload.len()).unwrap().to_be_bytes();
-        let mut frame = vec![a, b, c, kind, flags];
-        frame.extend(stream.to_be_bytes());
-        frame.extend(payload);
-        timeout(PATIENCE, self.stream.write_all(&frame)).await.unwrap().is_ok()
+        self.write(&frame(kind, flags, stream, payload)).await
+    }
+
+    async fn write(&mut self, bytes: &[u8]) -> bool {
+        timeout(PATIENCE, self.stream.write_all(bytes)).await.unwrap().is_ok()
+    }
+
+    /// Opens and resets streams in a single write. Number `n` uses the stream id `2n + 1`.
+    pub(crate) async fn cancel(&mut self, numbers: std::ops::Range<u32>, path: &str) -> bool {
+        let mut bytes = Vec::new();
+        for stream in numbers.map(|number| 2 * number + 1) {
+            bytes.extend(frame(HEADERS, END_HEADERS | END_STREAM, stream, &head(path)));
+            bytes.extend(frame(RST_STREAM, 0, stream, &[0, 0, 0, 8]));
+        }
+        self.write(&bytes).await
     }
 
     /// Sends `GET path` without a body.

@@ -141,12 +141,12 @@ async fn a_body_of_http2_that_nobody_reads_is_given_up_without_an_error_after_th
 async fn a_connection_that_resets_its_requests_faster_than_they_are_looked_at_is_closed() {
     let server = Running::start(config()).await;
     let mut frames = Frames::connect(&server.address, 65_535).await;
+    // A client may cancel all its requests at once.
+    assert!(frames.cancel(0..400, "/slow/60000").await && frames.get(801, "/ping").await);
+    assert_eq!(frames.until(crate::http2::DATA).await.unwrap().stream, 801);
     let attack = async {
-        for number in 0.. {
-            let stream = 2 * number + 1;
-            let sent = frames.get(stream, "/slow/60000").await
-                && frames.send(RST_STREAM, 0, stream, &[0, 0, 0, 8]).await;
-            if !sent {
+        for round in 1.. {
+            if !frames.cancel(round * 500..(round + 1) * 500, "/slow/60000").await {
                 return;
             }
         }

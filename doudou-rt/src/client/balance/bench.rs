@@ -29,12 +29,15 @@ impl Balanced {
     /// Picks a node using the caller's clock reading, as a client does. Dropping the result
     /// cancels.
     pub fn pick(&self, key: u64, now: Instant) -> impl Sized + use<> {
-        self.balancer.pick(&PickRequest { key: Some(key), avoid: &[], now: Some(now) }).ok()
+        self.balancer
+            .pick(&PickRequest { key: Some(key), now: Some(now), ..PickRequest::default() })
+            .ok()
     }
 
     /// Picks a node and reports a success. Returns whether a node was available.
     pub fn request(&self, key: u64) -> bool {
-        let request = PickRequest { key: Some(key), avoid: &[], now: Some(Instant::now()) };
+        let request =
+            PickRequest { key: Some(key), now: Some(Instant::now()), ..PickRequest::default() };
         let picked = self.balancer.pick(&request);
         picked.map(|pick| pick.finish(Outcome::Success)).is_ok()
     }

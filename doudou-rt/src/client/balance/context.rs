@@ -17,6 +17,8 @@ pub(super) struct PickContext<'a, E: Environment> {
     now: Cell<u64>,
     /// The mixed hash of the request's key.
     key: u64,
+    /// Index of the route's latency estimates.
+    pub(super) route: usize,
 }
 
 /// The availability of a node for a request.
@@ -44,7 +46,13 @@ impl<'a, E: Environment> PickContext<'a, E> {
     pub(super) fn new(request: &'a PickRequest<'a>, shared: &'a Shared<E>) -> Self {
         let key = request.key.map_or(0, mix);
         let now = request.now.map_or(0, |now| shared.env.at(now));
-        Self { request, shared, now: Cell::new(now), key }
+        Self {
+            request,
+            shared,
+            now: Cell::new(now),
+            key,
+            route: shared.routes.index(request.route),
+        }
     }
 
     pub(super) fn now(&self) -> u64 {

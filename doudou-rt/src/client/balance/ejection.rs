@@ -4,6 +4,7 @@
 //! half of the nodes are ejected: widespread failures usually have another cause, and the remaining
 //! nodes would be overloaded.
 
+use std::collections::HashSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
@@ -51,6 +52,11 @@ impl<E: Environment> Shared<E> {
         let before = self.snapshot.load();
         if before.is_outdated() {
             let after = Snapshot::after(&before, self);
+            let kept: HashSet<_> = after.nodes().map(|node| node.id).collect();
+            before
+                .nodes()
+                .filter(|node| !kept.contains(&node.id))
+                .for_each(|node| node.end_epoch());
             self.enforce_budget(&after);
             self.recount(&after);
             self.snapshot.store(Arc::new(after));
@@ -88,9 +94,6 @@ impl<E: Environment> Shared<E> {
         }
         let now = self.env.now();
         let snapshot = self.snapshot.load();
-        let others = snapshot.nodes().filter(|other| other.id != node.id && !other.is_ejected());
-        // Reset the latency, or old failure penalties would keep traffic away.
-        node.expect_latency(median_latency(others.map(|other| &**other), now), now);
         node.warm_up(now);
         node.restore(now);
         self.recount(&snapshot);
@@ -138,7 +141,7 @@ impl<E: Environment> Shared<E> {
 
     /// Updates the zone weights and the ejection budget.
     fn recount(&self, snapshot: &Snapshot<E>) {
-        snapshot.weigh();
+        snapshot.weigh(self.env.now());
         self.ejection_budget.store(ejection_budget(snapshot), Ordering::Relaxed);
     }
 
@@ -155,18 +158,4 @@ fn ejection_budget<E: Environment>(snapshot: &Snapshot<E>) -> usize {
         out += usize::from(node.is_ejected());
     }
     (all / 2).saturating_sub(out)
-}
-
-/// Returns the median of the known latencies in nanoseconds, or 0 if none is known.
-pub(super) fn median_latency<'a, E: Environment>(
-    nodes: impl Iterator<Item = &'a Node<E>>,
-    now: u64,
-) -> f64 {
-    let mut latencies: Vec<f64> =
-        nodes.map(|node| node.latency(now)).filter(|latency| *latency > 0.0).collect();
-    if latencies.is_empty() {
-        return 0.0;
-    }
-    let middle = latencies.len() / 2;
-    *latencies.select_nth_unstable_by(middle, f64::total_cmp).1
 }

@@ -16,7 +16,7 @@ pub(crate) trait Environment: Clone + Send + Sync + 'static {
     fn random(&self) -> u64;
 }
 
-/// The system clock and a thread-local xorshift generator.
+/// tokio's clock and a thread-local xorshift generator.
 #[derive(Debug, Clone)]
 pub(crate) struct System {
     start: Instant,
@@ -24,7 +24,7 @@ pub(crate) struct System {
 
 impl Default for System {
     fn default() -> Self {
-        Self { start: Instant::now() }
+        Self { start: tokio::time::Instant::now().into_std() }
     }
 }
 
@@ -34,7 +34,7 @@ thread_local! {
 
 impl Environment for System {
     fn now(&self) -> u64 {
-        self.at(Instant::now())
+        self.at(tokio::time::Instant::now().into_std())
     }
 
     fn at(&self, moment: Instant) -> u64 {

@@ -4,6 +4,7 @@ mod bench;
 mod context;
 mod ejection;
 mod environment;
+mod latency;
 mod node;
 mod p2c;
 mod pick;
@@ -15,7 +16,7 @@ mod snapshot;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
@@ -24,6 +25,7 @@ use crate::registry::Endpoints;
 pub use bench::Balanced;
 use context::PickContext;
 use environment::{Environment, System};
+use latency::Routes;
 pub(crate) use node::NodeId;
 pub(crate) use pick::{Outcome, Pick};
 use snapshot::Snapshot;
@@ -31,20 +33,21 @@ use snapshot::Snapshot;
 /// The load-balancing strategy of a client.
 ///
 /// With every strategy, a suspect node gets a tenth of its share, draining and zero-weight nodes
-/// are only fallbacks, and failing nodes are ejected temporarily.
+/// are only fallbacks, and failing nodes are ejected temporarily. New nodes have a
+/// [slow start](super::ClientBuilder::slow_start).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum Balance {
-    /// Samples two nodes by weight and picks the one with the lower latency and load. A failure
-    /// counts as a slow response.
+    /// Samples two nodes by weight and picks the one with the lower latency and load. Latency is
+    /// compared per method. A node is avoided briefly after a failure, and a slow one is probed.
     #[default]
     LeastLatency,
     /// Uses the nodes in turn, ignoring weights.
     RoundRobin,
     /// Uses the nodes in turn, in proportion to their weights and evenly interleaved.
     WeightedRoundRobin,
-    /// Sends calls with the same key to the same node unless it is overloaded. Few keys move when
-    /// nodes join or leave.
+    /// Sends calls with the same key to the same node unless it is overloaded. When a node
+    /// joins or leaves, only its own keys move.
     ConsistentHash,
 }
 
@@ -58,6 +61,15 @@ pub(crate) struct BalanceOptions {
     pub(crate) limit: Option<u32>,
     /// Maximum in-flight requests per node.
     pub(crate) node_limit: Option<u32>,
+    /// Time for a new or restored node to reach its full share. Default: 10 s.
+    pub(crate) slow_start: Option<Duration>,
+}
+
+impl BalanceOptions {
+    fn slow_start_nanos(&self) -> u64 {
+        let time = self.slow_start.unwrap_or(Duration::from_secs(10));
+        u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+    }
 }
 
 /// The inputs for picking a node.
@@ -65,6 +77,10 @@ pub(crate) struct BalanceOptions {
 pub(crate) struct PickRequest<'a> {
     /// The key for [`Balance::ConsistentHash`].
     pub(crate) key: Option<u64>,
+    /// A hash that identifies the service method.
+    pub(crate) route: u64,
+    /// Whether the request backs up an overdue one. It may then exceed the client's limit.
+    pub(crate) is_backup: bool,
     /// Nodes already tried for this request. They are used only as a last resort.
     pub(crate) avoid: &'a [NodeId],
     /// The current time, if the caller has it. Reading the clock is a large part of a pick's cost.
@@ -87,6 +103,7 @@ struct Shared<E: Environment> {
     snapshot: ArcSwap<Snapshot<E>>,
     options: BalanceOptions,
     env: E,
+    routes: Routes,
     /// In-flight requests. Tracked only with a client limit or consistent hashing.
     total: Arc<AtomicU64>,
     /// Number of further nodes that may be ejected.
@@ -112,6 +129,7 @@ impl<E: Environment> Balancer<E> {
             snapshot: ArcSwap::from_pointee(Snapshot::first(endpoints)),
             options,
             env,
+            routes: Routes::new(),
             total: Arc::default(),
             ejection_budget: AtomicUsize::new(0),
             compare_at: AtomicU64::new(0),
@@ -142,6 +160,11 @@ impl<E: Environment> Balancer<E> {
         (snapshot.nodes().count(), out)
     }
 
+    /// Returns whether in-flight requests are limited, in total or per node.
+    pub(crate) fn has_limit(&self) -> bool {
+        self.0.options.limit.or(self.0.options.node_limit).is_some()
+    }
+
     /// Picks a node without waiting.
     ///
     /// # Errors
@@ -154,7 +177,7 @@ impl<E: Environment> Balancer<E> {
             shared.refresh();
             snapshot = shared.snapshot.load();
         }
-        let is_counted = shared.enter()?;
+        let is_counted = shared.enter(request.is_backup)?;
         let picked = shared.pick(&snapshot, request, is_counted);
         if picked.is_err() && is_counted {
             shared.total.fetch_sub(1, Ordering::Relaxed);
@@ -165,12 +188,12 @@ impl<E: Environment> Balancer<E> {
 
 impl<E: Environment> Shared<E> {
     /// Counts an in-flight request if tracking is needed. Returns whether it was counted.
-    fn enter(&self) -> Result<bool, NoNode> {
+    fn enter(&self, is_backup: bool) -> Result<bool, NoNode> {
         let limit = self.options.limit.map_or(u64::MAX, u64::from);
         if limit == u64::MAX && self.options.balance != Balance::ConsistentHash {
             return Ok(false);
         }
-        if self.total.fetch_add(1, Ordering::Relaxed) >= limit {
+        if self.total.fetch_add(1, Ordering::Relaxed) >= limit && !is_backup {
             self.total.fetch_sub(1, Ordering::Relaxed);
             return Err(NoNode::Busy);
         }
@@ -191,7 +214,13 @@ impl<E: Environment> Shared<E> {
             if chosen.node.enter(self.options.node_limit) {
                 let is_timed = self.options.balance == Balance::LeastLatency;
                 let since = if is_timed { context.now() } else { 0 };
-                return Ok(Pick::new(chosen.node.clone(), since, chosen.is_trial, is_counted));
+                return Ok(Pick::new(
+                    chosen.node.clone(),
+                    context.route,
+                    since,
+                    chosen.is_trial,
+                    is_counted,
+                ));
             }
             if chosen.is_trial {
                 chosen.node.end_trial();

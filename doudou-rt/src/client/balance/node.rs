@@ -6,17 +6,11 @@ use std::time::Duration;
 
 use super::Shared;
 use super::environment::Environment;
+use super::latency::{Estimate, ROUTES};
 use crate::registry::Endpoint;
 
-/// Time constant of the latency decay, in nanoseconds.
-const DECAY: f64 = 10e9;
-/// Maximum weight of the old estimate. After a stall that makes all nodes look slow, the estimates
-/// recover within a few dozen responses.
-const MAX_OLD_WEIGHT: f64 = 15.0 / 16.0;
-/// Estimates younger than this (in nanoseconds) are not decayed. The error is at most 1.5 %.
-const FRESH: u64 = 150_000_000;
-/// Time for a new or restored node to reach its full share, in nanoseconds.
-pub(super) const SLOW_START: u64 = 10_000_000_000;
+/// Time for which a node is avoided after a failure, in nanoseconds.
+pub(super) const PENALTY: u64 = 250_000_000;
 /// Initial slow-start factor.
 const FIRST_SHARE: f64 = 0.1;
 /// Fixed-point value of a 100 % failure rate.
@@ -40,17 +34,18 @@ impl NodeId {
 /// Timestamps come from [`Environment::now`]; 0 means unset.
 pub(super) struct Node<E: Environment> {
     in_flight: AtomicU32,
-    /// Number of ejections. Outcomes of requests from an earlier epoch do not affect ejection.
+    /// Number of ejections and removals. Outcomes from an earlier epoch do not affect ejection.
     epoch: AtomicU32,
-    /// Peak EWMA of the latency in nanoseconds, stored as `f64` bits. 0 means unknown.
-    latency: AtomicU64,
-    /// Time of the last latency sample.
-    sampled_at: AtomicU64,
+    pub(super) estimates: Box<[Estimate; ROUTES]>,
+    /// End of the penalty for the last failure.
+    penalized_until: AtomicU64,
     /// End of the ejection. After it, trial requests are allowed one at a time.
     ejected_until: AtomicU64,
     is_on_trial: AtomicBool,
     /// Start of the slow-start period.
     slow_start_since: AtomicU64,
+    /// Length of the slow-start period, in nanoseconds.
+    slow_start: u64,
     failures_in_a_row: AtomicU32,
     /// Moving average, scaled to [`FULL_RATE`].
     failure_rate: AtomicU32,
@@ -67,17 +62,13 @@ pub(super) struct Node<E: Environment> {
 }
 
 impl<E: Environment> Node<E> {
-    pub(super) fn new(
-        endpoint: &Endpoint,
-        env: E,
-        shared: Weak<Shared<E>>,
-        total: Arc<AtomicU64>,
-    ) -> Self {
+    pub(super) fn new(endpoint: &Endpoint, shared: &Shared<E>) -> Self {
         Self {
             in_flight: AtomicU32::new(0),
             epoch: AtomicU32::new(0),
-            latency: AtomicU64::new(0),
-            sampled_at: AtomicU64::new(0),
+            estimates: Box::new(std::array::from_fn(|_| Estimate::default())),
+            penalized_until: AtomicU64::new(0),
+            slow_start: shared.options.slow_start_nanos(),
             ejected_until: AtomicU64::new(0),
             is_on_trial: AtomicBool::new(false),
             slow_start_since: AtomicU64::new(0),
@@ -88,9 +79,9 @@ impl<E: Environment> Node<E> {
             id: NodeId::next(),
             endpoint_id: endpoint.id.clone(),
             base_url: endpoint.base_url.clone(),
-            env,
-            shared,
-            total,
+            env: shared.env.clone(),
+            shared: shared.this.clone(),
+            total: shared.total.clone(),
         }
     }
 
@@ -112,32 +103,14 @@ impl<E: Environment> Node<E> {
         self.in_flight.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Returns the expected latency in nanoseconds, or 0 if unknown. The estimate decays with age,
-    /// so slow nodes are eventually tried again.
-    pub(super) fn latency(&self, now: u64) -> f64 {
-        let latency = f64::from_bits(self.latency.load(Ordering::Relaxed));
-        let age = now.saturating_sub(self.sampled_at.load(Ordering::Relaxed));
-        if age < FRESH { latency } else { latency * decay(age) }
+    /// Returns the remaining penalty in units of [`PENALTY`], rounded up. Nodes that failed at about
+    /// the same time are therefore still compared by latency and load.
+    pub(super) fn penalty(&self, now: u64) -> u64 {
+        self.penalized_until.load(Ordering::Relaxed).saturating_sub(now).div_ceil(PENALTY)
     }
 
-    /// Sets the initial latency estimate.
-    pub(super) fn expect_latency(&self, latency: f64, now: u64) {
-        self.latency.store(latency.to_bits(), Ordering::Relaxed);
-        self.sampled_at.store(now, Ordering::Relaxed);
-    }
-
-    /// Records a latency sample. Concurrent samples may overwrite each other.
-    pub(super) fn record_latency(&self, nanos: u64, now: u64) {
-        let found = (nanos.max(1)) as f64;
-        let age = now.saturating_sub(self.sampled_at.swap(now, Ordering::Relaxed));
-        let before = f64::from_bits(self.latency.load(Ordering::Relaxed));
-        let latency = if found >= before {
-            found
-        } else {
-            let kept = if age < FRESH { MAX_OLD_WEIGHT } else { decay(age).min(MAX_OLD_WEIGHT) };
-            before * kept + found * (1.0 - kept)
-        };
-        self.latency.store(latency.to_bits(), Ordering::Relaxed);
+    pub(super) fn penalize(&self, until: u64) {
+        self.penalized_until.fetch_max(until, Ordering::Relaxed);
     }
 
     /// Records a success.
@@ -168,6 +141,10 @@ impl<E: Environment> Node<E> {
 
     pub(super) fn epoch(&self) -> u32 {
         self.epoch.load(Ordering::Acquire)
+    }
+
+    pub(super) fn end_epoch(&self) {
+        self.epoch.fetch_add(1, Ordering::AcqRel);
     }
 
     /// Returns the end of the ejection, or 0 if the node is not ejected.
@@ -211,7 +188,7 @@ impl<E: Environment> Node<E> {
         let level = if was_well { 0 } else { self.level.load(Ordering::Relaxed) };
         self.level.store((level + 1).min(longest), Ordering::Relaxed);
         let period = Duration::from_secs(1 << level.min(longest));
-        self.epoch.fetch_add(1, Ordering::AcqRel);
+        self.end_epoch();
         let until = now.saturating_add(u64::try_from(period.as_nanos()).unwrap_or(u64::MAX));
         self.ejected_until.store(until, Ordering::Release);
         period
@@ -221,6 +198,8 @@ impl<E: Environment> Node<E> {
     pub(super) fn restore(&self, now: u64) {
         self.failures_in_a_row.store(0, Ordering::Relaxed);
         self.failure_rate.store(0, Ordering::Relaxed);
+        self.penalized_until.store(0, Ordering::Relaxed);
+        self.estimates.iter().for_each(Estimate::forget);
         self.restored_at.store(now, Ordering::Relaxed);
         self.ejected_until.store(0, Ordering::Release);
     }
@@ -236,14 +215,10 @@ impl<E: Environment> Node<E> {
             return None;
         }
         let age = now().saturating_sub(since);
-        if age >= SLOW_START {
+        if age >= self.slow_start {
             self.slow_start_since.store(0, Ordering::Relaxed);
             return None;
         }
-        Some((age as f64 / SLOW_START as f64).max(FIRST_SHARE))
+        Some((age as f64 / self.slow_start as f64).max(FIRST_SHARE))
     }
-}
-
-fn decay(age: u64) -> f64 {
-    (-(age as f64) / DECAY).exp()
 }

@@ -1,5 +1,7 @@
 //! Power of two choices: samples two nodes by weight and picks the lower latency × load.
 
+use std::sync::atomic::Ordering;
+
 use super::context::{Availability, Chosen, PickContext, unit};
 use super::environment::Environment;
 use super::snapshot::Entry;
@@ -9,6 +11,8 @@ const MAX_SAMPLES: usize = 16;
 /// The second node wins only below this fraction of the first node's cost. Without the margin,
 /// similar nodes would not get their weighted shares.
 const MARGIN: f64 = 0.8;
+/// Load of an in-flight request of another route. One long call must not divert all short ones.
+const OTHER_ROUTE: f64 = 0.125;
 
 /// Samples node indices by weight in constant time.
 pub(super) struct Sampler {
@@ -63,6 +67,7 @@ fn aliases(weights: &[f64]) -> Box<[Alias]> {
 pub(super) fn choose<'a, E: Environment>(
     entries: &'a [Entry<E>],
     sampler: &Sampler,
+    min_share: f64,
     context: &PickContext<'_, E>,
 ) -> Option<Chosen<'a, E>> {
     let chosen = |entry: &'a Entry<E>| Some(Chosen { node: &entry.node, is_trial: false });
@@ -82,7 +87,7 @@ pub(super) fn choose<'a, E: Environment>(
             Availability::Trial { ejected_until } if entry.node.begin_trial(ejected_until) => {
                 return Some(Chosen { node: &entry.node, is_trial: true });
             }
-            Availability::SlowStart(share) if unit(context.random()) < share => {}
+            Availability::SlowStart(share) if unit(context.random()) < share.max(min_share) => {}
             Availability::SlowStart(_) => {
                 spare = spare.or(Some(entry));
                 continue;
@@ -91,21 +96,39 @@ pub(super) fn choose<'a, E: Environment>(
         }
         match first {
             None => first = Some((index, entry)),
-            Some((_, first)) => return chosen(better(first, entry, context.now())),
+            Some((_, first)) => return chosen(better(first, entry, context.route, context.now())),
         }
     }
     first.map(|(_, entry)| entry).or(spare).and_then(chosen)
 }
 
-/// The first, unless the second is clearly better.
-fn better<'a, E: Environment>(first: &'a Entry<E>, second: &'a Entry<E>, now: u64) -> &'a Entry<E> {
+/// Returns the first node, unless the second is clearly better and the first needs no probe.
+fn better<'a, E: Environment>(
+    first: &'a Entry<E>,
+    second: &'a Entry<E>,
+    route: usize,
+    now: u64,
+) -> &'a Entry<E> {
+    let penalties = (first.node.penalty(now), second.node.penalty(now));
+    if penalties.0 != penalties.1 {
+        return if penalties.0 < penalties.1 { first } else { second };
+    }
+    let estimates = (&first.node.estimates[route], &second.node.estimates[route]);
     // Load is relative to the node's weight.
-    let load = |entry: &Entry<E>| f64::from(entry.node.in_flight()) * entry.request_cost + 1.0;
-    let latencies = (first.node.latency(now), second.node.latency(now));
-    let costs = if latencies.0 == 0.0 || latencies.1 == 0.0 {
-        (load(first), load(second))
-    } else {
-        (latencies.0 * load(first), latencies.1 * load(second))
+    let load = |entry: &Entry<E>| {
+        let same = entry.node.estimates[route].in_flight.load(Ordering::Relaxed);
+        let other = entry.node.in_flight().saturating_sub(same);
+        (f64::from(same) + f64::from(other) * OTHER_ROUTE) * entry.request_cost + 1.0
     };
-    if costs.1 < costs.0 * MARGIN { second } else { first }
+    let loads = (load(first), load(second));
+    let is_busier = loads.1 < loads.0 * MARGIN;
+    let latencies = (estimates.0.latency(), estimates.1.latency());
+    let loses = if latencies.0 == 0.0 || latencies.1 == 0.0 {
+        is_busier
+    } else {
+        // A busier node gets no probe, because its pending requests will update the estimate.
+        latencies.1 * loads.1 < latencies.0 * loads.0 * MARGIN
+            && (is_busier || !estimates.0.claim_probe(now))
+    };
+    if loses { second } else { first }
 }

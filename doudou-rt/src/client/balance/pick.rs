@@ -9,12 +9,10 @@ use doudou_cluster::syntax::redact_url;
 
 use super::ejection::Cause;
 use super::environment::{Environment, System};
-use super::node::{Node, NodeId};
+use super::node::{Node, NodeId, PENALTY};
 
-/// Minimum latency recorded for a failure, in nanoseconds, so that failing nodes never look fast.
-const FAILURE: u64 = 1_000_000_000;
-/// Upper limit for the latency penalty from `Retry-After`.
-const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(60);
+/// Upper limit for the penalty from `Retry-After`.
+const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Consecutive failures that cause an ejection.
 const FAILURES_IN_A_ROW: u32 = 5;
 
@@ -39,6 +37,8 @@ pub(crate) enum Outcome {
 #[must_use]
 pub(crate) struct Pick<E: Environment = System> {
     node: Arc<Node<E>>,
+    /// Index of the route's latency estimate.
+    route: usize,
     /// Time of the pick, or 0 if latency is not tracked.
     since: u64,
     /// The node's epoch at the time of the pick.
@@ -50,8 +50,17 @@ pub(crate) struct Pick<E: Environment = System> {
 
 impl<E: Environment> Pick<E> {
     /// The caller must already have counted the request and taken any trial slot.
-    pub(super) fn new(node: Arc<Node<E>>, since: u64, is_trial: bool, is_counted: bool) -> Self {
-        Self { epoch: node.epoch(), node, since, is_trial, is_counted, is_finished: false }
+    pub(super) fn new(
+        node: Arc<Node<E>>,
+        route: usize,
+        since: u64,
+        is_trial: bool,
+        is_counted: bool,
+    ) -> Self {
+        if since != 0 {
+            node.estimates[route].in_flight.fetch_add(1, Ordering::Relaxed);
+        }
+        Self { epoch: node.epoch(), node, route, since, is_trial, is_counted, is_finished: false }
     }
 
     /// Returns the node's base URL, without a trailing slash.
@@ -64,8 +73,18 @@ impl<E: Environment> Pick<E> {
         self.node.id
     }
 
+    /// Returns whether the node was ejected, removed or made a fallback after this pick.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.epoch != self.node.epoch()
+    }
+
     /// Records the outcome and releases the node.
     pub(crate) fn finish(mut self, outcome: Outcome) {
+        self.report(outcome);
+    }
+
+    /// Records the outcome. The request stays in flight.
+    pub(crate) fn report(&mut self, outcome: Outcome) {
         self.is_finished = true;
         match outcome {
             Outcome::Success => self.succeeded(),
@@ -73,10 +92,13 @@ impl<E: Environment> Pick<E> {
                 let retry_after = retry_after.map_or(0, |retry_after| {
                     u64::try_from(retry_after.min(LONGEST_RETRY_AFTER).as_nanos()).unwrap_or(0)
                 });
-                self.failed(FAILURE.max(retry_after), FAILURES_IN_A_ROW);
+                self.failed(PENALTY.max(retry_after), FAILURES_IN_A_ROW);
             }
             // Eject immediately, since the next connection would fail too.
-            Outcome::Unreachable => self.failed(FAILURE, 1),
+            Outcome::Unreachable => self.failed(PENALTY, 1),
+        }
+        if std::mem::take(&mut self.is_trial) {
+            self.node.end_trial();
         }
     }
 
@@ -84,7 +106,7 @@ impl<E: Environment> Pick<E> {
         let node = &*self.node;
         if self.since != 0 {
             let now = node.env.now();
-            node.record_latency(now.saturating_sub(self.since), now);
+            node.estimates[self.route].record(now.saturating_sub(self.since), now);
         }
         node.note_success();
         if node.is_ejected()
@@ -94,11 +116,12 @@ impl<E: Environment> Pick<E> {
         }
     }
 
-    fn failed(&self, at_least: u64, most_in_a_row: u32) {
+    fn failed(&self, penalty: u64, most_in_a_row: u32) {
         let node = &*self.node;
         let now = node.env.now();
         if self.since != 0 {
-            node.record_latency(now.saturating_sub(self.since).max(at_least), now);
+            node.estimates[self.route].raise(now.saturating_sub(self.since), now);
+            node.penalize(now.saturating_add(penalty));
         }
         if self.epoch != node.epoch() {
             return;
@@ -120,12 +143,12 @@ impl<E: Environment> Pick<E> {
 
 impl<E: Environment> Drop for Pick<E> {
     fn drop(&mut self) {
-        if !self.is_finished && self.since != 0 {
-            let now = self.node.env.now();
-            let waited = now.saturating_sub(self.since).min(FAILURE);
-            // An early cancellation says nothing about the node.
-            if waited as f64 > self.node.latency(now) {
-                self.node.record_latency(waited, now);
+        if self.since != 0 {
+            let estimate = &self.node.estimates[self.route];
+            estimate.in_flight.fetch_sub(1, Ordering::Relaxed);
+            if !self.is_finished {
+                let now = self.node.env.now();
+                estimate.raise(now.saturating_sub(self.since), now);
             }
         }
         if self.is_trial {

@@ -10,11 +10,16 @@ use super::ring::Ring;
 use super::round_robin::RoundRobin;
 use super::snapshot::Entry;
 
+/// Slow start raises the share of the other nodes by at most this factor.
+const MAX_OVERLOAD: f64 = 1.2;
+
 pub(super) struct Pool<E: Environment> {
     entries: Box<[Entry<E>]>,
     strategy: Strategy,
     /// Total weight of the nodes that are not ejected, stored as `f64` bits.
     healthy: AtomicU64,
+    /// Lowest slow-start factor that respects [`MAX_OVERLOAD`], stored as `f64` bits.
+    min_share: AtomicU64,
 }
 
 enum Strategy {
@@ -38,19 +43,47 @@ impl<E: Environment> Pool<E> {
                 Strategy::Ring(Ring::new(names.zip(weights)))
             }
         };
-        Self { entries: entries.into(), strategy, healthy: AtomicU64::new(0) }
+        Self {
+            entries: entries.into(),
+            strategy,
+            healthy: AtomicU64::new(0),
+            min_share: AtomicU64::new(0),
+        }
     }
 
     pub(super) fn entries(&self) -> &[Entry<E>] {
         &self.entries
     }
 
-    /// Recomputes and returns the healthy weight.
-    pub(super) fn weigh(&self) -> f64 {
+    /// Recomputes the slow-start bound and the healthy weight, and returns the weight.
+    pub(super) fn weigh(&self, now: u64) -> f64 {
         let ready = self.entries.iter().filter(|entry| !entry.node.is_ejected());
-        let healthy = ready.map(|entry| entry.weight).sum::<f64>();
+        let healthy = ready.clone().map(|entry| entry.weight).sum::<f64>();
         self.healthy.store(healthy.to_bits(), Ordering::Relaxed);
+        let starting = ready.filter(|entry| entry.node.slow_start_factor(|| now).is_some());
+        let starting = starting.map(|entry| entry.weight).sum::<f64>();
+        let may_shed = healthy - healthy / MAX_OVERLOAD;
+        let min_share = if starting > may_shed { 1.0 - may_shed / starting } else { 0.0 };
+        self.min_share.store(min_share.to_bits(), Ordering::Relaxed);
         healthy
+    }
+
+    fn min_share(&self) -> f64 {
+        f64::from_bits(self.min_share.load(Ordering::Relaxed))
+    }
+
+    /// Returns a node that is due for a trial if all nodes are ejected. Such a pool gets no regular
+    /// traffic that could restore them.
+    pub(super) fn revive(&self, context: &PickContext<'_, E>) -> Option<Chosen<'_, E>> {
+        if f64::from_bits(self.healthy.load(Ordering::Relaxed)) > 0.0 {
+            return None;
+        }
+        self.entries.iter().find_map(|Entry { node, .. }| match context.availability(node) {
+            Availability::Trial { ejected_until } if node.begin_trial(ejected_until) => {
+                Some(Chosen { node, is_trial: true })
+            }
+            _ => None,
+        })
     }
 
     /// Picks a node, or returns `None` if the sampled ones are unavailable. `portion` is the pool's
@@ -61,7 +94,9 @@ impl<E: Environment> Pool<E> {
         portion: f64,
     ) -> Option<Chosen<'_, E>> {
         match &self.strategy {
-            Strategy::TwoChoices(sampler) => p2c::choose(&self.entries, sampler, context),
+            Strategy::TwoChoices(sampler) => {
+                p2c::choose(&self.entries, sampler, self.min_share(), context)
+            }
             Strategy::RoundRobin(schedule) => self.next_in(schedule, context),
             Strategy::Ring(ring) => {
                 let healthy = f64::from_bits(self.healthy.load(Ordering::Relaxed));
@@ -85,7 +120,9 @@ impl<E: Environment> Pool<E> {
                 Availability::Trial { ejected_until } if node.begin_trial(ejected_until) => {
                     return Some(Chosen { node, is_trial: true });
                 }
-                Availability::SlowStart(share) if unit(context.random()) < share => {
+                Availability::SlowStart(share)
+                    if unit(context.random()) < share.max(self.min_share()) =>
+                {
                     return Some(Chosen { node, is_trial: false });
                 }
                 Availability::SlowStart(_) => spare = spare.or(Some(node)),

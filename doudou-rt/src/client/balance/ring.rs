@@ -1,4 +1,8 @@
-//! Consistent hashing with bounded loads. A key belongs to the next node point on a ring.
+//! Consistent hashing with bounded loads.
+//!
+//! Every node has the same number of points on a ring. A key belongs to the following point with
+//! the lowest distance divided by weight. That score does not depend on the other nodes, so a
+//! change of one node moves no keys between the others.
 
 use doudou_cluster::hash::{GOLDEN, fnv1a, mix};
 
@@ -6,8 +10,8 @@ use super::context::{Availability, Chosen, PickContext};
 use super::environment::Environment;
 use super::snapshot::Entry;
 
-/// Number of ring points for the heaviest node.
-const POINTS: f64 = 96.0;
+/// Number of ring points per node.
+const POINTS: u64 = 96;
 /// Number of slots in the lookup table. It is fixed so that keys do not move with the node count,
 /// and grows only when nodes would get too few slots.
 const SLOTS: usize = 1 << 16;
@@ -26,31 +30,55 @@ pub(super) struct Ring {
     shift: u32,
 }
 
-impl Ring {
-    pub(super) fn new<'a>(nodes: impl Iterator<Item = (&'a str, f64)> + Clone) -> Self {
-        let (count, most) = nodes
-            .clone()
-            .fold((0, 0.0), |(count, most), (_, weight)| (count + 1, f64::max(most, weight)));
-        let bits = SLOTS.max(SLOTS_PER_NODE * count).next_power_of_two().trailing_zeros();
-        let mut points = Vec::new();
-        for (index, (name, weight)) in nodes.enumerate() {
-            let start = fnv1a(name.as_bytes());
-            let count = (POINTS * weight / most).ceil() as u64;
-            let at = |point: u64| mix(start.wrapping_add(point.wrapping_mul(GOLDEN)));
-            points.extend((0..count).map(|point| (at(point), index as u32)));
+#[derive(Clone, Copy)]
+struct Point {
+    at: u64,
+    node: u32,
+    weight: f64,
+}
+
+/// The points that can own a position, farthest first. Each is heavier than all nearer ones.
+#[derive(Default)]
+struct Candidates(Vec<Point>);
+
+impl Candidates {
+    fn push(&mut self, nearest: Point) {
+        while self.0.pop_if(|point| point.weight <= nearest.weight).is_some() {}
+        self.0.push(nearest);
+    }
+
+    fn owner(&self, position: u64) -> u32 {
+        if let [only] = self.0.as_slice() {
+            return only.node;
         }
-        points.sort_unstable();
+        let score = |point: &Point| point.at.wrapping_sub(position) as f64 / point.weight;
+        self.0.iter().min_by(|a, b| score(a).total_cmp(&score(b))).map_or(0, |point| point.node)
+    }
+}
+
+impl Ring {
+    pub(super) fn new<'a>(nodes: impl ExactSizeIterator<Item = (&'a str, f64)>) -> Self {
+        let bits = SLOTS.max(SLOTS_PER_NODE * nodes.len()).next_power_of_two().trailing_zeros();
         let shift = 64 - bits;
-        let Some((_, first)) = points.first() else { return Self { slots: Box::default(), shift } };
-        let mut next = 0;
-        let owner = |slot: u64| {
-            let middle = (slot << shift) | 1 << (shift - 1);
-            while points.get(next).is_some_and(|(at, _)| *at < middle) {
-                next += 1;
+        let mut points = Vec::new();
+        for (node, (name, weight)) in (0..).zip(nodes) {
+            let start = fnv1a(name.as_bytes());
+            let at = |point: u64| mix(start.wrapping_add(point.wrapping_mul(GOLDEN)));
+            points.extend((0..POINTS).map(|point| Point { at: at(point), node, weight }));
+        }
+        points.sort_unstable_by_key(|point| (point.at, point.node));
+        // Sweep backwards. The first round finds the candidates beyond the ring's end.
+        let mut candidates = Candidates::default();
+        points.iter().rev().for_each(|point| candidates.push(*point));
+        let mut slots = vec![0; if points.is_empty() { 0 } else { 1 << bits }];
+        for (slot, owner) in slots.iter_mut().enumerate().rev() {
+            let middle = ((slot as u64) << shift) | 1 << (shift - 1);
+            while let Some(point) = points.pop_if(|point| point.at >= middle) {
+                candidates.push(point);
             }
-            points.get(next).map_or(*first, |(_, index)| *index)
-        };
-        Self { slots: (0..1 << bits).map(owner).collect(), shift }
+            *owner = candidates.owner(middle);
+        }
+        Self { slots: slots.into(), shift }
     }
 
     /// Picks the key's node, or a deterministic substitute. `portion` is the share of the client's

@@ -7,15 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::watch;
 
 use super::context::{Availability, Chosen, PickContext};
-use super::ejection::median_latency;
 use super::environment::Environment;
-use super::node::{Node, SLOW_START};
+use super::node::Node;
 use super::pool::Pool;
 use super::{Balance, NoNode, Shared};
 use crate::registry::{Endpoint, EndpointState, Endpoints};
 
 /// Weight factor of a suspect node.
 const SUSPECT: f64 = 0.1;
+/// Nodes found within this time after the first one skip slow start, in nanoseconds. They are
+/// probably not new, but only discovered late.
+const INITIAL_DISCOVERY: u64 = 10_000_000_000;
 /// Fixed-point value of a 100 % probability.
 const ALL: u64 = 1 << 32;
 
@@ -156,15 +158,20 @@ impl<E: Environment> Snapshot<E> {
     ///
     /// Assumes that clients are spread evenly over the zones. A zone with less than average
     /// capacity sends the excess to the other zones.
-    pub(super) fn weigh(&self) {
-        let near = self.near.weigh();
-        let all = near + self.far.weigh();
+    pub(super) fn weigh(&self, now: u64) {
+        let near = self.near.weigh(now);
+        let all = near + self.far.weigh(now);
         let stays = if near >= all { 1.0 } else { (near * self.zones / all).min(1.0) };
         self.stay.store((stays * ALL as f64) as u64, Ordering::Relaxed);
     }
 
     /// Picks a zone, then a node.
     pub(super) fn choose(&self, context: &PickContext<'_, E>) -> Result<Chosen<'_, E>, NoNode> {
+        if !self.far.entries().is_empty()
+            && let Some(trial) = self.near.revive(context).or_else(|| self.far.revive(context))
+        {
+            return Ok(trial);
+        }
         let stay = self.stay.load(Ordering::Relaxed);
         let (pool, portion) = if stay == ALL {
             (&self.near, 1.0)
@@ -219,19 +226,14 @@ fn nodes<E: Environment>(
     let known: HashMap<(&str, &str), &Arc<Node<E>>> =
         before.all().map(|(_, node)| ((&*node.endpoint_id, &*node.base_url), node)).collect();
     let kept = |endpoint: &Endpoint| known.get(&(&*endpoint.id, &*endpoint.base_url)).copied();
-    let others = listed.iter().filter_map(kept).map(|node| &**node);
-    let expected = median_latency(others.filter(|node| !node.is_ejected()), now);
-    // The initial nodes skip slow start, since no other nodes could take their load.
-    let warm_up = before.since != 0 && now.saturating_sub(before.since) > SLOW_START;
+    let warm_up = before.since != 0 && now.saturating_sub(before.since) > INITIAL_DISCOVERY;
     listed
         .iter()
         .map(|endpoint| {
             if let Some(node) = kept(endpoint) {
                 return node.clone();
             }
-            let (env, this) = (shared.env.clone(), shared.this.clone());
-            let node = Node::new(endpoint, env, this, shared.total.clone());
-            node.expect_latency(expected, now);
+            let node = Node::new(endpoint, shared);
             if warm_up {
                 node.warm_up(now);
             }

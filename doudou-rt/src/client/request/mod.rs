@@ -83,6 +83,15 @@ impl Prepared {
         &mut self.headers
     }
 
+    /// Returns the size of the body in bytes.
+    pub(super) fn body_size(&self) -> u64 {
+        match &self.body {
+            None => 0,
+            Some(Source::Bytes(bytes)) => bytes.len() as u64,
+            Some(Source::Parts(parts)) => http_body::Body::size_hint(parts).lower(),
+        }
+    }
+
     /// Builds the request for the node at `base_url`, which is empty if the URL is complete.
     pub(super) fn to(&self, base_url: &str) -> Result<reqwest::Request, String> {
         let url =
@@ -116,6 +125,8 @@ impl Request {
     ) -> Self {
         let mut url = String::with_capacity(base_url.len() + PATH);
         url.push_str(base_url);
+        let mut options = Options::default();
+        options.extend_route(method.as_str());
         let inner = Inner {
             transport,
             method,
@@ -125,7 +136,7 @@ impl Request {
             cookies: String::new(),
             body: None,
             identity,
-            options: Options::default(),
+            options,
             refused: None,
         };
         Self { inner: Box::new(inner) }
@@ -134,6 +145,9 @@ impl Request {
     /// Appends to the path without encoding.
     pub fn literal(mut self, path: &str) -> Self {
         self.inner.url.push_str(path);
+        if let Transport::Nodes(_) = self.inner.transport {
+            self.inner.options.extend_route(path);
+        }
         self
     }
 

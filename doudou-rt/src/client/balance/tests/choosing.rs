@@ -89,19 +89,21 @@ fn a_slow_node_is_avoided_and_asked_again_later() {
         request(100);
     }
     let shares = count((0..1000).map(|_| request(100)));
-    assert!(shares.get("n3").is_none_or(|share| *share < 5), "{shares:?}");
+    // One probe every two seconds.
+    assert!((3..=6).contains(&shares["n3"]), "{shares:?}");
     cluster.env.pass(Duration::from_secs(30));
     let shares = count((0..1000).map(|_| request(10)));
     assert!(shares["n3"] > 50, "{shares:?}");
 }
 
 #[test]
-fn a_node_that_fails_at_once_counts_as_slow() {
+fn a_node_that_fails_at_once_is_avoided() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(4));
     let went = (0..1000)
         .map(|_| cluster.request(|node| if node == "n1" { FAILED } else { Outcome::Success }));
     let shares = count(went);
-    assert!(shares["n1"] <= 2, "{shares:?}");
+    // One request after each penalty of 250 ms.
+    assert!(shares["n1"] <= 4, "{shares:?}");
 }
 
 #[test]

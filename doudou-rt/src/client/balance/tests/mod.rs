@@ -3,6 +3,7 @@
 mod choosing;
 mod ejection;
 mod sets;
+mod shares;
 mod simulation;
 mod threads;
 

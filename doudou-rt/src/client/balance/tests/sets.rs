@@ -121,18 +121,6 @@ fn a_newcomer_gets_more_and_more() {
 }
 
 #[test]
-fn a_newcomer_is_taken_for_as_fast_as_the_one_in_the_middle() {
-    let cluster = Cluster::new(Balance::LeastLatency, &numbered(3));
-    cluster.shares(1000);
-    cluster.know(&numbered(4));
-    cluster.succeed();
-    let snapshot = cluster.balancer.0.snapshot.load();
-    let newcomer = snapshot.nodes().last().unwrap();
-    let latency = newcomer.latency(cluster.env.now());
-    assert!((0.9e6..1.1e6).contains(&latency), "{latency}");
-}
-
-#[test]
 fn the_first_nodes_neednt_warm_up() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(1));
     cluster.know(&numbered(5));

@@ -241,14 +241,15 @@ fn a_slow_server_is_told_apart_although_all_stall_now_and_then() {
 }
 
 #[test]
-fn a_server_that_fails_at_once_has_no_requests_after_a_second() {
+fn a_server_that_fails_at_once_gets_few_requests() {
     for balance in [LATENCY, Balance::RoundRobin] {
         let results = simulate(balance, Fault::Fails);
         assert_eq!(results.failed, 0, "{balance:?}");
         // Each client sends a few requests before ejecting it.
         assert!(results.faulty[0] <= 6 * CLIENTS, "{balance:?} {:?}", results.faulty);
-        // Each client sends trials after one and three seconds.
-        assert!(results.faulty[1] <= 2 * CLIENTS, "{balance:?} {:?}", results.faulty);
+        // After that, it sends only two trials.
+        let total: usize = results.faulty.iter().sum();
+        assert!(total <= 8 * CLIENTS, "{balance:?} {:?}", results.faulty);
     }
 }
 

@@ -1,3 +1,7 @@
+mod fleet;
+mod load;
+mod timeouts;
+
 use super::{AddressError, Client, ClientError, Request};
 use crate::{
     Authenticate, Caller, Context, Credentials, Error, KeyPlace, Problem, ProblemType, Route,
@@ -340,6 +344,15 @@ async fn what_cannot_be_written_is_not_sent() {
 #[test]
 fn an_error_is_small_enough_for_a_result() {
     assert!(size_of::<ClientError>() < 128);
+}
+
+#[test]
+fn the_future_of_a_call_is_a_small_allocation() {
+    let sizes = [client(), fleet::Fleet::of(&[]).1.build().unwrap()].map(|client| {
+        let mode = super::exchange::ReadMode::Whole;
+        size_of_val(&*super::exchange::begin(client.request(Method::GET), mode))
+    });
+    assert!(sizes.iter().all(|size| *size <= 1024), "{sizes:?}");
 }
 
 fn client() -> Client {

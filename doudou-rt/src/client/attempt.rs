@@ -1,0 +1,151 @@
+//! One request of a load-balanced call, and its effect on the node's statistics.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use doudou_cluster::syntax::redact_url;
+use futures_util::future::BoxFuture;
+use tokio::time::Instant;
+
+use super::balance::{Outcome, Pick};
+use super::failure::Failure;
+use super::metrics::AttemptResult;
+use super::spec::CallSpec;
+use super::{Answer, ClientError, exchange};
+use crate::Problem;
+use crate::context::X_REQUEST_TIMEOUT;
+
+/// An attempt in progress. Dropping it cancels the request.
+pub(super) struct Running<'a> {
+    pub(super) pick: Pick,
+    pub(super) began: Instant,
+    pub(super) result: BoxFuture<'a, Attempt>,
+}
+
+/// The result of one attempt.
+pub(super) struct Attempt {
+    pub(super) answer: Result<Answer, ClientError<Problem>>,
+    /// The cause, if the failure may be retryable.
+    pub(super) failure: Option<Failure>,
+    outcome: Option<Outcome>,
+}
+
+impl CallSpec {
+    /// Starts an attempt. The caller enforces the deadline.
+    pub(super) fn attempt(&self, pick: Pick, now: Instant) -> Running<'_> {
+        Running { result: Box::pin(self.exchange(pick.base_url().clone(), now)), pick, began: now }
+    }
+
+    async fn exchange(&self, base_url: Arc<str>, now: Instant) -> Attempt {
+        // Consume the request before the first await, to keep the future small.
+        let sending = match self.request.to(&base_url) {
+            Ok(mut request) => {
+                if now != self.start {
+                    let left = exchange::timeout_header(self.deadline - now);
+                    request.headers_mut().insert(X_REQUEST_TIMEOUT, left);
+                }
+                self.channel().send(request)
+            }
+            // Treat an endpoint with an invalid URL as unreachable.
+            Err(text) => return Attempt::failed(ClientError::Request(text), Failure::Unreachable),
+        };
+        let response = match sending.await {
+            Ok(response) if response.status().is_redirection() => {
+                match Box::pin(self.channel().follow(&self.request, &base_url, response)).await {
+                    Ok(response) => response,
+                    Err(error) => return Attempt::unanswered(error),
+                }
+            }
+            Ok(response) => response,
+            Err(error) => return Attempt::unanswered(ClientError::transport(error)),
+        };
+        let mut failure = Failure::of_answer(response.status(), response.headers());
+        let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
+        if let Err(ClientError::Transport(error)) = &answer {
+            // The head arrived, so the node has processed the request.
+            failure = Some(Failure::of_body(error));
+        }
+        Attempt::new(answer, failure)
+    }
+
+    /// Reports an attempt's outcome to the balancer and the metrics.
+    pub(super) fn settle(&self, pick: &mut Pick, attempt: &Attempt) {
+        if let Err(error) = &attempt.answer {
+            let (service, node) = (&*self.nodes.service, redact_url(pick.base_url()));
+            tracing::debug!(service, %node, %error, "an attempt failed");
+        }
+        if let Some(metrics) = &self.nodes.metrics {
+            metrics.attempt(attempt.label());
+        }
+        if let Some(outcome) = attempt.outcome {
+            pick.report(outcome);
+        }
+    }
+
+    /// Settles the attempt that decides the call. A stream keeps its concurrency slot to its end.
+    pub(super) fn conclude(
+        &self,
+        mut pick: Pick,
+        attempt: Attempt,
+    ) -> Result<Answer, ClientError<Problem>> {
+        self.settle(&mut pick, &attempt);
+        if self.mode.is_streamed() && self.nodes.has_concurrency_limit() {
+            return attempt.answer.map(|answer| answer.holding(pick));
+        }
+        attempt.answer
+    }
+
+    /// Cancels an attempt that took too long. It counts against the node if it ran for `fair`.
+    pub(super) fn time_out(&self, mut running: Running<'_>, fair: Duration) {
+        let mut attempt = Attempt::failed(ClientError::TimedOut { attempts: 1 }, Failure::TimedOut);
+        if running.began.elapsed() < fair {
+            attempt.outcome = None;
+        }
+        self.settle(&mut running.pick, &attempt);
+    }
+}
+
+impl Attempt {
+    fn new(answer: Result<Answer, ClientError<Problem>>, failure: Option<Failure>) -> Self {
+        let outcome = match (failure, &answer) {
+            (Some(Failure::Unreachable), _) => Some(Outcome::Unreachable),
+            // The node is closing or at its stream limit, which says nothing about its health.
+            (Some(Failure::Unprocessed), _) => None,
+            (Some(Failure::Broken | Failure::TimedOut), _) => {
+                Some(Outcome::Failed { retry_after: None })
+            }
+            (Some(Failure::Unavailable(retry_after)), _) => Some(Outcome::Failed { retry_after }),
+            (Some(Failure::TooMany(_)), _) | (None, Ok(_)) => Some(Outcome::Success),
+            (None, Err(error)) => error.answered().map(|status| {
+                if status.is_server_error() {
+                    Outcome::Failed { retry_after: None }
+                } else {
+                    Outcome::Success
+                }
+            }),
+        };
+        Self { answer, failure, outcome }
+    }
+
+    #[cold]
+    fn unanswered(error: ClientError<Problem>) -> Self {
+        let failure = match &error {
+            ClientError::Transport(error) => Failure::of_error(error),
+            _ => None,
+        };
+        Self::new(Err(error), failure)
+    }
+
+    fn failed(error: ClientError<Problem>, failure: Failure) -> Self {
+        Self::new(Err(error), Some(failure))
+    }
+
+    fn label(&self) -> AttemptResult {
+        match (self.failure, self.outcome) {
+            (Some(failure), _) => failure.into(),
+            (None, Some(Outcome::Success)) => AttemptResult::Answered,
+            (None, Some(_)) => AttemptResult::Failed,
+            (None, None) => AttemptResult::Broken,
+        }
+    }
+}

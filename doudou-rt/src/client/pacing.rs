@@ -1,0 +1,111 @@
+//! Delays before retries.
+
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+
+/// Initial and maximum backoff before retrying on the same node.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+
+/// Returns an exponential backoff with full jitter.
+pub(super) fn backoff(attempts: u32) -> Duration {
+    let (first, longest) = BACKOFF;
+    jitter(first.saturating_mul(1 << attempts.saturating_sub(1).min(16)).min(longest))
+}
+
+fn jitter(longest: Duration) -> Duration {
+    let share = RandomState::new().hash_one(()) >> 32;
+    longest.mul_f64(share as f64 / f64::from(u32::MAX))
+}
+
+/// A call that got a response with `Retry-After`.
+pub(super) struct Refusal {
+    pub(super) retry_after: Duration,
+    /// The gap before the refused request, if it was paced too.
+    pub(super) gap: Option<Duration>,
+    /// Whether the retry is the call's last attempt.
+    pub(super) is_last: bool,
+    pub(super) deadline: Instant,
+}
+
+/// Releases a client's refused calls one at a time. Jitter alone leaves too many collisions.
+///
+/// The server's rate is unknown. The calls are first spread over one `Retry-After` period, and the
+/// gap between them doubles when a paced retry is refused.
+#[derive(Default)]
+pub(super) struct Pacer {
+    queue: Mutex<Queue>,
+    /// Time of the last release. The lock is fair, so calls leave in order.
+    released: tokio::sync::Mutex<Option<Instant>>,
+}
+
+/// Reset when the last call leaves.
+#[derive(Default)]
+struct Queue {
+    waiting: u32,
+    most_waiting: u32,
+    /// Minimum gap, learned from repeated refusals.
+    gap: Duration,
+}
+
+/// Counts a call as waiting until it is dropped.
+struct Waiting<'a>(&'a Pacer);
+
+impl Pacer {
+    /// Waits for the call's turn and returns the gap before it, or `None` if time does not allow.
+    pub(super) async fn wait(&self, refusal: Refusal) -> Option<Duration> {
+        let Refusal { retry_after, deadline, .. } = refusal;
+        let spare = (deadline - Instant::now()).saturating_sub(retry_after);
+        let _waiting = self.enter(&refusal, spare)?;
+        // The jitter separates this client from others.
+        let window = retry_after * if refusal.gap.is_some() { 4 } else { 1 };
+        sleep(retry_after + jitter(window.min(spare / 4))).await;
+        let mut released = timeout_at(deadline, self.released.lock()).await.ok()?;
+        let gap = self.next_gap(&refusal);
+        if let Some(released) = *released {
+            sleep_until(released + gap).await;
+        }
+        *released = Some(Instant::now());
+        Some(gap)
+    }
+
+    fn enter(&self, refusal: &Refusal, spare: Duration) -> Option<Waiting<'_>> {
+        let mut queue = self.queue();
+        match refusal.gap {
+            _ if spare.is_zero() => return None,
+            Some(gap) => queue.gap = queue.gap.max(gap * 2),
+            None if queue.gap.saturating_mul(queue.waiting) > spare => return None,
+            None => {}
+        }
+        queue.waiting += 1;
+        queue.most_waiting = queue.most_waiting.max(queue.waiting);
+        Some(Waiting(self))
+    }
+
+    fn next_gap(&self, refusal: &Refusal) -> Duration {
+        let mut queue = self.queue();
+        let gap = queue.gap.max(refusal.retry_after / queue.most_waiting);
+        // The learned gap shrinks again while retries are accepted.
+        queue.gap = queue.gap * 63 / 64;
+        let gap = if refusal.is_last { gap * 4 } else { gap };
+        // A whole period, with a margin for network delays, is enough for any rate.
+        let longest = refusal.retry_after * 9 / 8;
+        gap.min(longest).min((refusal.deadline - Instant::now()) / (queue.waiting + 1))
+    }
+
+    fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let mut queue = self.0.queue();
+        queue.waiting -= 1;
+        if queue.waiting == 0 {
+            *queue = Queue::default();
+        }
+    }
+}

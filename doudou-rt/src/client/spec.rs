@@ -1,0 +1,122 @@
+//! A load-balanced call: its limits and its first attempt.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use super::balance::PickRequest;
+use super::exchange::ReadMode;
+use super::metrics::{CallResult, InFlight};
+use super::nodes::Nodes;
+use super::request::{Prepared, Request};
+use super::retry::Attempts;
+use super::timeouts::{self, NO_LIMIT};
+use super::transport::Channel;
+use super::{Answer, ClientError};
+use crate::Problem;
+
+/// Larger request bodies have no default attempt timeout. Parallel copies would share the bandwidth.
+const LARGE_BODY: u64 = 1 << 20;
+
+/// The parts of a call that all attempts share.
+pub(super) struct CallSpec {
+    pub(super) nodes: Arc<Nodes>,
+    /// Its timeout header holds the time from `start` to `deadline`.
+    pub(super) request: Prepared,
+    pub(super) mode: ReadMode,
+    key: Option<u64>,
+    route: u64,
+    pub(super) start: Instant,
+    pub(super) deadline: Instant,
+    /// Whether the request is safe to repeat.
+    pub(super) idempotent: bool,
+    /// Time after which an attempt is overdue and a backup attempt starts.
+    pub(super) attempt_timeout: Option<Duration>,
+    pub(super) idle_timeout: Duration,
+}
+
+impl CallSpec {
+    /// Prepares a request and computes its deadline and retry rules.
+    pub(super) fn new(
+        nodes: Arc<Nodes>,
+        request: Request,
+        mode: ReadMode,
+    ) -> Result<Self, ClientError<Problem>> {
+        let (start, limits) = (Instant::now(), &nodes.limits);
+        let (options, inherited) = (request.options(), request.inherited_timeout());
+        let mut request = request.prepare().map_err(ClientError::Request)?;
+        let configured = options.timeout.or(limits.timeout);
+        let own = configured.unwrap_or(timeouts::CALL);
+        let limit = own.min(inherited.unwrap_or(NO_LIMIT));
+        request.overrides_timeout = matches!(nodes.channels.main, Channel::Custom(_))
+            && (configured.is_some() || mode.is_streamed());
+        nodes.set_timeout_header(request.headers_mut(), limit).inspect_err(|_| {
+            InFlight::begin(nodes.metrics.as_ref(), start).end(CallResult::TimedOut);
+        })?;
+        let idempotent = options.is_idempotent(&request.method);
+        let attempt_timeout = match limits.attempt_timeout {
+            _ if !idempotent => None,
+            None if request.body_size() > LARGE_BODY => None,
+            None => Some(timeouts::attempt(limit, options.timeout.is_some())),
+            configured => configured,
+        };
+        Ok(Self {
+            idle_timeout: options
+                .idle_timeout
+                .or(limits.idle_timeout)
+                .unwrap_or(timeouts::idle(own)),
+            nodes,
+            request,
+            mode,
+            key: options.key,
+            route: options.route,
+            start,
+            deadline: start + limit,
+            idempotent,
+            attempt_timeout,
+        })
+    }
+
+    /// Performs the call and records its metrics.
+    pub(super) async fn call(&self) -> Result<Answer, ClientError<Problem>> {
+        let in_flight = InFlight::begin(self.nodes.metrics.as_ref(), self.start);
+        self.nodes.budget.request(self.start);
+        let answer = self.run().await;
+        if let (Some(latencies), true) = (&self.nodes.latencies, answer.is_ok()) {
+            latencies.add(self.start.elapsed());
+        }
+        in_flight.end(CallResult::of(&answer));
+        answer
+    }
+
+    /// Makes the first attempt. Only a call that needs more pays for the state of [`Attempts`].
+    async fn run(&self) -> Result<Answer, ClientError<Problem>> {
+        let now = Some(self.start.into_std());
+        let mut first = match self.nodes.try_pick(&PickRequest { now, ..self.pick_request() }) {
+            Some(pick) => self.attempt(pick, self.start),
+            None => {
+                let pick = Box::pin(self.nodes.pick(self.pick_request(), self.deadline)).await?;
+                self.attempt(pick, Instant::now())
+            }
+        };
+        let delay = self.hedge_delay().into_iter().chain(self.attempt_timeout).min();
+        let until = delay.map_or(self.deadline, |delay| self.deadline.min(first.began + delay));
+        let rest = match timeout_at(until, &mut first.result).await {
+            Ok(attempt) if attempt.failure.is_none() => return self.conclude(first.pick, attempt),
+            ended => Box::pin(Attempts::resume(self, first, ended.ok())),
+        };
+        rest.await
+    }
+
+    pub(super) fn pick_request(&self) -> PickRequest<'static> {
+        PickRequest { key: self.key, route: self.route, ..PickRequest::default() }
+    }
+
+    pub(super) fn channel(&self) -> &Channel {
+        match &self.nodes.channels.unrepeatable {
+            Some(channel) if !self.idempotent || self.mode.is_streamed() => channel,
+            _ => &self.nodes.channels.main,
+        }
+    }
+}

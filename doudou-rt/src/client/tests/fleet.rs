@@ -1,0 +1,122 @@
+//! Scripted nodes in memory, for load-balanced calls in virtual time.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use http::Method;
+use http_body::Frame;
+use http_body_util::StreamBody;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use crate::client::transport::Channel;
+use crate::client::{Balance, Call, Client, ClientBuilder};
+use crate::registry::{Discover, Endpoint, Endpoints};
+use crate::{Body, Error, EventStream};
+
+/// The reaction to a request. Times are in milliseconds.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Act {
+    /// Responds after a time with a status and the node's number.
+    After(u64, u16),
+    /// Responds with a status and `Retry-After: 1`.
+    Refuse(u16),
+    /// Sends two events, each after this time.
+    Events(u64),
+}
+
+pub(super) const OK: Act = Act::After(0, 200);
+pub(super) const HANG: Act = Act::After(1 << 32, 200);
+
+#[derive(Debug)]
+pub(super) struct Fleet {
+    endpoints: watch::Sender<Endpoints>,
+    /// The timeout header of each request.
+    timeouts: Mutex<Vec<u64>>,
+    start: Instant,
+}
+
+impl Discover for Fleet {
+    fn watch(&self, _: &str) -> watch::Receiver<Endpoints> {
+        self.endpoints.subscribe()
+    }
+}
+
+impl Fleet {
+    /// Returns nodes that always react alike, and a round-robin client that starts at the first.
+    pub(super) fn of(acts: &[Act]) -> (Arc<Self>, ClientBuilder) {
+        let acts = acts.to_vec();
+        Self::scripted(acts.len(), move |node, _| acts[node])
+    }
+
+    /// Like [`of`](Self::of). The script receives the node's number and the path.
+    pub(super) fn scripted(
+        nodes: usize,
+        script: impl FnMut(usize, &str) -> Act + Send + 'static,
+    ) -> (Arc<Self>, ClientBuilder) {
+        let endpoints = watch::Sender::new(Endpoints::Unknown);
+        let fleet = Arc::new(Self { endpoints, timeouts: Mutex::default(), start: Instant::now() });
+        fleet.resize(nodes);
+        let mut builder = Client::builder("fleet").discover(fleet.clone());
+        let (this, script) = (fleet.clone(), Mutex::new(script));
+        builder.http = Some(Channel::Memory(Arc::new(move |request| {
+            let node = request.uri().host().unwrap()[1..].parse().unwrap();
+            let timeout = request.headers()["x-request-timeout"].to_str().unwrap();
+            this.timeouts.lock().unwrap().push(timeout.parse().unwrap());
+            Box::pin(respond(node, script.lock().unwrap()(node, request.uri().path())))
+        })));
+        (fleet, builder.balance(Balance::RoundRobin))
+    }
+
+    pub(super) fn resize(&self, nodes: usize) {
+        let endpoints = (0..nodes).map(|node| Endpoint::new(&format!("http://n{node}")));
+        self.endpoints.send_replace(Endpoints::Known(endpoints.collect()));
+    }
+
+    pub(super) fn timeouts(&self) -> Vec<u64> {
+        self.timeouts.lock().unwrap().clone()
+    }
+
+    pub(super) fn requests(&self) -> usize {
+        self.timeouts().len()
+    }
+
+    /// Returns the virtual milliseconds since the start.
+    pub(super) fn millis(&self) -> u128 {
+        self.start.elapsed().as_millis()
+    }
+}
+
+async fn respond(node: usize, act: Act) -> crate::Response {
+    let response = http::Response::builder();
+    let response = match act {
+        Act::After(millis, status) => {
+            sleep(Duration::from_millis(millis)).await;
+            response.status(status).body(Body::from(node.to_string()))
+        }
+        Act::Refuse(status) => response.status(status).header("retry-after", 1).body(Body::empty()),
+        Act::Events(millis) => {
+            let events = stream::iter(0..2).then(move |_| async move {
+                sleep(Duration::from_millis(millis)).await;
+                Ok::<_, std::io::Error>(Frame::data(Bytes::from("data: 1\n\n")))
+            });
+            let body = Body::stream(StreamBody::new(events));
+            response.header("content-type", "text/event-stream").body(body)
+        }
+    };
+    response.unwrap()
+}
+
+pub(super) fn get(client: &Client) -> Call<usize, Error> {
+    client.request(Method::GET).send()
+}
+
+pub(super) fn events(client: &Client) -> Call<EventStream<u8>, Error> {
+    client.request(Method::GET).send_events()
+}
+
+pub(super) fn secs(seconds: u64) -> Duration {
+    Duration::from_secs(seconds)
+}

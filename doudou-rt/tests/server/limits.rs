@@ -143,7 +143,7 @@ async fn a_connection_that_resets_its_requests_faster_than_they_are_looked_at_is
     let mut frames = Frames::connect(&server.address, 65_535).await;
     // A client may cancel all its requests at once.
     assert!(frames.cancel(0..400, "/slow/60000").await && frames.get(801, "/ping").await);
-    assert_eq!(frames.until(crate::http2::DATA).await.unwrap().stream, 801);
+    assert_eq!(frames.until(DATA).await.unwrap().stream, 801);
     let attack = async {
         for round in 1.. {
             if !frames.cancel(round * 500..(round + 1) * 500, "/slow/60000").await {

@@ -59,7 +59,7 @@ async fn start() -> (Running, ResultsClient) {
 #[test]
 fn a_client_takes_a_context_although_no_method_of_its_service_does() {
     static ROUTE: doudou_rt::Route = doudou_rt::Route::new("a", "GET", "/a");
-    let request = doudou_rt::http::Request::get("/a").header("x-request-id", "r-1");
+    let request = http::Request::get("/a").header("x-request-id", "r-1");
     let context =
         doudou_rt::Context::new(&ROUTE, &mut request.body(()).unwrap().into_parts().0, ());
     let client = ResultsClient::new("http://localhost").unwrap().with_context(&context);

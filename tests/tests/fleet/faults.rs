@@ -38,8 +38,8 @@ fn a_node_that_is_killed_fails_no_call() {
 }
 
 #[test]
-fn a_node_that_becomes_ten_times_slower_is_avoided() {
-    // A slow ping must take much longer than scheduling noise.
+fn a_node_that_becomes_much_slower_is_avoided() {
+    // A slow ping must take much longer than scheduling noise times the calls in flight.
     let fleet = Fleet::start(20);
     let load = Load::on(&fleet, Balance::LeastLatency);
     load.wait_for_more(500);

@@ -1,7 +1,7 @@
 //! A node for the fleet tests: `fleet-node NAME MILLIS`.
 //!
 //! A ping returns `NAME` after `MILLIS` milliseconds. Commands on standard input: `well`, `slow`
-//! (ten times slower), `failing` (an immediate 500) and `count` (prints the number of pings).
+//! (fifty times slower), `failing` (an immediate 500) and `count` (prints the number of pings).
 
 use std::io::{self, BufRead, Write};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ impl Pinger for Node {
         self.pings.fetch_add(1, Ordering::Relaxed);
         match self.state.load(Ordering::Relaxed) {
             FAILING => return Err(Error::new(500, "it was told to fail")),
-            SLOW => tokio::time::sleep(self.work * 10).await,
+            SLOW => tokio::time::sleep(self.work * 50).await,
             _ => tokio::time::sleep(self.work).await,
         }
         Ok(self.name.to_string())

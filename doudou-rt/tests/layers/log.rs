@@ -1,7 +1,7 @@
 //! Captures the log of the test's thread, which also runs the server.
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -30,6 +30,10 @@ pub(crate) struct Log {
 
 impl Log {
     pub(crate) fn collect(level: Level) -> Self {
+        // While only one subscriber exists, tracing lets the first thread that reaches a log
+        // statement disable it for all threads. A second subscriber prevents that.
+        static SECOND: OnceLock<tracing::Dispatch> = OnceLock::new();
+        SECOND.get_or_init(|| tracing::subscriber::NoSubscriber::new().into());
         let lines = Lines::default();
         let writer = lines.clone();
         let subscriber = tracing_subscriber::fmt()

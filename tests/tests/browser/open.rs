@@ -54,7 +54,7 @@ fn the_browser_says_which_step_it_cannot_do() {
         (&["--wait", "over"], "--wait over: it never came; there is: under"),
         (&["--read", "p"], "--read p: there is no such text"),
     ] {
-        let output = Command::new(&tool).args(["--timeout", "3"]).args(steps).arg(page).output();
+        let output = Command::new(&tool).args(["--timeout", "1"]).args(steps).arg(page).output();
         let output = output.unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && errors.contains(expected), "{errors}");

@@ -47,9 +47,10 @@ fn document(style: RouteStyle, names: &[&str]) -> Result<Value, Error> {
         writeln!(text, "    async fn {name}(&self) -> Result<()>;").unwrap();
     }
     std::fs::write(home.join("svc.rs"), text + "}\n").unwrap();
-    let builder = doudou_build::configure().root(&home).out_dir(&home).route_style(style);
+    let out = home.join("out");
+    let builder = doudou_build::configure().root(&home).out_dir(&out).route_style(style);
     let result = builder.try_compile("svc.rs");
-    let document = std::fs::read(home.join("svc.openapi.json")).unwrap();
+    let document = std::fs::read(out.join("svc.openapi.json")).unwrap();
     std::fs::remove_dir_all(&home).unwrap();
     result.map(|_| serde_json::from_slice(&document).unwrap())
 }

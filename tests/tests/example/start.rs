@@ -191,7 +191,10 @@ fn a_cluster_that_it_cant_be_a_node_of_is_refused_with_the_reason() {
     let taken = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port().to_string();
     let errors = refusal(&[("GDD_MODE", "micro"), ("GDD_MEM_PORT", &port)]);
-    assert!(errors.contains("GDD_MODE is `micro`, but the server can't be a node"), "{errors}");
+    assert!(
+        errors.contains("GDD_MODE is `micro`, but the cluster node couldn't start"),
+        "{errors}"
+    );
     assert!(errors.contains("set GDD_MEM_PORT to a port that is free"), "{errors}");
 }
 
@@ -224,7 +227,7 @@ fn a_log_file_that_cant_be_opened_is_an_error_that_names_the_variable() {
     std::fs::write(home.join("taken"), "").unwrap();
     let folder = home.join("taken/logs");
     let errors = refusal(&[("GDD_LOG_PATH", folder.to_str().unwrap())]);
-    assert!(errors.contains("taken/logs/app.log; set GDD_LOG_PATH to a folder"), "{errors}");
+    assert!(errors.contains("taken/logs/app.log; set GDD_LOG_PATH to a writable"), "{errors}");
     std::fs::remove_dir_all(home).unwrap();
 }
 

@@ -26,7 +26,7 @@ pub struct Fields {
     pub minus: f64,
     #[dd(default = true)]
     pub yes: bool,
-    #[dd(default = "FALSE")]
+    #[dd(default = "FALSE", deleted)]
     pub no: bool,
     #[dd(default = "'it''s'")]
     pub text: String,

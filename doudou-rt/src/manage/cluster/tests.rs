@@ -434,7 +434,7 @@ async fn the_first_page_tells_whether_there_is_a_cluster() {
     };
     let micro = overview(Some(registry(vec![alive("a")], vec![]))).await;
     assert!(micro.contains("<a href=\"registry\">1 alive</a>"), "{micro}");
-    assert!(micro.contains("the nodes of the cluster"), "{micro}");
+    assert!(micro.contains("cluster nodes"), "{micro}");
     let mono = overview(None).await;
     assert!(mono.contains("<dt>Cluster</dt><dd><span class=\"faint\">none"), "{mono}");
     assert!(mono.contains("this standalone node"), "{mono}");

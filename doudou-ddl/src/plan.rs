@@ -100,6 +100,9 @@ impl Change {
             Some(stake) if stake.rows.is_none() => {
                 "the rows must be counted first; fix the cause and run again"
             }
+            Some(stake) if stake.what.starts_with(UNSTORABLE) => {
+                "change the column's type or expression, or fix the rows"
+            }
             Some(stake) if stake.what.contains(NEW_COLUMN) => {
                 "add the column as an `Option` without a default first, fill it, then add the rest"
             }
@@ -110,6 +113,9 @@ impl Change {
 
 /// Precedes the column name in [`AtStake::what`] when a column that doesn't exist yet is the cause.
 pub(crate) const NEW_COLUMN: &str = " after adding column ";
+
+/// Starts [`AtStake::what`] when the server computes the column's values.
+pub(crate) const UNSTORABLE: &str = "rows whose computed value doesn't fit";
 
 /// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -20,6 +20,8 @@ pub(crate) struct Compared<C = Connection> {
     pub(crate) connection: C,
     pub(crate) options: Options,
     pub(crate) plan: Plan,
+    /// The warnings that have been printed.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl<C> Compared<C> {
@@ -45,12 +47,13 @@ pub(crate) async fn compare(
     let mut connection = session.connect(target, lock_wait_timeout).await?;
     let options = options(session, compare);
     let planned = database::plan(&mut connection, &declared.schema, &options).await;
-    output::warn(connection.take_warnings());
+    let warnings = connection.take_warnings();
+    output::warn(warnings.clone());
     let planned = planned.map_err(|error| failure(&error, &declared.places))?;
     let mut plan = planned.plan;
     plan.kept.extend(managed(planned.inexpressible, &session.prefix, connection.server()));
     let database = connection.options().to_string();
-    Ok(Compared { declared, database, connection, options, plan })
+    Ok(Compared { declared, database, connection, options, plan, warnings })
 }
 
 pub(crate) fn options(session: &Session<'_>, compare: &Compare) -> Options {

@@ -54,10 +54,21 @@ pub(crate) fn run() -> ExitCode {
             ExitCode::SUCCESS
         }
         Err(failure) => {
-            output::tell_error(&failure.to_string());
+            output::tell_error(&without_url_arguments(failure.to_string()));
             ExitCode::from(2)
         }
     }
+}
+
+/// Removes the credentials of URLs that were passed in place of a path.
+fn without_url_arguments(message: String) -> String {
+    let arguments = std::env::args_os().filter_map(|argument| argument.into_string().ok());
+    arguments.fold(message, |message, argument| {
+        match argument.find("://").and_then(|at| argument.get(at..)) {
+            Some(url) => message.replace(url, &output::without_accounts(url)),
+            None => message,
+        }
+    })
 }
 
 fn no_command(common: &Common) -> clap::Error {

@@ -85,21 +85,21 @@ pub(crate) fn tame(text: &str) -> String {
     text.chars().map(tame).collect()
 }
 
-/// Removes the credentials from URLs in `text`. A password may contain spaces and `@`, so
-/// everything up to the last `@` of the line is removed.
+/// Removes the credentials from URLs and quoted Go DSNs in `text`. A password may contain spaces
+/// and `@`, so everything up to the last `@` of the line is removed.
 pub(crate) fn without_accounts(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for piece in text.split_inclusive('\n') {
-        match (piece.split_once("://"), piece.rfind('@')) {
-            (Some((scheme, _)), Some(at)) if at > scheme.len() => {
-                shown.push_str(scheme);
-                shown.push_str("://…");
-                shown.push_str(piece.get(at..).unwrap_or_default());
-            }
-            _ => shown.push_str(piece),
-        }
-    }
-    shown
+    let redact = |line: &str| {
+        let line = match line.split_once("password=") {
+            Some((before, _)) => format!("{before}password=…"),
+            None => line.to_owned(),
+        };
+        let opening = if line.contains("://") { "://" } else { "'" };
+        let parts = line
+            .split_once(opening)
+            .and_then(|(before, rest)| Some((before, rest.rsplit_once('@')?.1)));
+        parts.map_or_else(|| line.clone(), |(before, host)| format!("{before}{opening}…@{host}"))
+    };
+    text.split('\n').map(redact).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

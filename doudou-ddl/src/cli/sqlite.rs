@@ -74,7 +74,14 @@ async fn plan(
     let (declared, options) = (domain::declared(session)?, compare::options(session, side));
     let mut connection = sqlite::open(url, Duration::from_secs(wait.into())).await?;
     let plan = sqlite::plan(&mut connection, &declared.schema, &options).await?;
-    Ok(Compared { declared, database: url.to_owned(), connection, options, plan })
+    Ok(Compared {
+        declared,
+        database: url.to_owned(),
+        connection,
+        options,
+        plan,
+        warnings: Vec::new(),
+    })
 }
 
 async fn apply(session: &Session<'_>, arguments: &Sync, url: &str) -> Result<Outcome, Failure> {

@@ -93,6 +93,8 @@ async fn apply(
         }
     };
     drop(watch);
+    let warnings = compared.connection.take_warnings().into_iter();
+    output::warn(warnings.filter(|warning| !compared.warnings.contains(warning)));
     match applied {
         Ok(report) => Ok(print_report(&report, quiet)),
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),

@@ -5,7 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{Connection, Error, Planned, STRICT, Stage, error, lock, monitor::Monitor, plan};
+use super::{
+    Connection, Error, Planned, STRICT, Stage, error, lock, monitor::Monitor, plan, scratch,
+};
 use crate::{
     diff,
     model::Schema,
@@ -208,6 +210,7 @@ pub async fn apply_without_lock(
             return Err(Error::Graver(riskier));
         }
     }
+    scratch::validate(connection, &plan, desired).await?;
     progress.planned(&plan);
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);

@@ -160,7 +160,8 @@ fn describe_server_error(code: u16, message: &str) -> String {
     {
         return format!("the privilege {privilege} is missing: {message}");
     }
-    match advice(code) {
+    // Error 1005 wraps an error of the engine. Only 150 concerns foreign keys.
+    match advice(code).filter(|_| code != 1005 || message.contains("errno: 150")) {
         Some(advice) => format!("{message}: {advice}"),
         None => format!("{message} (error {code})"),
     }

@@ -67,6 +67,27 @@ pub(super) async fn respell_partitions(
             *clause = clause.replacen(&format!("than ({bound})"), &format!("than ({value})"), 1);
         }
     }
+    if new.starts_with("partition by list") && !new.starts_with("partition by list columns") {
+        evaluate_lists(connection, clause).await?;
+    }
+    Ok(())
+}
+
+/// Rewrites the `VALUES IN` lists of a canonical clause as the server stores them: evaluated, with
+/// `NULL` first.
+async fn evaluate_lists(connection: &mut Connection, clause: &mut String) -> Result<(), Error> {
+    let original = clause.clone();
+    let lists = original.split(" values in").skip(1).filter_map(sql::first_group);
+    let lists: Vec<_> =
+        lists.filter(|it| it.contains(['(', '*', '+']) || it.contains("null")).collect();
+    let query =
+        |list| format!("SELECT CONCAT_WS(',', IF(CONCAT({list}) IS NULL, 'null', NULL), {list})");
+    let queries: Vec<_> = lists.iter().map(query).collect();
+    for (list, answer) in lists.iter().zip(connection.query_each(DOING, &queries).await?) {
+        if let Some(row) = answer.unwrap_or_default().first() {
+            *clause = clause.replacen(&format!("({list})"), &format!("({})", row.text(0)), 1);
+        }
+    }
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! Reads the schema of a database.
 
-use super::{Connection, Error, error, link::Row, unicode};
+use super::{Connection, Error, error, link::Row, scratch::SCRATCH, unicode};
 use crate::{
     model::{Schema, Table},
     plan::Kept,
@@ -64,7 +64,7 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
     let [names, triggers] = &*sets else { return Ok(None) };
     let mut inspected = Inspected::default();
     let mut tables = Vec::new();
-    for row in names {
+    for row in names.iter().filter(|row| row.text(0) != SCRATCH) {
         match &*row.text(1) {
             "BASE TABLE" | "SYSTEM VERSIONED" => tables.push(row.text(0)),
             "VIEW" | "SYSTEM VIEW" | "SEQUENCE" => inspected.schema.views.push(row.text(0)),

@@ -183,13 +183,27 @@ impl ConnectOptions {
         if !password.is_empty() {
             options.password = Some(decode(password, "password")?.into_owned());
         }
+        // In these forms the password would be shown as part of the user, host or database.
+        if options.password.is_none() && options.user.contains(':') {
+            return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
+        }
+        let has_parameters = |part: &str| part.contains([';', '&']) && part.contains('=');
+        if has_parameters(address) || has_parameters(schema) {
+            return Err(invalid("parameters start with `?` and are separated by `&`"));
+        }
+        if address.contains('(') {
+            return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
+        }
         options.set_address(address)?;
+        let mut follows_password = false;
         let mut unknown = Vec::new();
         for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
             let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-            if !options.set_parameter(name, &decode(value, name)?)? {
+            if !options.set_parameter(name, &decode(value, name)?)? && !follows_password {
                 unknown.push(name.to_owned());
             }
+            // Later names may be the rest of a password with an `&`.
+            follows_password |= name.eq_ignore_ascii_case("password");
         }
         Ok((options, unknown))
     }
@@ -298,6 +312,10 @@ mod tests {
             "mysql://jo:hunter2%ff@h/s",
             "mysql://jo:hunter2/x@h/s",
             "mysql://jo:@hunter2@h:x/s",
+            "mysql://jo%3Ahunter2@h/s",
+            "mysql://h/s;password=hunter2",
+            "mysql://h;pwd=hunter2",
+            "mysql://jo:hunter2@tcp(h)/s",
         ] {
             let error = read(url).unwrap_err();
             assert!(!error.contains("hunter2"), "{url}: {error}");

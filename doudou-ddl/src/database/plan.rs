@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Connection, Error, error, inspect, preflight, trial};
+use super::{Connection, Error, error, inspect, link::Row, preflight, trial};
 use crate::{
     diff::{self, diff_understood},
     model::{Schema, Server, Table},
     normalise::keep_former_collations,
-    plan::{Estimate, Kept, Plan},
+    plan::{Estimate, Kept, Plan, UNSTORABLE},
     sql,
 };
 
@@ -102,14 +102,25 @@ fn changed(plan: &Plan, declared: &Schema, server: &Server) -> Vec<Table> {
         .collect()
 }
 
+/// Whether a row of `SHOW WARNINGS` reports an invalid number, date or JSON text.
+fn is_invalid_value(warning: &Row) -> bool {
+    warning.text(0) == "Warning"
+        && matches!(warning.number(1), Some(1292 | 1411 | 3156 | 4037 | 4038))
+}
+
 /// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
 /// and its cause is appended to the description of the rows.
 async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), Error> {
     if plan.is_empty() {
         return Ok(());
     }
-    let mut queries: Vec<String> =
-        plan.changes().filter_map(|change| Some(change.at_stake.as_ref()?.query.clone())).collect();
+    let mut queries = Vec::new();
+    for stake in plan.changes().filter_map(|change| change.at_stake.as_ref()) {
+        queries.push(stake.query.clone());
+        // A warning in a query is an error when the value is stored. Counts that use new columns
+// are exempt: the stand-ins for those columns can cause warnings themselves.
+        queries.extend((stake.what == UNSTORABLE).then(|| "SHOW WARNINGS".to_owned()));
+    }
     let counted = queries.len();
     let existing: BTreeSet<String> = plan
         .statements
@@ -150,6 +161,14 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
                 Some(Ok(rows)) => stake.rows = rows.first().and_then(|row| row.number(0)),
                 Some(Err(error)) => stake.what += &format!(" ({})", error::describe(error)),
                 None => {}
+            }
+            if stake.what == UNSTORABLE
+                && let Some(Ok(warnings)) = counts.next()
+                && stake.rows == Some(0)
+                && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))
+            {
+                stake.rows = None;
+                stake.what += &format!(" ({})", warning.text(2));
             }
         }
     }

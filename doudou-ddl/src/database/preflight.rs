@@ -1,13 +1,17 @@
-//! Checks the rules that a trial with temporary tables can't: foreign keys and server policies.
+//! Checks the rules that a trial with temporary tables can't: constraints, kept partitions and
+//! server policies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::foreign_keys::{
+    checked_column_problem, column_problem, generated_column_problem, lost_index_problem,
+    storage_problem, uniqueness_problem, uses,
+};
 use super::inspect::Inspected;
 use super::session::Policy;
 use crate::diff::Conflict;
-use crate::model::{ForeignKey, Index, IndexKind, Schema, Server, Table, same_name};
-use crate::normalise::{canonical, ignores_foreign_keys};
-use crate::parse::is_compatible;
+use crate::model::{Column, DefaultValue, IndexKind, Schema, Server, Table};
+use crate::normalise::{canonical, partitioning_problems};
 use crate::plan::{Plan, Sign};
 
 /// Returns the reasons why the server would reject a statement of the plan.
@@ -33,7 +37,14 @@ pub(super) fn check(
     let is_unreadable =
         |name: &str| inspected.inexpressible.iter().any(|it| server.table_key(&it.table) == name);
 
-    let owners = key_owners(&tables, server);
+    // MariaDB scopes check names to their table, and from 12.1 on foreign key names too.
+    let key_owners = owners(&tables, !server.mariadb(12, 1, 0), |table| {
+        table.foreign_keys.iter().map(|key| &key.name).collect()
+    });
+    let check_owners = owners(&tables, !server.is_mariadb(), |table| {
+        table.checks.iter().filter_map(|check| check.name.as_ref()).collect()
+    });
+    let existing = inspected.schema.matcher(server);
 
     let mut conflicts = Vec::new();
     for (name, table) in &tables {
@@ -44,6 +55,23 @@ pub(super) fn check(
             && lacks_primary_key(table, server)
         {
             report(format!("the server requires a primary key ({variable}): add `#[dd(pk)]`"));
+        }
+        if changed.contains_key(name) {
+            for check in table.checks.iter().filter_map(|check| check.name.as_ref()) {
+                if let Some(other) = other_owner(&check_owners, check, name) {
+                    report(format!(
+                        "check `{check}`: `{other}` has a check with this name: choose another name"
+                    ));
+                }
+            }
+            kept_partition_problems(table, server).into_iter().for_each(&mut report);
+            if let Some(old) = existing(table).filter(|_| policy.deterministic_defaults) {
+                table
+                    .columns
+                    .iter()
+                    .filter_map(|it| default_problem(it, old))
+                    .for_each(&mut report);
+            }
         }
         for key in &table.foreign_keys {
             let object = format!("foreign key `{}`", key.name);
@@ -64,8 +92,23 @@ pub(super) fn check(
                     }),
             };
             let problem = problem.or_else(|| {
-                let owners = owners.get(&key.name.to_lowercase()).filter(|_| is_added)?;
-                let other = owners.iter().find(|other| **other != name)?;
+                let is_changed = key.database.is_none() && changed.contains_key(&key.table);
+                let parent = tables.get(&key.table).filter(|_| is_changed && !is_added)?;
+                match existing(parent) {
+                    Some(old) => lost_index_problem(key, old, parent, policy),
+                    None => column_problem(table, key, parent),
+                }
+            });
+            let problem = problem.or_else(|| {
+                let gains_check = changed.contains_key(name)
+                    && existing(table)
+                        .is_some_and(|old| checked_column_problem(old, key, server).is_none());
+                checked_column_problem(table, key, server).filter(|_| is_added || gains_check)
+            });
+            let problem = problem
+                .or_else(|| generated_column_problem(table, key, server).filter(|_| is_added));
+            let problem = problem.or_else(|| {
+                let other = other_owner(&key_owners, &key.name, name).filter(|_| is_added)?;
                 Some(format!("`{other}` has a foreign key with this name: choose another name"))
             });
             if let Some(problem) = problem {
@@ -97,19 +140,54 @@ fn resulting_tables(
     tables
 }
 
-/// Maps foreign key names to their tables. Empty on MariaDB 12.1+, where the names need not be
-/// unique in the database.
-fn key_owners<'a>(
-    tables: &'a BTreeMap<String, Table>,
-    server: &Server,
-) -> BTreeMap<String, Vec<&'a String>> {
-    let mut owners: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (name, table) in tables.iter().filter(|_| !server.mariadb(12, 1, 0)) {
-        for key in &table.foreign_keys {
-            owners.entry(key.name.to_lowercase()).or_default().push(name);
+/// The tables that use each lower-case constraint name.
+type Owners<'a> = BTreeMap<String, Vec<&'a str>>;
+
+/// Collects constraint names. The result is empty unless they must be `unique` in the database.
+fn owners(
+    tables: &BTreeMap<String, Table>,
+    unique: bool,
+    names: fn(&Table) -> Vec<&String>,
+) -> Owners<'_> {
+    let mut owners = Owners::new();
+    for (owner, table) in tables.iter().filter(|_| unique) {
+        for name in names(table) {
+            owners.entry(name.to_lowercase()).or_default().push(owner);
         }
     }
     owners
+}
+
+fn other_owner<'a>(owners: &Owners<'a>, constraint: &str, table: &str) -> Option<&'a str> {
+    owners.get(&constraint.to_lowercase())?.iter().copied().find(|other| *other != table)
+}
+
+/// Checks partitions that the struct doesn't declare. Declared ones have been checked already.
+fn kept_partition_problems(table: &Table, server: &Server) -> Vec<String> {
+    let Some(clause) = &table.partitioning else { return Vec::new() };
+    // MariaDB renames a column in the partitioning too.
+    let mut renamed = table.columns.iter().filter_map(|column| column.renamed_from.as_ref());
+    if server.is_mariadb() && renamed.any(|name| uses(clause, name)) {
+        return Vec::new();
+    }
+    let advice =
+        "the table's partitions are kept unless `partition_by` replaces them (\"\" for none)";
+    partitioning_problems(table, server).iter().map(|it| format!("{it}; {advice}")).collect()
+}
+
+/// Returns the reason why MySQL's binary log forbids adding `column` to the table `old`.
+fn default_problem(column: &Column, old: &Table) -> Option<String> {
+    let Some(DefaultValue::Expression(sql)) = &column.default else { return None };
+    let exists =
+        column.renamed_from.iter().chain([&column.name]).any(|it| old.column(it).is_some());
+    let calls = ["uuid()", "uuid_short()", "rand(", "random_bytes(", "sysdate("];
+    (!exists && calls.iter().any(|call| sql.contains(call))).then(|| {
+        format!(
+            "column `{}`: MySQL's binary log can't replicate this default for existing rows: add \
+             the column as an `Option` without a default first, fill it, then add the rest",
+            column.name
+        )
+    })
 }
 
 fn lacks_primary_key(table: &Table, server: &Server) -> bool {
@@ -121,70 +199,4 @@ fn lacks_primary_key(table: &Table, server: &Server) -> bool {
             .iter()
             .any(|index| index.kind == IndexKind::Unique && index.columns().all(is_required));
     table.primary_key.is_none() && !(server.is_mariadb() && exempt)
-}
-
-/// Returns the reason why a table can't be on either side of a foreign key.
-fn storage_problem(table: &Table) -> Option<String> {
-    let (name, engine) = (&table.name, table.options.engine.as_deref()?);
-    if ignores_foreign_keys(engine) {
-        return Some(format!("`{name}` uses {engine}, which has no foreign keys: use InnoDB"));
-    }
-    (engine == "InnoDB" && table.is_partitioned()).then(|| {
-        format!(
-            "`{name}` is partitioned, and partitioned tables support no foreign keys: remove the \
-             key, or remove the partitions with `#[dd(partition_by = \"\")]`"
-        )
-    })
-}
-
-/// Returns the reason why the columns of two canonical tables can't form this foreign key.
-pub(super) fn column_problem(table: &Table, key: &ForeignKey, parent: &Table) -> Option<String> {
-    let name = &parent.name;
-    for (own, referenced) in key.columns.iter().zip(&key.references) {
-        let Some(other) = parent.column(referenced) else {
-            return Some(format!("`{name}` has no column `{referenced}`"));
-        };
-        let column = table.column(own)?;
-        let (one, other) = match (&column.collation, &other.collation) {
-            _ if !is_compatible(&column.ty, &other.ty) => {
-                (column.ty.to_string(), other.ty.to_string())
-            }
-            (Some(one), Some(other)) if one != other => (one.clone(), other.clone()),
-            _ => continue,
-        };
-        return Some(format!(
-            "`{own}` is {one}, but `{name}`.`{referenced}` is {other}: make them equal"
-        ));
-    }
-    let columns = key.references.join(", ");
-    let indexed = leading_indexes(key, parent).next().is_some();
-    (!indexed).then(|| format!("`{name}` has no index on ({columns}): add a unique index"))
-}
-
-fn uniqueness_problem(key: &ForeignKey, parent: &Table) -> Option<String> {
-    let unique = leading_indexes(key, parent).any(|index| {
-        matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
-            && index.parts.len() == key.references.len()
-    });
-    (!unique).then(|| {
-        format!(
-            "since MySQL 8.4 a foreign key must reference a whole unique key: write \
-             `#[dd(unique)]` on ({}) of `{}`, or turn off restrict_fk_on_non_standard_key",
-            key.references.join(", "),
-            parent.name
-        )
-    })
-}
-
-/// Returns the indexes that start with the whole referenced columns.
-fn leading_indexes<'a>(key: &ForeignKey, parent: &'a Table) -> impl Iterator<Item = &'a Index> {
-    parent.primary_key.iter().chain(&parent.indexes).filter(|index| {
-        let mut columns = index.columns();
-        !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)
-            && index.parts.iter().take(key.references.len()).all(|part| part.prefix.is_none())
-            && key
-                .references
-                .iter()
-                .all(|name| columns.next().is_some_and(|it| same_name(it, name)))
-    })
 }

@@ -1,10 +1,10 @@
 //! Reads a database in order to write structs from it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::inspect::{Inspected, read};
-use super::{Connection, Error, preflight, trial};
-use crate::model::{Schema, Table};
+use super::{Connection, Error, foreign_keys, trial};
+use crate::model::{GENERATED_KEY, Schema, Table};
 use crate::normalise::{canonical, keep_former_collations};
 use crate::plan::Kept;
 
@@ -26,15 +26,24 @@ pub async fn inspect_for_structs(
     let server = connection.server().clone();
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, &server));
     let tables: BTreeMap<_, _> = schema.tables.iter().map(by_name).collect();
+    let keys = tables.values().flat_map(|table| &table.foreign_keys);
+    let needs_generated_key: BTreeSet<_> = keys
+        .filter(|key| key.database.is_none() && key.references == [GENERATED_KEY])
+        .map(|key| &key.table)
+        .collect();
     schema.tables.retain_mut(|original| {
-        original.remove_generated_key(&server);
+        if !needs_generated_key.contains(&server.table_key(&original.name)) {
+            original.remove_generated_key(&server);
+        }
         let table = tables.get(&server.table_key(&original.name));
         let Some(table) = table.filter(|it| server.has_prefix(&it.name, prefix)) else {
             return true;
         };
         for key in table.foreign_keys.iter().filter(|key| key.database.is_none()) {
             let parent = tables.get(&key.table);
-            if let Some(problem) = parent.and_then(|it| preflight::column_problem(table, key, it)) {
+            if let Some(problem) =
+                parent.and_then(|it| foreign_keys::column_problem(table, key, it))
+            {
                 let reason = format!("foreign key `{}` is broken: {problem}", key.name);
                 inexpressible.push(Kept { table: original.name.clone(), reason });
                 return false;

@@ -24,13 +24,16 @@ const SETTINGS: [(&str, &str); 8] = [
 ];
 
 /// Variables that affect the meaning or validity of definitions.
-const PROPERTIES: [&str; 7] = [
+const PROPERTIES: [&str; 10] = [
+    "binlog_format",
     "character_set_collations",
     "default_collation_for_utf8mb4",
     "innodb_force_primary_key",
+    "log_bin",
     "old_mode",
     "restrict_fk_on_non_standard_key",
     GENERATE_KEYS,
+    "sql_log_bin",
     "sql_require_primary_key",
 ];
 
@@ -46,6 +49,8 @@ pub(super) struct Policy {
     pub(super) primary_key: Option<&'static str>,
     /// Whether foreign keys must reference a whole unique key.
     pub(super) unique_references: bool,
+    /// Whether the binary log forbids adding a column with a non-deterministic default.
+    pub(super) deterministic_defaults: bool,
 }
 
 /// The properties of an open session.
@@ -110,6 +115,10 @@ pub(super) async fn configure(
     let policy = Policy {
         primary_key: requires_key.filter(|_| !is_on(GENERATE_KEYS)),
         unique_references: is_on("restrict_fk_on_non_standard_key"),
+        deterministic_defaults: !server.is_mariadb()
+            && is_on("log_bin")
+            && is_on("sql_log_bin")
+            && value("binlog_format").is_none_or(|format| format != "STATEMENT"),
     };
 
     let seconds = lock_wait.as_secs().clamp(u64::from(!server.is_mariadb()), MAX_LOCK_WAIT);

@@ -2,7 +2,7 @@
 
 use super::{Connection, Error, error, expressions, inspect::read_table, unicode};
 use crate::{
-    model::{IndexKey, IndexKind, Schema, Server, Table, same_name},
+    model::{Index, IndexKey, IndexKind, Schema, Server, Table, same_name},
     normalise::canonical,
     sql,
 };
@@ -75,13 +75,7 @@ pub(super) async fn check_omitted_parts(
 ) -> Result<Vec<Refusal>, Error> {
     /// Errors about syntax, index columns, partition definitions and unknown options.
     const INVALID: [u16; 10] = [1064, 1252, 1283, 1479, 1480, 1484, 1492, 1687, 1911, 1912];
-    let has_omitted_parts = |table: &&Table| {
-        table.is_partitioned()
-            || !table.options.more.is_empty()
-            || table.options.row_format.is_some()
-            || table.indexes.iter().any(|index| is_special(index.kind))
-    };
-    let tables: Vec<_> = tables.iter().filter(has_omitted_parts).collect();
+    let tables: Vec<_> = tables.iter().filter(|table| has_omitted_parts(table)).collect();
     let statements: Vec<_> = tables
         .iter()
         .flat_map(|&table| [create(table.clone(), connection.server()), drop_trial()])
@@ -92,6 +86,19 @@ pub(super) async fn check_omitted_parts(
         INVALID.contains(&error::code(error)?).then(|| refusal(table, &error::describe(error)))
     });
     Ok(refusals.collect())
+}
+
+pub(super) fn has_omitted_parts(table: &Table) -> bool {
+    table.is_partitioned()
+        || !table.options.more.is_empty()
+        || table.options.row_format.is_some()
+        || table.indexes.iter().any(|index| is_special(index.kind))
+}
+
+/// Returns the declared indexes, followed by the implicit indexes of the foreign keys.
+pub(super) fn with_implicit_indexes(declared: &Table, server: &Server) -> Vec<Index> {
+    let implicit = canonical(declared, server).indexes.into_iter().skip(declared.indexes.len());
+    declared.indexes.iter().cloned().chain(implicit).collect()
 }
 
 /// Runs the trials. `Ok(None)` means that the server's spelling is unknown.
@@ -148,10 +155,7 @@ fn as_temporary(declared: &Table, server: &Server) -> Table {
         !["COMPACT", "REDUNDANT"].iter().any(|it| it.eq_ignore_ascii_case(format))
     });
     table.options.more.retain(|(name, _)| name == "CONNECTION");
-    // The implicit indexes of foreign keys follow the declared indexes.
-    table
-        .indexes
-        .extend(canonical(declared, server).indexes.into_iter().skip(declared.indexes.len()));
+    table.indexes = with_implicit_indexes(declared, server);
     table.indexes.retain(|index| !is_special(index.kind));
     for index in &mut table.indexes {
         index.key_block_size = None;
@@ -197,7 +201,7 @@ fn is_generated_name(name: &str, declared: &Table, server: &Server) -> bool {
 
 /// Whether an error concerns temporary tables rather than the definition: a missing privilege, a
 /// read-only server, or no support in the engine, Vitess or TiDB.
-fn is_about_temporary(error: &sqlx::Error) -> bool {
+pub(super) fn is_about_temporary(error: &sqlx::Error) -> bool {
     match error::code(error) {
         Some(1044 | 1045 | 1142 | 1227 | 1290 | 1787 | 1792 | 1836 | 3989 | 8006) => true,
         Some(1105 | 1235 | 1478 | 8200) => error.to_string().to_lowercase().contains("temporary"),

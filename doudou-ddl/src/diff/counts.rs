@@ -18,13 +18,15 @@ struct Projection<'a> {
     new_column: Option<&'a str>,
     /// Whether any used value may differ from the stored one, or compare differently.
     converted: bool,
+    /// Whether any used value is random, and therefore assumed to be unique.
+    random: bool,
     /// The columns being expanded, to stop at circular definitions.
     expanding: Vec<&'a str>,
 }
 
 impl<'a> Projection<'a> {
     fn new(pair: &'a Pair<'a>) -> Self {
-        Self { pair, new_column: None, converted: false, expanding: Vec::new() }
+        Self { pair, new_column: None, converted: false, random: false, expanding: Vec::new() }
     }
 
     /// Returns the future value of a column as SQL, or `None` if it is unpredictable.
@@ -58,7 +60,14 @@ impl<'a> Projection<'a> {
             loss::of_type(actual, desired, &stored, self.pair.server),
             loss::Effect::Loses(_)
         ) {
-            value = narrowed(value, &desired.ty);
+            value = match (&actual.ty, &desired.ty) {
+                // A value that is not a member becomes the empty string.
+                (
+                    ColumnType::Enum(_) | ColumnType::Char(_) | ColumnType::Varchar(_),
+                    ColumnType::Enum(members),
+                ) => format!("IF({value} NOT IN ({}), '', {value})", loss::list(members)),
+                _ => narrowed(value, &desired.ty),
+            };
         }
         // NULLs in an AUTO_INCREMENT column get distinct numbers.
         if actual.nullable
@@ -81,7 +90,6 @@ impl<'a> Projection<'a> {
             _ if column.auto_increment => return None,
             None if column.nullable => return Some("NULL".to_owned()),
             None => zero_value(&column.ty)?,
-            Some(DefaultValue::Expression(sql)) if is_volatile(sql) => return None,
             Some(DefaultValue::Expression(sql)) => self.expression(sql)?,
             Some(DefaultValue::Bits(bits)) => bits.to_string(),
             Some(literal) => sql::default_sql(literal, &column.ty, self.pair.server),
@@ -91,6 +99,11 @@ impl<'a> Projection<'a> {
     }
 
     fn expression(&mut self, canonical: &str) -> Option<String> {
+        // Evaluating it would advance the sequence.
+        if canonical.contains("nextval(") || canonical.contains("next value for") {
+            return None;
+        }
+        self.random |= is_random(canonical);
         sql::replace_names(canonical, |name| self.column(name))
     }
 
@@ -108,7 +121,31 @@ impl<'a> Projection<'a> {
     }
 
     fn columns(&mut self, names: &[String]) -> Option<Vec<String>> {
+        if let [name] = names
+            && let Some(number) = self.row_number(name)
+        {
+            return Some(vec![number]);
+        }
         names.iter().map(|name| self.column(name)).collect()
+    }
+
+    /// Returns the values of a new `AUTO_INCREMENT` column, in no particular order. The expression
+    /// is valid only in a select list.
+    fn row_number(&mut self, name: &str) -> Option<String> {
+        let Pair { desired, actual, server, .. } = self.pair;
+        let column = desired.column(name).filter(|it| it.auto_increment)?;
+        // An earlier counter would continue. MySQL 5.7 has no window functions.
+        if actual.column(name).is_some()
+            || actual.columns.iter().any(|it| it.auto_increment)
+            || !(server.is_mariadb() || server.mysql(8, 0, 2))
+        {
+            return None;
+        }
+        self.new_column.get_or_insert(&column.name);
+        Some(
+            "(ROW_NUMBER() OVER () - 1) * @@auto_increment_increment + @@auto_increment_offset"
+                .into(),
+        )
     }
 
     fn describe(&self, rows: &str) -> String {
@@ -119,10 +156,9 @@ impl<'a> Projection<'a> {
     }
 }
 
-/// Whether an expression gives each row a different value. Evaluating `nextval` would also advance
-/// its sequence.
-fn is_volatile(canonical: &str) -> bool {
-    ["uuid(", "uuid_short(", "uuid_v", "sys_guid(", "rand(", "random_bytes(", "nextval("]
+/// Whether an expression gives each row a different value.
+fn is_random(canonical: &str) -> bool {
+    ["uuid(", "uuid_short(", "uuid_v", "sys_guid(", "rand(", "random_bytes("]
         .iter()
         .any(|call| canonical.contains(call))
 }
@@ -149,7 +185,7 @@ fn zero_value(ty: &ColumnType) -> Option<String> {
 }
 
 /// Rounds a value to the precision of `ty`.
-fn rounded(value: String, ty: &ColumnType) -> String {
+pub(super) fn rounded(value: String, ty: &ColumnType) -> String {
     match ty {
         ColumnType::Integer { .. } => format!("CAST({value} AS DECIMAL(65,0))"),
         ColumnType::Decimal { precision, scale, .. } => {
@@ -217,6 +253,9 @@ pub(super) fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
     let mut projection = Projection::new(pair);
     let keys: Vec<_> =
         index.parts.iter().map(|part| projection.key_part(part)).collect::<Option<_>>()?;
+    if projection.random {
+        return None;
+    }
     let query = format!(
         "SELECT COALESCE(SUM(n - 1), 0) FROM (SELECT COUNT(*) AS n FROM (SELECT {} FROM {}) AS t \
          WHERE {} GROUP BY {} HAVING COUNT(*) > 1) AS duplicates",

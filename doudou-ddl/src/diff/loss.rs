@@ -218,7 +218,7 @@ fn of_bytes(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
     }
 }
 
-fn list(members: &[String]) -> String {
+pub(super) fn list(members: &[String]) -> String {
     members.iter().map(|member| string(member)).collect::<Vec<_>>().join(", ")
 }
 

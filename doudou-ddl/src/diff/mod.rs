@@ -4,6 +4,7 @@
 //! exists in the database.
 
 mod columns;
+mod computed;
 mod counts;
 mod keys;
 mod loss;

@@ -68,8 +68,11 @@ pub(super) fn plan(
             tables.push(TablePlan::New(declared, Box::new(desired)));
             continue;
         };
-        // A generated key stays unless the struct needs the primary key or the auto column.
-        if desired.primary_key.is_none() && !desired.columns.iter().any(|it| it.auto_increment) {
+        // A generated key stays unless the struct has a primary key, an auto column or partitions.
+        if desired.primary_key.is_none()
+            && !desired.is_partitioned()
+            && !desired.columns.iter().any(|it| it.auto_increment)
+        {
             current.remove_generated_key(server);
         }
         match renames::of_columns(&desired, &current) {
@@ -290,6 +293,8 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
             _ => None,
         })
         .collect();
+    let keys = tables.iter().flat_map(|entry| &entry.desired().foreign_keys);
+    let declared_names: BTreeSet<_> = keys.map(|key| key.name.to_lowercase()).collect();
     let mut all = BTreeMap::new();
     for entry in tables {
         let desired = entry.desired();
@@ -349,7 +354,12 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
                         true => is_affected || engine || delta.clauses.iter().any(drops),
                         false => is_affected || engine || changing.contains(&*old.table),
                     };
-                    if is_early { moves.early.push(drop) } else { moves.inline.push(drop) }
+                    let is_reused = declared_names.contains(&old.name.to_lowercase());
+                    if is_early || is_reused {
+                        moves.early.push(drop)
+                    } else {
+                        moves.inline.push(drop)
+                    }
                 }
             }
         }

@@ -3,6 +3,8 @@
 use super::counts;
 use super::loss::Rows;
 use super::table::Pair;
+use crate::model::Table;
+use crate::normalise::partitioning_problems;
 use crate::plan::{Change, Risk, Sign, Statement};
 use crate::sql::{first_group, identifier};
 
@@ -24,10 +26,7 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
     let table = identifier(&pair.desired.name);
     if new.is_empty() {
-        let change =
-            Change::safe(Sign::Remove, "partitions".to_owned(), "all rows are kept".to_owned());
-        let sql = format!("ALTER TABLE {table} REMOVE PARTITIONING");
-        return Ok(Some(statement(pair, sql, Change { risk: Risk::Rebuild, ..change })));
+        return Ok(Some(remove(pair)));
     }
     if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
@@ -41,6 +40,20 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     let at_stake = without_partition(pair, new).map(|rows| pair.count(&rows));
     let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
     Ok(Some(statement(pair, sql, Change { risk, at_stake, ..change })))
+}
+
+fn remove(pair: &Pair<'_>) -> Statement {
+    let change =
+        Change::safe(Sign::Remove, "partitions".to_owned(), "all rows are kept".to_owned());
+    let sql = format!("ALTER TABLE {} REMOVE PARTITIONING", identifier(&pair.desired.name));
+    statement(pair, sql, Change { risk: Risk::Rebuild, ..change })
+}
+
+/// Removes the old partitions of a table that gets new ones, if they rule out its new columns or
+/// keys.
+pub(super) fn remove_if_blocking(pair: &Pair<'_>) -> Option<Statement> {
+    let between = Table { partitioning: pair.actual.partitioning.clone(), ..pair.desired.clone() };
+    (!partitioning_problems(&between, pair.server).is_empty()).then(|| remove(pair))
 }
 
 /// Selects the rows that fit no partition of a canonical `RANGE` or `LIST` clause.

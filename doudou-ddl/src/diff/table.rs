@@ -3,8 +3,8 @@
 use super::columns::{self, own_check, sequence};
 use super::loss::Rows;
 use super::renames::Rename;
-use super::{counts, keys, options, partitions};
-use crate::model::{Column, ColumnType, Server, Table, same_name};
+use super::{computed, keys, options, partitions};
+use crate::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
 use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};
 use crate::sql::{self, identifier};
 
@@ -174,7 +174,10 @@ pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
     match partitions::change(pair) {
         // Partitions would block the keys that the main statement adds.
         Ok(statement) if !pair.desired.is_partitioned() => delta.before = statement,
-        Ok(statement) => delta.after.extend(statement),
+        Ok(statement) => {
+            delta.before = statement.as_ref().and_then(|_| partitions::remove_if_blocking(pair));
+            delta.after.extend(statement);
+        }
         Err(kept) => delta.kept.push(kept),
     }
     delta
@@ -189,7 +192,12 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     let object = format!("column `{}`", desired.name);
     let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
     let needs_one = match desired.ty {
-        ColumnType::Geometry(_) => !pair.server.is_mariadb(),
+        ColumnType::Geometry(_) => {
+            let mut spatial =
+                pair.desired.indexes.iter().filter(|it| it.kind == IndexKind::Spatial);
+            !pair.server.is_mariadb()
+                || spatial.any(|it| it.columns().any(|name| same_name(name, &desired.name)))
+        }
         ColumnType::Json => pair.server.is_mariadb(),
         _ => false,
     };
@@ -198,11 +206,8 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
     }
-    if desired.generated.is_some() && !desired.nullable {
-        let is_null = format!("{} IS NULL", identifier(&desired.name));
-        let rows = counts::matching(pair, &is_null, "rows for which the expression is NULL");
-        change =
-            Change { risk: Risk::MayFail, at_stake: rows.map(|rows| pair.count(&rows)), ..change };
+    if let Some(computed) = computed::change(pair, desired, None) {
+        change = Change { sign: Sign::Add, reason: change.reason, ..computed };
     }
     let mut clause = Clause::new(Group::Column, sql).with(change);
     if let Some(check) = own_check(&pair.desired, &desired.name) {
@@ -224,6 +229,7 @@ fn existing(
     let old_name = pair.old_name(&actual.name);
     let renamed = old_name != desired.name;
     let mut changes = difference.changes;
+    changes.extend(computed::change(pair, desired, Some(actual)));
     if renamed {
         let reason = format!("renamed from `{old_name}`");
         changes.insert(0, Change::safe(Sign::Change, object(), reason));

@@ -22,6 +22,7 @@ pub(crate) mod servers;
 mod tests;
 
 pub use table::canonical;
+pub(crate) use unsupported::partitioning_problems;
 pub use unsupported::{Unsupported, unsupported};
 pub(crate) use upgrade::{has_unstable_default, keep_former_collations};
 #[cfg(feature = "mysql")]

@@ -29,9 +29,20 @@ pub fn canonical(table: &Table, server: &Server) -> Table {
     normalise_checks(&mut table.checks, server);
     keys::normalise(&mut table, server);
     if let Some(partitioning) = &mut table.partitioning {
-        *partitioning = canonical_expression(partitioning);
+        *partitioning = canonical_partitioning(partitioning);
     }
     table
+}
+
+/// Omits the default key algorithm and converts comments to utf8mb3, as the servers do.
+fn canonical_partitioning(clause: &str) -> String {
+    const COMMENT: &str = " comment = '";
+    let clause = canonical_expression(clause).replace(" key algorithm = 2 (", " key (");
+    let parts = clause.split(COMMENT).enumerate().map(|(n, part)| match part.split_once('\'') {
+        Some((comment, rest)) if n > 0 => format!("{}'{rest}", as_utf8mb3(comment)),
+        _ => part.to_owned(),
+    });
+    parts.collect::<Vec<_>>().join(COMMENT)
 }
 
 /// Converts comments to utf8mb3, in which the servers store them.

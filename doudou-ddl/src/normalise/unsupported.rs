@@ -37,7 +37,7 @@ pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
     for key in &table.foreign_keys {
         found.extend(of_foreign_key(key, engine, table.is_partitioned()));
     }
-    found.extend(of_partitioning(table));
+    found.extend(partitioning_problems(table, server));
     for check in &table.checks {
         found.extend(of_check(check, server));
     }
@@ -169,7 +169,7 @@ fn of_foreign_key(key: &ForeignKey, engine: &str, partitioned: bool) -> Vec<Stri
 }
 
 /// Checks the rules for partitioned tables, which can't be tried as temporary tables.
-fn of_partitioning(table: &Table) -> Vec<String> {
+pub(crate) fn partitioning_problems(table: &Table, server: &Server) -> Vec<String> {
     let Some(clause) = table.partitioning.as_ref().filter(|_| table.is_partitioned()) else {
         return Vec::new();
     };
@@ -186,6 +186,7 @@ fn of_partitioning(table: &Table) -> Vec<String> {
     }
     let problem = |index: &Index| match index.kind {
         IndexKind::Plain => None,
+        IndexKind::Fulltext if server.is_mariadb() => None,
         IndexKind::Fulltext | IndexKind::Spatial => Some(format!(
             "index `{}`: partitioned tables support no full-text or spatial index",
             index.name

@@ -205,6 +205,24 @@ async fn tidb_clauses_are_never_dropped_silently() {
 }
 
 #[tokio::test]
+async fn a_misplaced_password_is_not_shown() {
+    let project = Project::with(&servers()[0], "", WIDER).await;
+    let (_, address) = project.database.url.split_once('@').unwrap();
+    for arguments in [
+        "jo:hunter@tcp(ADDRESS)",
+        "mysql://ADDRESS?password=hunter",
+        "--env mysql://jo:hunter@ADDRESS",
+        "--domain=mysql://jo:hunter@ADDRESS",
+        "--url mysql://jo%3Ahunter@ADDRESS",
+        "--url mysql://jo@ADDRESS;password=hunter",
+        "--url mysql://jo@ADDRESS?password=a&hunter",
+    ] {
+        let run = project.run(&format!("check {}", arguments.replace("ADDRESS", address))).ended(2);
+        assert!(!run.err.contains("hunter"), "{run:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_lock_wait_timeout_of_zero_is_used_or_refused() {
     let (project, proxy) = behind(str::to_owned, WIDER).await;
     let _held = holder(&project.database, "t").await;

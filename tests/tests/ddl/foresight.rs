@@ -14,7 +14,15 @@ async fn project(server: &'static TestServer, sql: &str, structs: &str) -> Proje
 }
 
 async fn assert_refused(code: i32, cases: &[(&str, &str, &str)]) {
-    for server in servers() {
+    assert_refused_on(|_| true, code, cases).await;
+}
+
+async fn assert_refused_on(
+    applies: fn(&TestServer) -> bool,
+    code: i32,
+    cases: &[(&str, &str, &str)],
+) {
+    for server in servers().iter().filter(|server| applies(server)) {
         for (sql, structs, message) in cases {
             let project = project(server, sql, structs).await;
             let before = project.database.dump().await;
@@ -36,6 +44,8 @@ async fn constraints_on_a_new_column_are_counted() {
             ("", "struct C { id: i32, #[dd(unique)] n: chrono::NaiveDate }", one),
             ("", "struct C { id: i32, #[dd(unique, default = 5)] n: Option<i32> }", one),
             ("", "struct C { id: i32, #[dd(pk)] n: i32 }", one),
+            ("", r#"struct C { id: i32, #[dd(pk, auto, references("=p".id))] n: i32 }"#, one),
+            ("", r#"struct C { id: i32, #[dd(type = "point", spatial)] n: Vec<u8> }"#, two),
             ("", r#"struct C { id: i32, #[dd(check = "n > 0")] n: i32 }"#, two),
             ("", r#"#[dd(check(expr = "n > id"))] struct C { id: i32, n: i32 }"#, two),
             ("", r#"struct C { id: i32, #[dd(references("=p".id))] n: i32 }"#, two),
@@ -67,6 +77,11 @@ async fn constraints_are_counted_on_the_future_values() {
                 "",
                 "struct Q { #[dd(pk)] id: i32 } struct C { #[dd(references(Q.id))] id: i32 }",
                 "`q`: 2",
+            ),
+            (
+                "ALTER TABLE c MODIFY id ENUM('1','2','3') NOT NULL",
+                r#"struct C { #[dd(type = "enum('3')", unique)] id: String }"#,
+                one,
             ),
             ("", r#"struct C { #[dd(rename_from = "id", check = "n > 1")] n: i32 }"#, one),
             (
@@ -135,6 +150,101 @@ async fn invalid_definitions_are_found_in_advance() {
 }
 
 #[tokio::test]
+async fn computed_values_must_fit_their_column() {
+    let one = "fit: 1; refused regardless of flags: change the column's type";
+    let many = "INSERT INTO c SELECT 1 FROM c, c b, c d, c e, c f, c g, c h LIMIT 126";
+    assert_refused(
+        1,
+        &[
+            (many, "struct C { id: i32, #[dd(pk, auto)] n: i8 }", one),
+            ("", r#"struct C { id: i32, #[dd(generated = "id*99", index)] n: Option<i8> }"#, one),
+            ("", r#"struct C { id: i32, #[dd(default = "nullif(id, 1)")] n: i32 }"#, one),
+            ("", r#"struct C { id: i32, #[dd(default = "id*5000")] n: Decimal }"#, one),
+            ("", r#"struct C { id: i32, #[dd(default = "repeat('a', id)")] n: char }"#, one),
+            (
+                "ALTER TABLE c ADD n INT AS (id*99)",
+                r#"struct C { id: i32, #[dd(generated = "id*99")] n: Option<i8> }"#,
+                one,
+            ),
+            ("", r#"struct C { id: i32, #[dd(default = "concat('x', id)")] n: i32 }"#, "'x1'"),
+        ],
+    )
+    .await;
+    let random = r#"struct C { id: i32, #[dd(default = "uuid()", check = "n = ''")] n: String }"#;
+    assert_refused_on(|it| it.mariadb, 1, &[("", random, "column `n`: 2")]).await;
+    assert_refused_on(|it| !it.mariadb, 2, &[("", random, "binary log")]).await;
+}
+
+#[tokio::test]
+async fn partitions_and_options_are_validated_in_advance() {
+    let partitioned = "ALTER TABLE c PARTITION BY HASH (id) PARTITIONS 2";
+    assert_refused(
+        2,
+        &[
+            ("", r#"#[dd(partition_by = "HASH (n)")] struct N { n: String }"#, "1659"),
+            ("", r#"#[dd(partition_by = "KEY ()")] struct C { id: i32 }"#, "1488"),
+            ("", r#"#[dd(row_format = "FIXED")] struct C { id: i32 }"#, "(error 10"),
+            ("", r#"#[dd(engine = "MEMORY")] struct N { #[dd(fulltext)] n: String }"#, "1214"),
+            (partitioned, "struct C { id: i32, #[dd(unique)] n: Option<i32> }", "must include"),
+            (partitioned, "struct C { n: i32 }", "partitions are kept"),
+        ],
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn no_scratch_table_stays() {
+    let structs = r#"#[dd(row_format = "DYNAMIC")] struct C { id: i32 }"#;
+    let leftover = "CREATE TABLE _doudou_ddl_scratch (n INT)";
+    let after_kill = project(&servers()[0], leftover, structs).await;
+    assert!(!after_kill.run("sync").ended(0).out.contains("scratch"));
+    let limited = project(&servers()[0], "", structs).await;
+    let account = limited.database.account("GRANT SELECT, ALTER, CREATE, INSERT ON * TO {}").await;
+    limited.run_at(&account.url, "sync").ended(0).prints("the privilege DROP is missing");
+    for project in [after_kill, limited] {
+        assert_eq!(project.database.column("SHOW TABLES").await, ["a", "c", "p"]);
+    }
+}
+
+#[tokio::test]
+async fn conflicting_constraints_are_found_in_advance() {
+    let key = "ALTER TABLE c ADD FOREIGN KEY (id) REFERENCES p (id)";
+    let cascades = r#"references("=p".id, on_update = "cascade")"#;
+    let generated = r#"#[dd(generated = "id", stored)] n: Option<i32>"#;
+    let checked = format!(r#"struct N {{ #[dd({cascades}, check = "id > 0")] id: i32 }}"#);
+    assert_refused(
+        2,
+        &[
+            (key, "struct P { id: i32 }", "no index on (id)"),
+            (&format!("{key}; DROP TABLE p"), "struct P { #[dd(pk)] id: i64 }", "make them equal"),
+            ("", &checked, "which a check uses"),
+            ("", &format!("struct N {{ #[dd({cascades})] id: i32, {generated} }}"), "affects"),
+            ("", &format!("struct N {{ id: i32, #[dd({cascades})] {generated} }}"), "affects"),
+        ],
+    )
+    .await;
+    assert_refused_on(
+        |it| !it.mariadb,
+        2,
+        &[
+            (
+                "ALTER TABLE p ADD CONSTRAINT k CHECK (id > 0)",
+                r#"#[dd(check(name = "k", expr = "id > 0"))] struct C { id: i32 }"#,
+                "`p` has a check with this name",
+            ),
+            (
+                "",
+                r#"struct N { i: i32, #[dd(generated = "i", references("=p".id))] n: i32 }"#,
+                "add `stored`",
+            ),
+        ],
+    )
+    .await;
+    let not_unique = [(key, "struct P { #[dd(index)] id: i32 }", "whole unique key")];
+    assert_refused_on(|it| !it.mariadb && it.version >= (8, 4, 0), 2, &not_unique).await;
+}
+
+#[tokio::test]
 async fn changes_that_the_rows_allow_need_no_flag() {
     for server in servers() {
         for (sql, structs) in [
@@ -154,6 +264,26 @@ async fn changes_that_the_rows_allow_need_no_flag() {
                 r#"#[dd(partition_by = "")] struct C { #[dd(references("=p".id))] id: i32 }"#,
             ),
             ("", r#"#[dd(partition_by = "")] struct N { id: i32 }"#),
+("", r#"#[dd(partition_by = "KEY ALGORITHM=2 (id) (PARTITION x COMMENT '🚀')")]
+                   struct C { id: i32 }"#),
+            (
+                "ALTER TABLE c PARTITION BY HASH (id) PARTITIONS 2",
+                r#"#[dd(partition_by = "HASH (n)")] struct C { id: i32, #[dd(pk, auto)] n: i32 }"#,
+            ),
+            (
+                "",
+                r#"#[dd(partition_by = "LIST (id) (PARTITION x VALUES IN (1, 1+1, NULL))")]
+                   struct C { id: i32 }"#,
+            ),
+            (
+                "INSERT INTO p VALUES (2)",
+                r#"struct C { id: i32, #[dd(pk, auto, references("=p".id))] n: i32 }"#,
+            ),
+            (
+                "ALTER TABLE c ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES p (id)",
+                r#"struct B { #[dd(references("=p".id, name = "f"))] id: i32 }
+                   struct C { id: i32 }"#,
+            ),
             (
                 "",
                 r#"#[dd(partition_by = "RANGE (id*2+1) (PARTITION x VALUES LESS THAN (3*4))")]

@@ -99,3 +99,18 @@ async fn structs_written_from_dangling_foreign_keys_are_accepted() {
     project.run("-q sync -r").ended(0).prints("`x_c` is skipped: foreign key `f` is broken");
     project.assert_in_sync("");
 }
+
+#[tokio::test]
+async fn structs_written_from_server_specific_tables_are_accepted() {
+    for server in servers().iter().filter(|it| it.version >= (8, 0, 30)) {
+        let tables = if server.mariadb {
+            "CREATE TABLE t (n INT, s TEXT, FULLTEXT (s)) PARTITION BY HASH (n)"
+        } else {
+            "SET sql_generate_invisible_primary_key = ON; CREATE TABLE p (n INT);
+             CREATE TABLE c (n BIGINT UNSIGNED, FOREIGN KEY (n) REFERENCES p (my_row_id))"
+        };
+        let project = Project::with(server, tables, "").await;
+        project.run("sync -r").ended(0);
+        project.assert_in_sync("");
+    }
+}

@@ -118,7 +118,7 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
     for stake in plan.changes().filter_map(|change| change.at_stake.as_ref()) {
         queries.push(stake.query.clone());
         // A warning in a query is an error when the value is stored. Counts that use new columns
-// are exempt: the stand-ins for those columns can cause warnings themselves.
+        // are exempt: the stand-ins for those columns can cause warnings themselves.
         queries.extend((stake.what == UNSTORABLE).then(|| "SHOW WARNINGS".to_owned()));
     }
     let counted = queries.len();

@@ -158,7 +158,7 @@ pub(super) fn plan(
 
 /// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the
 /// same statement renames one of its columns. MariaDB needs the index of a self-reference to exist
-/// already.
+/// already, and both servers need its referenced columns to have their new type.
 fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
     let TablePlan::Existing(pair, delta) = entry else { return false };
     let itself = key.table == pair.desired.name && key.database.is_none();
@@ -173,8 +173,8 @@ fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
         key.references.iter().all(|name| columns.next().is_some_and(|it| same_name(it, name)))
     };
     let is_touched = |name: &String| delta.touched.contains(&name.to_lowercase());
-    let is_new = other_engine || !indexes.any(leads) || key.references.iter().any(is_touched);
-    itself && pair.server.is_mariadb() && is_new
+    let is_new = other_engine || !indexes.any(leads);
+    itself && (pair.server.is_mariadb() && is_new || key.references.iter().any(is_touched))
 }
 
 /// Maps each table's new name to its renamed and its original definition.
@@ -356,9 +356,9 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
                     };
                     let is_reused = declared_names.contains(&old.name.to_lowercase());
                     if is_early || is_reused {
-                        moves.early.push(drop)
+                        moves.early.push(drop);
                     } else {
-                        moves.inline.push(drop)
+                        moves.inline.push(drop);
                     }
                 }
             }

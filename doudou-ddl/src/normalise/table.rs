@@ -38,6 +38,7 @@ pub fn canonical(table: &Table, server: &Server) -> Table {
 fn canonical_partitioning(clause: &str) -> String {
     const COMMENT: &str = " comment = '";
     let clause = canonical_expression(clause).replace(" key algorithm = 2 (", " key (");
+    let clause = clause.replace(" comment '", COMMENT);
     let parts = clause.split(COMMENT).enumerate().map(|(n, part)| match part.split_once('\'') {
         Some((comment, rest)) if n > 0 => format!("{}'{rest}", as_utf8mb3(comment)),
         _ => part.to_owned(),

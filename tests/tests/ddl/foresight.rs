@@ -264,8 +264,12 @@ async fn changes_that_the_rows_allow_need_no_flag() {
                 r#"#[dd(partition_by = "")] struct C { #[dd(references("=p".id))] id: i32 }"#,
             ),
             ("", r#"#[dd(partition_by = "")] struct N { id: i32 }"#),
-("", r#"#[dd(partition_by = "KEY ALGORITHM=2 (id) (PARTITION x COMMENT '🚀')")]
-                   struct C { id: i32 }"#),
+            ("", "struct C { #[dd(pk)] id: i64, #[dd(references(C.id))] n: Option<i64> }"),
+            (
+                "",
+                r#"#[dd(partition_by = "KEY ALGORITHM=2 (id) (PARTITION x COMMENT '🚀')")]
+                   struct C { id: i32 }"#,
+            ),
             (
                 "ALTER TABLE c PARTITION BY HASH (id) PARTITIONS 2",
                 r#"#[dd(partition_by = "HASH (n)")] struct C { id: i32, #[dd(pk, auto)] n: i32 }"#,

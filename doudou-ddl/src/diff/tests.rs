@@ -104,7 +104,7 @@ fn a_computed_column_that_is_to_be_stored_is_made_anew_with_its_index() {
     let sql = &plan.statements[0].sql;
     assert!(sql.contains("DROP INDEX `i`, DROP COLUMN `v`, ADD COLUMN `v`"), "{sql}");
     assert!(sql.ends_with("AFTER `a`, ADD KEY `i` (`v`)"), "{sql}");
-    assert_eq!(plan.statements[0].risk(), Risk::Rebuild);
+    assert_eq!(plan.statements[0].risk(), Risk::MayFail);
 }
 
 #[test]

@@ -52,7 +52,7 @@ const COST: i64 = 100;
 pub(super) struct Budget {
     retries: Retries,
     start: Instant,
-    /// Whole seconds since `start`.
+    /// Number of full seconds since `start`.
     second: AtomicU64,
     credit: AtomicI64,
     /// Extra attempts in the current second.

@@ -133,7 +133,7 @@ impl ClientBuilder {
     }
 
     /// Sets how long an idempotent call waits for an attempt before it starts another, if
-    /// [`retries`](Self::retries) allows one. The slow attempt continues and the first success wins.
+    /// [`retries`](Self::retries) allows one. The slow attempt continues; the first success wins.
     ///
     /// Default: a quarter of the call's time, and at most 15 s unless the method or call sets its
     /// own timeout. The default applies only if an untried node exists and the request body is at

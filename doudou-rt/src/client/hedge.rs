@@ -10,7 +10,8 @@ use super::timeouts::NO_LIMIT;
 /// other request is cancelled.
 ///
 /// Only idempotent calls are hedged. Each hedge counts against [`Retries`](super::Retries). With
-/// retries disabled, a call is still hedged once; with a budget of zero, hedges get the default one.
+/// retries disabled, a call is still hedged once. If the budget is zero, hedges get the default
+/// budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Hedge {

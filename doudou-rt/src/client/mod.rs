@@ -181,8 +181,9 @@ impl Client {
         Self::discover(service, nodes)
     }
 
-    /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies, headers,
-    /// certificates and redirect policy. They replace the defaults, but not the options of a call.
+    /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies,
+    /// headers, certificates and redirect policy. They replace the defaults, but not the options of
+    /// a call.
     ///
     /// # Errors
     ///

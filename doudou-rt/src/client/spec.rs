@@ -16,7 +16,7 @@ use super::transport::Channel;
 use super::{Answer, ClientError};
 use crate::Problem;
 
-/// Larger request bodies have no default attempt timeout. Parallel copies would share the bandwidth.
+/// Larger request bodies have no default attempt timeout. Parallel copies would share bandwidth.
 const LARGE_BODY: u64 = 1 << 20;
 
 /// The parts of a call that all attempts share.

@@ -103,8 +103,8 @@ impl<E: Environment> Node<E> {
         self.in_flight.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Returns the remaining penalty in units of [`PENALTY`], rounded up. Nodes that failed at about
-    /// the same time are therefore still compared by latency and load.
+    /// Returns the remaining penalty in units of [`PENALTY`], rounded up. Nodes that failed at
+    /// about the same time are therefore still compared by latency and load.
     pub(super) fn penalty(&self, now: u64) -> u64 {
         self.penalized_until.load(Ordering::Relaxed).saturating_sub(now).div_ceil(PENALTY)
     }

@@ -21,7 +21,7 @@ impl Request {
     ///
     /// # Errors
     ///
-    /// As [`send`](Self::send). [`Decode`](ClientError::Decode) means that the body is an HTML page.
+    /// As [`send`](Self::send). [`Decode`](ClientError::Decode) reports an HTML page.
     pub fn send_empty<E>(self) -> Call<(), E> {
         self.send_with(|answer| answer.reject_html())
     }

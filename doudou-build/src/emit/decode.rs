@@ -205,9 +205,9 @@ fn push_pairs(params: &[&Param], names: &Locals, code: &mut Code) {
         return;
     }
     let Locals { parts, bytes, key, value } = names;
-    let mut pairs = format!("::doudou_rt::codec::pairs({parts}.uri.query())");
+    let mut pairs = format!("::doudou_rt::codec::query_fields({parts}.uri.query())");
     if params.iter().any(|param| param.place == Place::Form) {
-        pairs.push_str(&format!(".chain(::doudou_rt::codec::form_pairs(&{bytes}))"));
+        pairs.push_str(&format!(".chain(::doudou_rt::codec::form_fields(&{bytes}))"));
     }
     for param in params {
         let empty = if is_list(param) { "::std::vec::Vec::new()" } else { "None" };
@@ -215,8 +215,8 @@ fn push_pairs(params: &[&Param], names: &Locals, code: &mut Code) {
     }
     lines!(code, "for ({key}, {value}) in {pairs} {{");
     let keep = |param: &Param| match is_list(param) {
-        true => format!("{}.push({value})", param.ident),
-        false => format!("{} = Some({value})", param.ident),
+        true => format!("{}.push({value}.decode(&{key})?)", param.ident),
+        false => format!("{} = Some({value}.decode(&{key})?)", param.ident),
     };
     if let [param] = params {
         lines!(code, "if {key} == {:?} {{\n{};\n}}", param.wire, keep(param));

@@ -174,13 +174,26 @@ impl Spool {
             io::Write::write_all(&mut &*file, &buffer)?;
             Ok((buffer, file))
         })
-        .await?;
+        .await
+        .map_err(|error| no_temporary_file(&error))?;
         buffer.clear();
         self.buffer = buffer;
         self.file = Some(file);
         self.written += written;
         Ok(())
     }
+}
+
+/// Adds the directory and the remedy to an error of creating or writing a temporary file.
+fn no_temporary_file(error: &io::Error) -> io::Error {
+    let variable = if cfg!(windows) { "TMP" } else { "TMPDIR" };
+    let message = format!(
+        "an upload of more than {} KiB needs a temporary file, which couldn't be written in `{}`: \
+         {error}; set {variable} to a writable directory with enough space",
+        MEMORY_LIMIT / 1024,
+        tempfile::env::temp_dir().display(),
+    );
+    io::Error::new(error.kind(), message)
 }
 
 /// Reads a byte range of a file.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::pace::MIN_RATE;
 use crate::Problem;
 
 /// A limit that was exceeded while reading a request body.
@@ -14,8 +15,11 @@ pub enum BodyError {
         /// The limit in bytes.
         limit: u64,
     },
-    /// The body took too long to arrive: 408.
-    #[error("the body didn't arrive within {} s", .timeout.as_secs_f64())]
+    /// The body stalled or arrived too slowly: 408.
+    #[error(
+        "the body stalled for {} s, or arrived at less than {MIN_RATE} bytes per second",
+        .timeout.as_secs_f64()
+    )]
     TooSlow {
         /// The read timeout.
         timeout: Duration,

@@ -10,11 +10,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Method;
 use http_body::{Body, Frame, SizeHint};
-use tokio::time::{Sleep, sleep};
 
 use super::BodyError;
+use super::pace::Pace;
 use super::tee::Tee;
-use crate::{BoxError, Config};
+use crate::{BoxError, Config, Problem};
 
 /// The connection that a request arrived on, as its body and the layers need it.
 pub(crate) trait ServerConnection: Send + Sync {
@@ -42,14 +42,14 @@ pub(crate) trait ServerConnection: Send + Sync {
 /// The body of a request as the server hands it to the layers and the service.
 ///
 /// Reading fails with [`BodyError::TooLarge`] when the body is, or says it is, larger than
-/// `GDD_BODY_LIMIT`, and with [`BodyError::TooSlow`] when it isn't complete `GDD_READ_TIMEOUT`
-/// after it was first waited for.
+/// `GDD_BODY_LIMIT`, and with [`BodyError::TooSlow`] when it stalls for `GDD_READ_TIMEOUT` or falls
+/// that far behind a rate of 500 bytes per second.
 pub struct Incoming {
     source: Source,
     /// Bytes left before the limit.
     remaining: u64,
     /// Created on the first wait, so a body that arrives with its head needs no timer.
-    deadline: Option<Pin<Box<Sleep>>>,
+    pace: Option<Box<Pace>>,
     /// Whether the body has ended or failed.
     ended: bool,
     /// `None` for a body that another server received.
@@ -68,10 +68,13 @@ enum Source {
 }
 
 /// Rarely used state, boxed to keep the body small.
+#[derive(Default)]
 struct Extra {
     /// The client address reported by a trusted proxy.
     client: Option<SocketAddr>,
     tee: Option<Tee>,
+    /// The response to a request that the server has refused.
+    refusal: Option<Problem>,
 }
 
 impl Incoming {
@@ -83,16 +86,10 @@ impl Incoming {
         tee: Option<Tee>,
     ) -> Self {
         let remaining = connection.config().body_limit;
-        let extra = (client.is_some() || tee.is_some()).then(|| Box::new(Extra { client, tee }));
+        let extra = (client.is_some() || tee.is_some())
+            .then(|| Box::new(Extra { client, tee, refusal: None }));
         let source = Source::Wire(body);
-        Self {
-            source,
-            remaining,
-            deadline: None,
-            ended: false,
-            connection: Some(connection),
-            extra,
-        }
+        Self { source, remaining, pace: None, ended: false, connection: Some(connection), extra }
     }
 
     /// Wraps a body that another server received. It has no limits, and without a `client` its
@@ -101,9 +98,20 @@ impl Incoming {
     where
         B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
     {
-        let extra = client.is_some().then(|| Box::new(Extra { client, tee: None }));
+        let extra = client.is_some().then(|| Box::new(Extra { client, ..Extra::default() }));
         let source = Source::Layer { body: Box::pin(body), limit: u64::MAX };
-        Self { source, remaining: u64::MAX, deadline: None, ended: false, connection: None, extra }
+        Self { source, remaining: u64::MAX, pace: None, ended: false, connection: None, extra }
+    }
+
+    /// Marks the request as refused. The body then can't be read.
+    pub(crate) fn refuse(&mut self, problem: Problem) {
+        self.extra.get_or_insert_default().refusal = Some(problem);
+    }
+
+    /// Returns the problem of a refused request.
+    #[inline]
+    pub(crate) fn refusal(&self) -> Option<&Problem> {
+        self.extra.as_ref()?.refusal.as_ref()
     }
 
     /// Returns whether another server received this body.
@@ -118,9 +126,13 @@ impl Incoming {
         B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
     {
         let (connection, client) = (self.connection.clone(), self.peer());
-        let extra = Some(Box::new(Extra { client: Some(client), tee: None }));
+        let extra = Some(Box::new(Extra {
+            client: Some(client),
+            tee: None,
+            refusal: self.refusal().cloned(),
+        }));
         let source = Source::Layer { body: Box::pin(remake(self)), limit };
-        Self { source, remaining: limit, deadline: None, ended: false, connection, extra }
+        Self { source, remaining: limit, pace: None, ended: false, connection, extra }
     }
 
     /// Returns the address of the client, or of the nearest proxy that is not in
@@ -141,10 +153,11 @@ impl Incoming {
         self.connection.as_ref()?.route(method, path)
     }
 
-    /// Returns the server's path prefix.
+    /// Returns the prefix that the server has removed from the path.
     #[cfg(feature = "otel")]
     pub(crate) fn root(&self) -> Option<&crate::path::RootPath> {
         Some(&self.connection.as_ref()?.config().route_root_path)
+            .filter(|_| self.refusal().is_none())
     }
 
     /// Returns `http` or `https`.
@@ -170,8 +183,8 @@ impl Incoming {
         if timeout.is_zero() || matches!(self.source, Source::Layer { .. }) {
             return Poll::Pending;
         }
-        let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(timeout)));
-        deadline.as_mut().poll(context).map(|()| BodyError::TooSlow { timeout })
+        let pace = self.pace.get_or_insert_with(|| Box::new(Pace::new(timeout)));
+        pace.poll_expired(context).map(|()| BodyError::TooSlow { timeout })
     }
 }
 
@@ -210,12 +223,18 @@ impl Body for Incoming {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         let this = &mut *self;
+        if this.refusal().is_some() {
+            return Poll::Ready(Some(Err("the server has refused the request".into())));
+        }
         if this.source.size_hint().lower() > this.remaining {
             return Poll::Ready(Some(Err(this.too_large().into())));
         }
         match this.source.poll_frame(context) {
             Poll::Ready(Some(Ok(frame))) => {
                 let length = frame.data_ref().map_or(0, |bytes| bytes.len() as u64);
+                if let Some(pace) = &mut this.pace {
+                    pace.received(length);
+                }
                 if let Some(tee) = this.extra.as_mut().and_then(|extra| extra.tee.as_mut())
                     && let Some(bytes) = frame.data_ref()
                 {

@@ -8,6 +8,7 @@ mod error;
 pub(crate) mod events;
 pub(crate) mod file_name;
 mod incoming;
+mod pace;
 pub(crate) mod shape;
 pub(crate) mod tee;
 pub(crate) mod upload;
@@ -43,6 +44,15 @@ enum Kind {
     Full(Bytes),
     Incoming(Incoming),
     Stream(Pin<Box<dyn http_body::Body<Data = Bytes, Error = BoxError> + Send>>),
+}
+
+/// A response extension that describes the full body, which a 304, a 206 or a HEAD response lacks.
+#[cfg(feature = "compression")]
+#[derive(Clone)]
+pub(crate) struct Representation {
+    pub(crate) content_type: http::HeaderValue,
+    /// In bytes; `None` for a stream of unknown length.
+    pub(crate) size: Option<u64>,
 }
 
 impl Body {

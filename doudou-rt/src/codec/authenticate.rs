@@ -1,6 +1,6 @@
 //! Authentication and role checks, based on the request head.
 
-use super::{Rejection, cookie, pairs};
+use super::{Rejection, cookie, query_fields};
 use crate::service::auth::after_scheme;
 use crate::{
     Authenticate, Caller, Credentials, Error, KeyPlace, Problem, ProblemType, Route, Scheme,
@@ -110,7 +110,7 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
         Scheme::ApiKey { place, name } => {
             let key = match place {
                 KeyPlace::Header => super::header(&parts.headers, name),
-                KeyPlace::Query => Ok(parameter(parts, name)),
+                KeyPlace::Query => parameter(parts, name),
                 KeyPlace::Cookie => cookie(&parts.headers, name),
             };
             Ok(key.map_err(|_| Malformed)?.map(Credentials::ApiKey))
@@ -124,8 +124,9 @@ fn authorization<'p>(parts: &'p Parts, scheme: &str) -> Option<&'p [u8]> {
     lines.find_map(|line| after_scheme(line, scheme))
 }
 
-fn parameter<'p>(parts: &'p Parts, name: &str) -> Option<Cow<'p, str>> {
-    pairs(parts.uri.query()).find(|(found, _)| found == name).map(|(_, key)| key)
+fn parameter<'p>(parts: &'p Parts, name: &str) -> Result<Option<Cow<'p, str>>, Rejection> {
+    let field = query_fields(parts.uri.query()).find(|(found, _)| found == name);
+    field.map(|(_, key)| key.decode(name)).transpose()
 }
 
 /// The outcome of the schemes that have failed so far.

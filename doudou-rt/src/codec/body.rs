@@ -42,7 +42,7 @@ impl BodyKind {
     pub const NOTHING: Self = Self::all_of(Content::Elsewhere);
     /// JSON, for [`from_json`].
     pub const JSON: Self = Self::all_of(Content::Json);
-    /// A urlencoded form, for [`form_pairs`].
+    /// A urlencoded form, for [`form_fields`](super::form_fields).
     pub const FORM: Self = Self::all_of(Content::Form);
     /// A text in UTF-8, for [`from_text`].
     pub const TEXT: Self = Self::all_of(Content::Text);
@@ -131,7 +131,7 @@ pub fn from_text(bytes: Bytes) -> Result<String, Rejection> {
     })
 }
 
-/// The names and values of a form, decoded.
+/// The names and values of a form, decoded. Invalid UTF-8 becomes U+FFFD.
 pub fn form_pairs(form: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
     form_urlencoded::parse(form)
 }
@@ -423,7 +423,10 @@ mod tests {
         let slow = frames([Err(BodyError::TooSlow { timeout: Duration::from_millis(1500) })]);
         let problem = refused(&typed("application/json"), slow).await;
         assert_eq!(problem.status, 408);
-        assert_eq!(problem.detail.unwrap(), "the body didn't arrive within 1.5 s");
+        assert_eq!(
+            problem.detail.unwrap(),
+            "the body stalled for 1.5 s, or arrived at less than 500 bytes per second"
+        );
         let problem = refused(&typed("application/json"), Body::stream(Broken)).await;
         assert_eq!(problem.status, 400);
     }

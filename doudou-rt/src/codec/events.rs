@@ -5,7 +5,7 @@ use super::reply::with_status;
 use crate::{Body, BoxError, EventStream, Problem, Response, StreamError};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue};
 use http_body::Frame;
 use pin_project_lite::pin_project;
 use serde::Serialize;
@@ -36,8 +36,15 @@ pub fn events<T: Serialize + 'static>(
     let mut response = with_status(status, Body::stream(body))?;
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    disable_buffering(headers);
     Ok(response)
+}
+
+/// Asks proxies to pass each event on at once. nginx buffers by default, and others buffer in order
+/// to compress. Existing headers are kept.
+pub(crate) fn disable_buffering(headers: &mut HeaderMap) {
+    headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-cache, no-transform"));
+    headers.entry("x-accel-buffering").or_insert(HeaderValue::from_static("no"));
 }
 
 pin_project! {

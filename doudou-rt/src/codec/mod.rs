@@ -10,6 +10,7 @@ mod authenticate;
 mod body;
 mod download;
 mod events;
+mod formats;
 pub(crate) mod header_out;
 mod lookup;
 mod multipart;
@@ -20,6 +21,7 @@ mod reply;
 mod shorten;
 mod strict;
 pub(crate) mod text;
+mod urlencoded;
 #[cfg(feature = "garde")]
 mod valid;
 
@@ -37,6 +39,7 @@ pub use authenticate::{admit, authenticate, known};
 pub use body::{BodyKind, form_pairs, from_json, from_json_limited, from_text, read};
 #[doc(hidden)]
 pub use download::download;
+pub(crate) use events::disable_buffering;
 #[doc(hidden)]
 pub use events::events;
 #[doc(hidden)]
@@ -52,6 +55,8 @@ pub use rejection::Rejection;
 pub use rejection::failed;
 #[doc(hidden)]
 pub use reply::{answer, answer_empty, empty, reply};
+#[doc(hidden)]
+pub use urlencoded::{Encoded, form_fields, query_fields};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
 pub use valid::{Findings, Name, Names};

@@ -1,7 +1,7 @@
 //! Decodes path, query, form, header and cookie parameters.
 
-use super::Rejection;
 use super::text::{self, TextError};
+use super::{Rejection, urlencoded};
 use crate::Problem;
 use crate::service::RouteError;
 use http::HeaderMap;
@@ -70,7 +70,22 @@ pub fn required<T: DeserializeOwned>(
     text: Option<Cow<'_, str>>,
 ) -> Result<T, Rejection> {
     let Some(text) = text else { return Err(missing(place, name)) };
+    if matches!(place, Place::Query | Place::Form) && text.contains(' ') {
+        return text::read(Cow::Borrowed(&text)).map_err(|error| {
+            let needs_plus = text::read::<T>(text.replace(' ', "+").into()).is_ok();
+            invalid(place, name, &with_plus_hint(place, &error, needs_plus))
+        });
+    }
     text::read(text).map_err(|error| invalid(place, name, &error.to_string()))
+}
+
+/// Adds a hint to the error of a value that would be valid with `+` in place of its spaces.
+fn with_plus_hint(place: Place, error: &dyn fmt::Display, needs_plus: bool) -> String {
+    if !needs_plus {
+        return error.to_string();
+    }
+    let place = if place == Place::Form { "form" } else { "query" };
+    format!("{error}; a `+` in a {place} is a space, write `%2B`")
 }
 
 /// Reads a parameter that may be absent.
@@ -99,7 +114,7 @@ pub fn list<T: DeserializeOwned>(
     texts.into_iter().map(|text| required(place, name, Some(text))).collect()
 }
 
-/// The names and values of a query, decoded.
+/// The names and values of a query, decoded. Invalid UTF-8 becomes U+FFFD.
 pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
     form_urlencoded::parse(query.unwrap_or_default().as_bytes())
 }
@@ -113,13 +128,36 @@ pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_,
 ///
 /// 400 when a field is missing or has a wrong value.
 pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
-    text::read_fields(pairs(query)).map_err(|error| match error {
-        TextError::Missing(field) => missing(Place::Query, &field),
-        TextError::Invalid { field: Some(field), detail } => invalid(Place::Query, &field, &detail),
-        TextError::Invalid { field: None, detail } => {
-            Problem::new(400).with_detail(format_args!("query: {detail}")).into()
-        }
+    let (field, detail) = match read_query(query, &|_| false) {
+        Ok(value) => return Ok(value),
+        Err(TextError::Missing(field)) => return Err(missing(Place::Query, &field)),
+        Err(TextError::Invalid { field, detail }) => (field, detail),
+    };
+    let retry = read_query::<T>(query, &|name| field.as_ref().is_none_or(|field| field == name));
+    let fails_again =
+        matches!(retry, Err(TextError::Invalid { field: again, .. }) if again == field);
+    let detail = with_plus_hint(Place::Query, &detail, !fails_again);
+    Err(match field {
+        Some(field) => invalid(Place::Query, &field, &detail),
+        None => Problem::new(400).with_detail(format_args!("query: {detail}")).into(),
     })
+}
+
+/// Reads a query. Spaces become `+` in the fields that `keeps_plus` selects.
+fn read_query<T: DeserializeOwned>(
+    query: Option<&str>,
+    keeps_plus: &dyn Fn(&str) -> bool,
+) -> Result<T, TextError> {
+    let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
+    text::read_fields(fields.map(|(name, value)| {
+        match (urlencoded::decode(name), urlencoded::decode(value)) {
+            (Some(name), Some(value)) if keeps_plus(&name) => {
+                (name, Some(Cow::Owned(value.replace(' ', "+"))))
+            }
+            (Some(name), value) => (name, value),
+            (None, _) => (String::from_utf8_lossy(name), None),
+        }
+    }))
 }
 
 /// The value of a header; the first one if there are several.
@@ -171,7 +209,7 @@ fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Reject
 }
 
 pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
-    invalid(place, name, "the value isn't UTF-8")
+    invalid(place, name, text::NOT_UTF8)
 }
 
 pub(super) fn missing(place: Place, name: &str) -> Rejection {

@@ -102,10 +102,10 @@ pub struct Config {
     /// `GDD_SHUTDOWN_DELAY`: time during which a stopping server fails readiness but still accepts
     /// connections. Default: `0s`.
     pub shutdown_delay: Duration,
-    /// `GDD_GRACE_TIMEOUT`: maximum time for open requests and shutdown hooks to finish; 0 does not
+    /// `GDD_GRACE_TIMEOUT`: maximum time for open requests to finish at shutdown; 0 does not
     /// wait. Default: `15s`.
     pub grace_timeout: Duration,
-    /// `GDD_READ_TIMEOUT`: timeout for reading a request head, and separately for its body; 0
+    /// `GDD_READ_TIMEOUT`: maximum time for a request head, and maximum pause in its body; 0
     /// disables it. Default: `15s`.
     pub read_timeout: Duration,
     /// `GDD_WRITE_TIMEOUT`: maximum time in which a client reads nothing of a response; 0 disables
@@ -116,7 +116,8 @@ pub struct Config {
     pub idle_timeout: Duration,
     /// `GDD_BODY_LIMIT`: maximum size of a request body, in bytes. Default: `10MiB`.
     pub body_limit: u64,
-    /// `GDD_HEADER_LIMIT`: maximum size of a request head, in bytes. Default: `64KiB`.
+    /// `GDD_HEADER_LIMIT`: maximum size of a request head, in bytes;
+    /// more than 100 HTTP/1 headers need a value above the default. Default: `64KiB`.
     pub header_limit: u64,
     /// `GDD_MAX_CONNECTIONS`: maximum number of open connections; further ones wait in the backlog;
     /// 0 is unlimited. Default: `0`.

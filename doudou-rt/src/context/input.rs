@@ -54,6 +54,8 @@ struct Buffers {
     headers: Vec<u8>,
     raw: Vec<u8>,
     fields: Vec<Fields>,
+    /// The message of a handler's panic, until the server logs it.
+    panic: Option<String>,
 }
 
 impl Input {
@@ -96,6 +98,12 @@ impl Input {
         {
             buffers.fields.clear();
         }
+    }
+
+    /// Takes the message that [`keep_panic`] has stored.
+    #[inline]
+    pub(crate) fn take_panic(&mut self) -> Option<String> {
+        self.0.as_mut()?.panic.take()
     }
 
     /// Formats an error for the log: on one line, and without the secrets of this input.
@@ -156,6 +164,7 @@ impl Buffers {
         self.target.clear();
         self.headers.clear();
         self.raw.clear();
+        self.panic = None;
         self.fields.clear();
         let _ = POOL.try_with(|pool| {
             let mut pool = pool.borrow_mut();
@@ -195,6 +204,15 @@ pub(crate) fn keep_part(name: &str, value: &str) {
             buffers.fields.push(Fields::Secret(value.to_owned()));
         }
     });
+}
+
+/// Stores the message of a panic with the current request. Returns false outside of a request, or
+/// if it already has one.
+pub(crate) fn keep_panic(message: &str) -> bool {
+    with_active(|input| {
+        let buffers = input.0.as_mut().filter(|buffers| buffers.panic.is_none());
+        buffers.map(|buffers| buffers.panic = Some(message.to_owned())).is_some()
+    })
 }
 
 /// Returns `text` without the current request's secrets, or `None` outside of a request.

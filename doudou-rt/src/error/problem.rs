@@ -77,6 +77,11 @@ impl Problem {
             error = %input::loggable(Chain(error)),
             "a request failed"
         );
+        Self::logged()
+    }
+
+    /// Returns the 500 for a failure that is logged elsewhere.
+    pub(crate) fn logged() -> Self {
         Self::new(500).with_detail("the service failed; its log has the cause")
     }
 

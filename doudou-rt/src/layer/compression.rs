@@ -5,14 +5,18 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
-use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, HeaderMap, HeaderValue};
-use http::{Request, Response};
+use http::header::{
+    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG,
+    HeaderMap, HeaderValue, IF_NONE_MATCH, VARY,
+};
+use http::{Method, Request, Response, StatusCode};
 use pin_project_lite::pin_project;
 use tower_http::compression::predicate::Predicate;
 use tower_http::compression::{self, CompressionBody};
 use tower_layer::Layer;
 use tower_service::Service;
 
+use crate::body::Representation;
 use crate::{Body, BoxError};
 
 /// Minimum size of a compressed body, in bytes. Smaller bodies already fit in one packet.
@@ -23,7 +27,7 @@ const SMALLEST: u64 = 1024;
 /// Applies to `text/*`, JSON, XML, JavaScript, WebAssembly and SVG. Skips bodies below 1 KiB,
 /// encoded bodies, event streams (compression would delay them), partial content (206) and
 /// responses with `cache-control: no-transform`. A strong `etag` becomes weak, because the bytes
-/// change.
+/// change. A 304 and a response to HEAD get the `etag` and `vary` of the full response.
 ///
 /// Compression runs on the thread that serves the request. If a response contains both a secret and
 /// text from the caller, its compressed length can leak the secret
@@ -72,7 +76,9 @@ where
     }
 
     fn call(&mut self, request: Request<Q>) -> Self::Future {
-        Compressed { answer: self.inner.call(request) }
+        let is_head = request.method() == Method::HEAD;
+        let cached = request.headers().get(IF_NONE_MATCH).cloned();
+        Compressed { answer: self.inner.call(request), is_head, cached }
     }
 }
 
@@ -81,6 +87,9 @@ pin_project! {
     pub struct Compressed<F> {
         #[pin]
         answer: F,
+        is_head: bool,
+        // The entity tags that the client has.
+        cached: Option<HeaderValue>,
     }
 }
 
@@ -98,22 +107,46 @@ where
     type Output = Result<Response<Body>, E>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let mut response = ready!(self.project().answer.poll(context))?;
-        weaken(response.headers_mut());
-        Poll::Ready(Ok(response.map(Body::new)))
+        let this = self.project();
+        let mut response = ready!(this.answer.poll(context))?;
+        let is_encoded = response.headers().contains_key(CONTENT_ENCODING);
+        let is_unmodified = response.status() == StatusCode::NOT_MODIFIED;
+        if is_encoded {
+            weaken(response.headers_mut(), |_| true);
+        } else if is_unmodified && content_type(&response).is_none() {
+            // The full response is unknown, but the client's tag shows whether it was compressed.
+            let cached = this.cached.as_ref().map_or(&[][..], HeaderValue::as_bytes);
+            weaken(response.headers_mut(), |weak| memchr::memmem::find(cached, weak).is_some());
+            add_vary(response.headers_mut());
+        } else if response.status() == StatusCode::PARTIAL_CONTENT
+            && ShouldCompress.should_compress(&response)
+        {
+            add_vary(response.headers_mut());
+        }
+        if is_unmodified {
+            // A cache would apply this header to its stored body.
+            response.headers_mut().remove(CONTENT_ENCODING);
+        }
+        // An encoder produces bytes even from an empty body.
+        let is_empty = is_encoded && (is_unmodified || *this.is_head);
+        Poll::Ready(Ok(response.map(|body| if is_empty { Body::empty() } else { Body::new(body) })))
     }
 }
 
-/// Makes the tag of an encoded response a weak one (RFC 9110, section 8.8.1).
-fn weaken(headers: &mut HeaderMap) {
-    if !headers.contains_key(CONTENT_ENCODING) {
-        return;
-    }
+/// Makes a strong tag weak (RFC 9110, section 8.8.1), if `is_wanted` accepts the result.
+fn weaken(headers: &mut HeaderMap, is_wanted: impl Fn(&[u8]) -> bool) {
     if let Some(tag) = headers.get_mut(ETAG)
         && tag.as_bytes().starts_with(b"\"")
         && let Ok(weak) = HeaderValue::from_bytes(&[b"W/", tag.as_bytes()].concat())
+        && is_wanted(weak.as_bytes())
     {
         *tag = weak;
+    }
+}
+
+fn add_vary(headers: &mut HeaderMap) {
+    if !lists(headers, VARY, ACCEPT_ENCODING.as_str()) && !is_fixed(headers) {
+        headers.append(VARY, ACCEPT_ENCODING.into());
     }
 }
 
@@ -123,14 +156,31 @@ pub struct ShouldCompress;
 
 impl Predicate for ShouldCompress {
     fn should_compress<B: http_body::Body>(&self, response: &Response<B>) -> bool {
-        let headers = response.headers();
-        let has_size = response.body().size_hint().exact().is_none_or(|size| size >= SMALLEST);
-        has_size && is_text(headers) && !is_fixed(headers)
+        full_size(response).is_none_or(|size| size >= SMALLEST)
+            && content_type(response).is_some_and(is_text)
+            && !is_fixed(response.headers())
     }
 }
 
-fn is_text(headers: &HeaderMap) -> bool {
-    let Some(Ok(value)) = headers.get(CONTENT_TYPE).map(HeaderValue::to_str) else { return false };
+/// Returns the size in bytes of the full body, even if the response omits it.
+fn full_size<B: http_body::Body>(response: &Response<B>) -> Option<u64> {
+    if let Some(Representation { size, .. }) = response.extensions().get() {
+        return *size;
+    }
+    match response.headers().get(CONTENT_LENGTH) {
+        Some(length) => length.to_str().ok()?.parse().ok(),
+        None if response.status() == StatusCode::NOT_MODIFIED => None,
+        None => response.body().size_hint().exact(),
+    }
+}
+
+fn content_type<B>(response: &Response<B>) -> Option<&HeaderValue> {
+    let omitted = || Some(&response.extensions().get::<Representation>()?.content_type);
+    response.headers().get(CONTENT_TYPE).or_else(omitted)
+}
+
+fn is_text(content_type: &HeaderValue) -> bool {
+    let Ok(value) = content_type.to_str() else { return false };
     let essence = value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     match essence.as_str() {
         "text/event-stream" => false,
@@ -142,7 +192,11 @@ fn is_text(headers: &HeaderMap) -> bool {
 }
 
 fn is_fixed(headers: &HeaderMap) -> bool {
-    headers.get_all(CACHE_CONTROL).iter().filter_map(|value| value.to_str().ok()).any(|value| {
-        value.split(',').any(|directive| directive.trim().eq_ignore_ascii_case("no-transform"))
-    })
+    lists(headers, CACHE_CONTROL, "no-transform")
+}
+
+/// Whether a comma-separated header has this element.
+fn lists(headers: &HeaderMap, name: http::HeaderName, element: &str) -> bool {
+    let lines = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
+    lines.flat_map(|line| line.split(',')).any(|found| found.trim().eq_ignore_ascii_case(element))
 }

@@ -24,6 +24,7 @@ use super::any_body;
 use crate::BoxError;
 use crate::body::Incoming;
 use crate::context::{Current, Forwarded, TraceContext};
+use crate::service::Panicked;
 
 /// Creates a span for every request, following OpenTelemetry's
 /// [conventions](https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server).
@@ -419,6 +420,9 @@ where
         Poll::Ready(match answer {
             Ok(response) => {
                 if let Some(span) = &mut span {
+                    if response.extensions().get::<Panicked>().is_some() {
+                        span.fail("panic");
+                    }
                     span.respond(response.status());
                 }
                 Ok(follow(response, span))

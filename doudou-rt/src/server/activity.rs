@@ -5,7 +5,7 @@
 //! timer and no system time.
 
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Waker;
 use std::time::{Duration, Instant};
@@ -14,6 +14,12 @@ use crate::Config;
 
 /// How long a connection that has sent its last byte waits for the client to close.
 const LINGER: Duration = Duration::from_secs(2);
+
+/// Bytes that a client is assumed to read from its own buffers per write timeout.
+const READ_PER_TIMEOUT: u64 = 512 * 1024;
+
+/// Maximum number of bytes that are assumed to be in a client's buffers.
+const MAX_BUFFERED: u64 = 16 * READ_PER_TIMEOUT;
 
 /// Time in ticks since the start of the server.
 #[derive(Debug)]
@@ -125,6 +131,12 @@ pub(super) struct Activity {
     since: AtomicU32,
     /// The tick at which writing blocked, plus one; 0 if writing is not blocked.
     blocked: AtomicU32,
+    /// Number of response bytes written.
+    written: AtomicU64,
+    /// Estimate of how many of the written bytes the client has read.
+    consumed: AtomicU64,
+    /// Set from the start of an HTTP/1 request until hyper has written its whole response.
+    responding: AtomicBool,
     /// Number of open requests.
     in_flight: AtomicU32,
     /// Set for HTTP/2, where incoming bytes need not belong to a request head.
@@ -146,6 +158,9 @@ impl Activity {
             since: AtomicU32::new(clock.now()),
             clock,
             blocked: AtomicU32::new(0),
+            written: AtomicU64::new(0),
+            consumed: AtomicU64::new(0),
+            responding: AtomicBool::new(false),
             in_flight: AtomicU32::new(0),
             multiplexed: AtomicBool::new(false),
             offered: AtomicU32::new(0),
@@ -187,6 +202,10 @@ impl Activity {
             self.blocked.store(0, Relaxed);
         }
         let is_progress = count >= PROGRESS || !self.is_multiplexed();
+        if is_progress {
+            // Only the connection's task writes this value.
+            self.written.store(self.written.load(Relaxed) + count as u64, Relaxed);
+        }
         if is_progress && self.phase() == Phase::Idle {
             self.since.store(self.clock.now(), Relaxed);
         }
@@ -222,6 +241,7 @@ impl Activity {
     /// Records the start of a request, once its head is complete.
     pub(super) fn begin(&self) {
         self.in_flight.fetch_add(1, Relaxed);
+        self.responding.store(true, Relaxed);
         self.phase.store(Phase::Idle as u8, Relaxed);
     }
 
@@ -229,6 +249,15 @@ impl Activity {
     pub(super) fn end(&self) {
         self.since.store(self.clock.now(), Relaxed);
         self.in_flight.fetch_sub(1, Release);
+    }
+
+    /// Records that hyper's write buffer is empty.
+    pub(super) fn flushed(&self) {
+        self.responding.store(self.in_flight.load(Relaxed) > 0, Relaxed);
+    }
+
+    pub(super) fn is_responding(&self) -> bool {
+        self.responding.load(Relaxed)
     }
 
     /// Records that a request body was dropped before its end.
@@ -267,7 +296,7 @@ impl Activity {
         self.close_requested.load(Relaxed)
     }
 
-    /// Checks the timeouts at tick `now`.
+    /// Checks the timeouts at tick `now`. Call it once per tick.
     pub(super) fn verdict(&self, limits: &Limits, now: u32) -> Verdict {
         let passed = |since: u32, limit: Option<u32>| {
             limit.is_some_and(|limit| now.wrapping_sub(since) >= limit)
@@ -275,10 +304,13 @@ impl Activity {
         let blocked = self.blocked.load(Relaxed);
         let is_stuck = blocked != 0 && passed(blocked.wrapping_sub(1), limits.write);
         let is_offered = self.offered.load(Relaxed) > 0;
-        if is_stuck || is_offered && passed(self.taken.load(Relaxed), limits.write) {
+        let is_stalled = is_stuck || is_offered && passed(self.taken.load(Relaxed), limits.write);
+        let may_be_reading = limits.write.is_some_and(|ticks| self.drain_estimate(ticks) > 0);
+        if is_stalled && !may_be_reading {
             return Verdict::Drop("write timeout");
         }
-        if self.in_flight.load(Acquire) > 0 {
+        // The end of a response may still wait in hyper's buffer.
+        if self.in_flight.load(Acquire) > 0 || blocked != 0 {
             return Verdict::Keep;
         }
         let since = self.since.load(Relaxed);
@@ -295,6 +327,18 @@ impl Activity {
             }
             _ => Verdict::Keep,
         }
+    }
+
+    /// Advances the estimate of the client's reading by one tick, and returns the unread bytes.
+    ///
+    /// A slow client can accept megabytes at once, and then nothing while it works through them.
+    fn drain_estimate(&self, write_timeout: u32) -> u64 {
+        let written = self.written.load(Relaxed);
+        let consumed =
+            self.consumed.load(Relaxed) + READ_PER_TIMEOUT.div_ceil(write_timeout.into());
+        let consumed = consumed.clamp(written.saturating_sub(MAX_BUFFERED), written);
+        self.consumed.store(consumed, Relaxed);
+        written - consumed
     }
 
     fn enter(&self, phase: Phase) {
@@ -376,6 +420,18 @@ mod tests {
         activity.stuck();
         assert_eq!(at(4), Verdict::Keep);
         assert!(matches!(at(5), Verdict::Drop(_)));
+    }
+
+    #[test]
+    fn a_burst_extends_the_write_timeout_up_to_a_limit_and_is_not_idle_time() {
+        for (burst, last_tick) in [(512 << 10, 3), (2 << 20, 12), (1 << 30, 49)] {
+            let (activity, at) = connection();
+            activity.begin();
+            activity.end();
+            activity.sent(burst);
+            activity.stuck();
+            assert_eq!((1..100).find(|&tick| at(tick) != Verdict::Keep), Some(last_tick));
+        }
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub(super) struct Announcement<'a> {
     pub(super) endpoints: Option<&'a Endpoints>,
     pub(super) usage: Usage,
     pub(super) scheme: &'static str,
-    pub(super) address: SocketAddr,
+    pub(super) addresses: Vec<SocketAddr>,
     pub(super) manage_address: Option<SocketAddr>,
     pub(super) gossip_address: Option<SocketAddr>,
 }
@@ -78,7 +78,9 @@ impl Announcement<'_> {
     /// Logs the addresses. A port that the system picked is reported at every log level.
     fn addresses(&self) {
         let config = self.config;
-        self.address("listening on", self.address, config.port == 0);
+        for address in &self.addresses {
+            self.address("listening on", *address, config.port == 0);
+        }
         if let Some(address) = self.manage_address {
             self.address(&format!("{PREFIX} is on"), address, config.manage_port == Some(0));
         }
@@ -108,9 +110,10 @@ impl Announcement<'_> {
     fn warn_of_passed_sockets(&self) {
         let Config { host, port, manage_port, .. } = self.config;
         let differs = |(port, address): (u16, SocketAddr)| port != 0 && port != address.port();
+        let all = || self.addresses.iter();
         for (name, is_replaced) in [
-            ("GDD_HOST", host.parse().is_ok_and(|ip: IpAddr| ip != self.address.ip())),
-            ("GDD_PORT", *port != Config::default().port && differs((*port, self.address))),
+            ("GDD_HOST", host.parse().is_ok_and(|ip: IpAddr| all().all(|it| ip != it.ip()))),
+            ("GDD_PORT", *port != Config::default().port && all().all(|it| differs((*port, *it)))),
             ("GDD_MANAGE_PORT", manage_port.zip(self.manage_address).is_some_and(differs)),
         ] {
             if is_replaced {

@@ -18,7 +18,7 @@ use super::cluster::{self, Cluster};
 use super::connection::{PortOptions, Shared};
 use super::cores::Workers;
 use super::handle::{Command, EndGuard, Handle, Stage};
-use super::listen::{self, Listeners, Sockets};
+use super::listen::{self, Inherited, Listeners, Sockets};
 use super::panic::catch_panic;
 use super::pipeline::Front;
 use super::services::Services;
@@ -34,6 +34,9 @@ use crate::metrics::Metrics;
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Minimum time for each shutdown hook, even if requests have used up `GDD_GRACE_TIMEOUT`.
+const MIN_HOOK_TIME: Duration = Duration::from_secs(3);
+
 /// A shutdown hook.
 pub(super) type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 
@@ -46,7 +49,7 @@ pub struct Bound<S> {
     services: Services,
     shared: Arc<Shared>,
     /// Listener and state of the separate management port, if any.
-    manage: Option<(TcpListener, Arc<Shared>)>,
+    manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
     hooks: Vec<Hook>,
     cluster: Option<Cluster>,
     usage: Usage,
@@ -59,7 +62,7 @@ impl<S> Bound<S> {
         services: Services,
         config: Config,
         options: Options,
-        sockets: [Option<TcpListener>; 2],
+        sockets: Inherited,
     ) -> Result<Self, ServeError> {
         config.check()?;
         services.check()?;
@@ -79,7 +82,7 @@ impl<S> Bound<S> {
         let tls = Tls::new(&config)?;
         let Sockets { service: listeners, address, manage: manage_listener } =
             listen::open(&config, per_core, sockets).await?;
-        let manage_address = manage_listener.as_ref().map(TcpListener::local_addr).transpose();
+        let manage_address = manage_listener.as_ref().map(|all| all[0].local_addr()).transpose();
         let manage_address = manage_address.map_err(ServeError::Listener)?;
         end_guard.0.set_addresses(address, manage_address);
         if let Some(tls) = &tls {
@@ -171,7 +174,7 @@ impl<S> Bound<S> {
             endpoints: management.manage.as_ref(),
             usage: self.usage,
             scheme: self.shared.scheme(),
-            address: self.address,
+            addresses: self.listeners.distinct().iter().flat_map(TcpListener::local_addr).collect(),
             manage_address: self.end_guard.0.manage_addr(),
             gossip_address: self.cluster.as_ref().map(Cluster::local_addr),
         };
@@ -238,6 +241,22 @@ async fn serve_and_stop(
     cluster: Option<Cluster>,
     hooks: Vec<Hook>,
 ) -> Result<(), ServeError> {
+    let mut drain_start = None;
+    let drained = serve_and_drain(work, stop, shared, handle, cluster, &mut drain_start).await;
+    let start = drain_start.unwrap_or_else(Instant::now);
+    let closed = run(hooks, || shared.config.grace_timeout.saturating_sub(start.elapsed())).await;
+    drained.and(closed).inspect(|()| tracing::info!("stopped"))
+}
+
+/// Runs `work` until the stop and drains it. Sets `drain_start` when the grace timeout begins.
+async fn serve_and_drain(
+    work: impl Future<Output = io::Result<usize>>,
+    stop: impl Future<Output = ()>,
+    shared: &Shared,
+    handle: &Handle,
+    cluster: Option<Cluster>,
+    drain_start: &mut Option<Instant>,
+) -> Result<(), ServeError> {
     let Config { shutdown_delay, grace_timeout, .. } = shared.config;
     let mut work = pin!(work);
     let membership = cluster.map(Cluster::start);
@@ -261,8 +280,7 @@ async fn serve_and_stop(
         end = &mut work => return end.map(drop).map_err(ServeError::Listener),
     }
 
-    let drain = Instant::now();
-    let rest = || grace_timeout.saturating_sub(drain.elapsed());
+    *drain_start = Some(Instant::now());
     handle.enter(Stage::Draining);
     let cut = match timeout(grace_timeout, &mut work).await {
         Ok(cut) => cut.map_err(ServeError::Listener)?,
@@ -277,21 +295,16 @@ async fn serve_and_stop(
     };
     if cut > 0 {
         tracing::warn!(connections = cut, "aborted connections after GDD_GRACE_TIMEOUT");
-    }
-    let closed = run(hooks, rest).await;
-    if cut > 0 {
         return Err(ServeError::CutOff { connections: cut });
     }
-    closed?;
-    tracing::info!("stopped");
     Ok(())
 }
 
-/// Runs the hooks in order. `rest` returns the remaining time; after that, each is polled once.
+/// Runs the hooks in order. `rest` returns the remaining grace time.
 async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeError> {
     let mut end = Ok(());
     for mut hook in hooks {
-        match timeout(rest(), catch_panic(hook.as_mut())).await {
+        match timeout(rest().max(MIN_HOOK_TIME), catch_panic(hook.as_mut())).await {
             Ok(Ok(())) => {}
             Ok(Err(panic)) => {
                 tracing::error!(error = panic.message(), "a shutdown hook panicked");
@@ -310,7 +323,7 @@ async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeE
 ///
 /// `service` is never called. A separate service type would compile hyper a second time.
 async fn serve_management<S: Stack>(
-    manage: Option<(TcpListener, Arc<Shared>)>,
+    manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
     service: S,
 ) -> io::Error {
     let Some((listener, shared)) = manage else { return pending().await };

@@ -4,42 +4,43 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::header::{CONNECTION, HeaderValue};
-use http::uri::PathAndQuery;
 use http::{Method, Request, Response, StatusCode, Version};
-use http_body::{Body, Frame, SizeHint};
+use http_body::Body;
 use http_body_util::Either;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::graceful::GracefulConnection;
-use pin_project_lite::pin_project;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::sleep;
 
 use super::activity::Activity;
-use super::panic::catch_panic_now;
-use super::pipeline::{Front, ID_NAME, Watch};
+use super::event_streams::{StreamStop, is_event_stream};
+use super::head::HeadLimit;
+use super::intercept::Intercept;
+use super::outgoing::{InFlight, Outgoing, Path};
+use super::panic::{HANDLER_PANICKED, catch_panic_now};
+use super::pipeline::{Front, ID_NAME};
 use super::root_path::RootStripper;
 use super::socket::Socket;
 use super::tls::Tls;
 use super::worker::ConnectionLimit;
-use super::{Stack, framing};
+use super::{Stack, framing, refusal};
 use crate::body::{Incoming, ServerConnection};
-use crate::codec::Rejection;
+use crate::codec::{Rejection, disable_buffering};
+use crate::context::X_REQUEST_ID;
 use crate::context::input::Input;
-use crate::context::{Current, X_REQUEST_ID};
 use crate::manage::{Endpoints, Health};
 use crate::service::RouteError;
-use crate::{BoxError, Config, Peer, Problem};
+use crate::{Config, Peer, Problem};
 
 /// Polling interval while the HTTP/2 preface is incomplete.
 const SPLIT_PREFACE_PAUSE: Duration = Duration::from_millis(10);
@@ -58,6 +59,8 @@ pub(super) struct Shared {
     only_manage: bool,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(super) draining: AtomicBool,
+    /// Becomes true when the server stops listening, which ends the event streams.
+    pub(super) stop_streams: watch::Sender<bool>,
     pub(super) connection_limit: ConnectionLimit,
     pub(super) tls: Option<Arc<Tls>>,
 }
@@ -95,6 +98,7 @@ impl Shared {
             peer,
             only_manage,
             draining,
+            stop_streams: watch::Sender::new(false),
             connection_limit,
             tls,
         }
@@ -113,7 +117,7 @@ fn protocols(
 ) -> (http1::Builder, http2::Builder<TokioExecutor>) {
     /// hyper's default maximum buffer size for HTTP/1, in bytes.
     const BUFFER: usize = 8192 + 4096 * 100;
-    let header_limit = usize::try_from(config.header_limit).unwrap_or(usize::MAX);
+    let head @ HeadLimit(header_limit) = HeadLimit::of(config);
     let mut http1 = http1::Builder::new();
     // With `half_close` hyper doesn't read ahead to notice a client that leaves, which would
     // take an 8 KiB buffer and a system call for every request. The timeout for the head is
@@ -123,7 +127,11 @@ fn protocols(
     if header_limit > BUFFER {
         http1.max_buf_size(header_limit);
     }
-    if options.per_core {
+    if let Some(count) = head.max_headers() {
+        http1.max_headers(count);
+    }
+    // The access log would count copied bytes as sent.
+    if options.per_core && !config.access_log {
         // Copying a response into one buffer is cheaper for small ones. Large ones get slower, and
         // the buffer does not shrink. `pipeline_flush` is not used because it delays a response
         // while the next request is incomplete.
@@ -133,7 +141,7 @@ fn protocols(
     // hyper allows 200 concurrent streams, and a client may cancel them all at once. With h2's
     // default of 20, that would close the connection under the client's other requests.
     http2.max_pending_accept_reset_streams(400);
-    http2.max_header_list_size(u32::try_from(config.header_limit).unwrap_or(u32::MAX));
+    http2.max_header_list_size(head.for_h2());
     (http1, http2)
 }
 
@@ -143,6 +151,8 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
     root_path: RootStripper,
+    /// The response to a head that hyper refused. The next request is its substitute.
+    bad_head: OnceLock<Box<Problem>>,
 }
 
 impl ServerConnection for Connection {
@@ -175,7 +185,22 @@ impl ServerConnection for Connection {
 
 impl Connection {
     pub(super) fn new(shared: Arc<Shared>, peer: SocketAddr, activity: Activity) -> Self {
-        Self { shared, peer, activity, root_path: RootStripper::default() }
+        Self {
+            shared,
+            peer,
+            activity,
+            root_path: RootStripper::default(),
+            bad_head: OnceLock::new(),
+        }
+    }
+
+    /// Returns the problem for a head that is too large, malformed or ambiguous.
+    fn check_head(&self, request: &Request<hyper::body::Incoming>) -> Option<Box<Problem>> {
+        if let Some(problem) = self.bad_head.get() {
+            return Some(problem.clone());
+        }
+        let too_large = || HeadLimit::of(&self.shared.config).check(request);
+        framing::refusal(request).or_else(too_large).map(Box::new)
     }
 }
 
@@ -213,7 +238,6 @@ async fn serve_http<S: Stack>(
     service: S,
 ) {
     let Connection { shared, peer, activity, .. } = &**connection;
-    let socket = TokioIo::new(stream);
     let service = {
         let connection = connection.clone();
         service_fn(move |request| {
@@ -223,10 +247,24 @@ async fn serve_http<S: Stack>(
     let end = if version == Version::HTTP_2 {
         activity.multiplex();
         // Boxed to keep the task of an HTTP/1 connection small.
-        let mut http = Box::pin(shared.http2.serve_connection(socket, service));
+        let mut http = Box::pin(shared.http2.serve_connection(TokioIo::new(stream), service));
         drive(http.as_mut(), activity).await
     } else {
-        drive(pin!(shared.http1.serve_connection(socket, service)), activity).await
+        let socket = TokioIo::new(Intercept::new(stream, connection.clone()));
+        let mut http = shared.http1.serve_connection(socket, service);
+        loop {
+            let error = match drive(Pin::new(&mut http), activity).await {
+                Err(error) if error.is_parse() => error,
+                end => break end,
+            };
+            let http1::Parts { mut io, read_buf, service, .. } = http.into_parts();
+            let (problem, head) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
+            if !io.inner_mut().substitute(head) {
+                break Err(error);
+            }
+            connection.bad_head.get_or_init(|| Box::new(problem));
+            http = shared.http1.serve_connection(io, service);
+        }
     };
     if let Err(error) = end {
         tracing::debug!(%peer, %error, "a connection ended with an error");
@@ -294,16 +332,18 @@ fn answer<S: Stack>(
         let mut arrival = shared.front.arrive(&mut request, connection.peer);
 
         let root = &shared.config.route_root_path;
-        let refusal = framing::refusal(&request);
-        let refused = refusal.is_some();
+        let mut refusal = connection.check_head(&request);
+        let is_bad_head = refusal.is_some();
         let mut input = Input::default();
         let mut outcome = Outcome::Failed(RouteError::NotFound.into());
-        if let Some(problem) = refusal {
+        if let Some(problem) = &refusal {
             connection.activity.leave_unread();
-            outcome = Outcome::Failed(problem.into());
+            arrival.log_refusal(connection.peer, problem);
         } else if !root.is_empty() && !connection.root_path.strip(root, request.uri_mut()) {
-            // Paths outside the prefix get the default outcome, a 404.
-        } else if let Some(manage) = &shared.manage
+            refusal = Some(Box::new(RouteError::not_found()));
+        }
+        if let Some(manage) = &shared.manage
+            && refusal.is_none()
             && manage.owns(request.uri().path())
         {
             let peer = arrival.address().unwrap_or(connection.peer.ip());
@@ -319,6 +359,9 @@ fn answer<S: Stack>(
                 request.map(|body| Incoming::new(body, connection.clone(), client, tee));
             if shared.peer {
                 request.extensions_mut().insert(Peer(client.unwrap_or(connection.peer)));
+            }
+            if let Some(problem) = &refusal {
+                refusal::mark(&mut request, problem);
             }
             // Held until the service is ready.
             let mut request = Some(request);
@@ -345,20 +388,31 @@ fn answer<S: Stack>(
                 if is_known {
                     current.swap();
                 }
+                if let Some(panic) = input.take_panic() {
+                    let error = input.loggable(&panic);
+                    shared.front.log_failure(
+                        current,
+                        &method,
+                        path.as_str(),
+                        HANDLER_PANICKED,
+                        &error,
+                    );
+                }
                 poll.map_or_else(|panic| Poll::Ready(Err(panic)), |poll| poll.map(Ok))
             });
             let failure = match end.await {
                 Ok(Ok::<(), S::Error>(())) => None,
                 Ok(Err(error)) => Some(("a layer failed", error.into().to_string())),
-                Err(panic) => Some(("a handler panicked", panic.message().to_owned())),
+                Err(panic) => Some((HANDLER_PANICKED, panic.message().to_owned())),
             };
             if let Some((message, error)) = failure {
                 let error = input.loggable(&error);
                 shared.front.log_failure(&arrival.current, &method, path.as_str(), message, &error);
-                let problem =
-                    Problem::new(500).with_detail("the service failed; its log has the cause");
-                outcome = Outcome::Failed(problem.into());
+                outcome = Outcome::Failed(Problem::logged().into());
             }
+        }
+        if let Some(problem) = refusal {
+            outcome = outcome.refused(*problem);
         }
         let mut response = match outcome {
             Outcome::Service(response) => {
@@ -374,12 +428,21 @@ fn answer<S: Stack>(
         let status = response.status();
         let Connection { shared, activity, .. } = &*response.body().in_flight.connection;
         shared.front.observe(&arrival, &method, path.as_str(), status);
-        if refused || shared.draining.load(Ordering::Relaxed) && !activity.is_multiplexed() {
+        let closes =
+            (is_bad_head || shared.draining.load(Ordering::Relaxed)) && !activity.is_multiplexed();
+        if response.body().size_hint().exact().is_none() && is_event_stream(response.headers()) {
+            let stop = StreamStop::new(shared.stop_streams.subscribe());
+            response.body_mut().stop = Some(Box::new(stop));
+            disable_buffering(response.headers_mut());
+        }
+        if closes {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         if arrival.notes.is_some() {
-            let has_body = method != Method::HEAD && !is_bodiless(status);
-            response.body_mut().watch = arrival.watch(status, response.headers(), has_body);
+            let has_body =
+                method != Method::HEAD && !is_bodiless(status) && !response.body().is_end_stream();
+            let length = if has_body { response.body().size_hint().exact() } else { Some(0) };
+            response.body_mut().watch = arrival.watch(status, response.headers(), length);
         }
         let headers = response.headers_mut();
         if let Some(id) = &arrival.current.id
@@ -409,138 +472,14 @@ enum Outcome<B> {
     Failed(Rejection),
 }
 
-/// The path of a request, kept for the log while the service has the request.
-struct Path(Option<PathAndQuery>);
-
-impl Path {
-    fn as_str(&self) -> &str {
-        self.0.as_ref().map_or("", PathAndQuery::path)
-    }
-}
-
-/// Counts a request as open, from the end of its head to the end of its response.
-struct InFlight {
-    connection: Arc<Connection>,
-    /// Whether a response frame is waiting for the client.
-    offers: bool,
-}
-
-impl InFlight {
-    fn begin(connection: Arc<Connection>) -> Self {
-        connection.activity.begin();
-        Self { connection, offers: false }
-    }
-
-    /// Records whether a frame is waiting for HTTP/2 flow control. For HTTP/1 the socket tracks
-    /// this.
-    fn offer(&mut self, offers: bool) {
-        let activity = &self.connection.activity;
-        if offers != self.offers && activity.is_multiplexed() {
-            self.offers = offers;
-            if offers { activity.offer() } else { activity.take() }
-        }
-    }
-}
-
-impl Drop for InFlight {
-    fn drop(&mut self) {
-        self.offer(false);
-        self.connection.activity.end();
-    }
-}
-
-pin_project! {
-    /// A response's body, which keeps its request in flight until it has been sent or dropped.
-    struct Outgoing<B> {
-        #[pin]
-        body: Either<B, crate::Body>,
-        watch: Option<Box<Watch>>,
-        // Identifies the request in the log if the body panics.
-        request: Option<(Current, Method, Path)>,
-        input: Input,
-        in_flight: InFlight,
-    }
-}
-
-impl<B> Outgoing<B>
-where
-    B: Body<Data = Bytes, Error: Into<BoxError>>,
-{
-    fn new(body: Either<B, crate::Body>, in_flight: InFlight) -> Self {
-        Self { body, watch: None, request: None, input: Input::default(), in_flight }
-    }
-
-    /// Logs a panic of the body and returns the error that aborts the response.
+impl<B> Outcome<B> {
+    /// Ensures that a refused request gets its `problem`, whatever the layers did.
     #[cold]
-    fn panicked(&self, error: &str) -> BoxError {
-        const MESSAGE: &str = "a response body panicked";
-        if let Some((current, method, path)) = &self.request {
-            let front = &self.in_flight.connection.shared.front;
-            front.log_failure(current, method, path.as_str(), MESSAGE, &self.input.loggable(error));
+    fn refused(self, problem: Problem) -> Self {
+        match &self {
+            Self::Service(response) if response.status() == problem.status => self,
+            Self::Service(response) => Self::Failed(refusal::overrule(response, problem)),
+            _ => Self::Failed(problem.into()),
         }
-        MESSAGE.into()
-    }
-
-    #[cold]
-    fn poll_watched(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        let this = self.project();
-        let mut body = this.body;
-        let poll = body.as_mut().poll_frame(context);
-        let Some(watch) = this.watch else { return poll };
-        match &poll {
-            Poll::Ready(Some(Ok(frame))) => {
-                if let Some(bytes) = frame.data_ref() {
-                    watch.pass(bytes);
-                }
-                // hyper does not poll a body again after its last frame.
-                if body.is_end_stream() {
-                    watch.end();
-                }
-            }
-            Poll::Ready(None) => watch.end(),
-            Poll::Ready(Some(Err(_))) | Poll::Pending => {}
-        }
-        poll
-    }
-}
-
-impl<B> Body for Outgoing<B>
-where
-    B: Body<Data = Bytes, Error: Into<BoxError>>,
-{
-    type Data = Bytes;
-    type Error = BoxError;
-
-    #[inline]
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        // A frame counts as waiting until hyper polls for the next one.
-        self.as_mut().project().in_flight.offer(false);
-        self.as_mut().project().input.swap();
-        let frame = catch_panic_now(|| {
-            if self.watch.is_some() {
-                self.as_mut().poll_watched(context)
-            } else {
-                self.as_mut().project().body.poll_frame(context)
-            }
-        });
-        self.as_mut().project().input.swap();
-        let frame =
-            frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
-        self.project().in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
-        frame
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
     }
 }

@@ -26,9 +26,9 @@ pub(super) struct Workers {
 }
 
 impl Workers {
-    /// Starts one thread per listener. The threads follow the stage of `handle`.
+    /// Starts one thread per list of listeners. The threads follow the stage of `handle`.
     pub(super) fn start<S: Stack>(
-        listeners: Vec<TcpListener>,
+        listeners: Vec<Vec<TcpListener>>,
         service: &S,
         shared: &Arc<Shared>,
         handle: &Handle,

@@ -8,8 +8,12 @@ use bytes::Bytes;
 use http::Request;
 use pin_project_lite::pin_project;
 
+use super::panic::{HANDLER_PANICKED, Panic, catch_panic_now};
+use super::refusal;
 use crate::body::Incoming;
-use crate::{Body, BoxError, RequestBody, Response, Service};
+use crate::context::input;
+use crate::service::Panicked;
+use crate::{Body, BoxError, Problem, Response, Service};
 
 /// A service wrapped in its layers. Implemented for every cloneable tower HTTP service.
 pub trait Stack:
@@ -41,15 +45,15 @@ where
     type Body = B;
 }
 
-/// The innermost tower service. It accepts any request body and does not box its future.
+/// The innermost tower service. It creates the responses to panics and refused requests, so that
+/// they pass the layers. It does not box its future.
 #[derive(Clone)]
 struct Handler<F>(F);
 
-impl<F, A, B> tower_service::Service<Request<B>> for Handler<F>
+impl<F, A> tower_service::Service<Request<Incoming>> for Handler<F>
 where
     F: FnMut(Request<Body>) -> A,
     A: Future<Output = Response>,
-    B: RequestBody,
 {
     type Response = Response;
     type Error = Infallible;
@@ -59,16 +63,20 @@ where
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: Request<B>) -> Answer<A> {
-        Answer { future: (self.0)(request.map(Body::new)) }
+    fn call(&mut self, request: Request<Incoming>) -> Answer<A> {
+        match refusal::of(&request) {
+            Some(problem) => Answer::Refused { problem: Box::new(problem.clone()) },
+            None => Answer::Called { future: (self.0)(request.map(Body::new)) },
+        }
     }
 }
 
 pin_project! {
-    /// Wraps a response future's output in `Ok`.
-    struct Answer<A> {
-        #[pin]
-        future: A,
+    /// The response future of [`Handler`].
+    #[project = AnswerProjection]
+    enum Answer<A> {
+        Called { #[pin] future: A },
+        Refused { problem: Box<Problem> },
     }
 }
 
@@ -76,8 +84,26 @@ impl<A: Future<Output = Response>> Future for Answer<A> {
     type Output = Result<Response, Infallible>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        self.project().future.poll(context).map(Ok)
+        match self.project() {
+            AnswerProjection::Called { future } => catch_panic_now(|| future.poll(context).map(Ok))
+                .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic)))),
+            AnswerProjection::Refused { problem } => {
+                Poll::Ready(Ok(problem.clone().into_response()))
+            }
+        }
     }
+}
+
+#[cold]
+fn after_panic(panic: &Panic) -> Response {
+    // The connection logs the panic with its request, unless a layer moved the call to another
+    // task.
+    if !input::keep_panic(panic.message()) {
+        tracing::error!(error = %input::loggable(panic.message()), "{HANDLER_PANICKED}");
+    }
+    let mut response = Problem::logged().into_response();
+    response.extensions_mut().insert(Panicked);
+    response
 }
 
 /// The tower service that calls `service`.

@@ -1,18 +1,20 @@
-//! Listening and accepting.
+//! Binds the service and management ports.
 
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as StdListener};
-use std::time::Duration;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as StdListener};
 
-use tokio::net::{TcpListener, TcpStream};
-use tokio::time::sleep;
+use socket2::{Domain, Socket, Type};
+use tokio::net::lookup_host;
 
 use super::{ServeError, cores};
 use crate::Config;
 use crate::config::unless_secret;
 
-/// Pause after an accept error such as "too many open files".
-const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+/// Backlog of each listener.
+const BACKLOG: i32 = 1024;
+
+/// Number of further attempts to find a port that is free on all addresses of a host.
+const FREE_PORT_RETRIES: usize = 10;
 
 /// Splits the argument of `Server::listen` into host and port.
 pub(super) fn split_address(address: &str) -> Result<(String, u16), ServeError> {
@@ -27,24 +29,84 @@ pub(super) fn split_address(address: &str) -> Result<(String, u16), ServeError> 
     Err(ServeError::Listen { address: unless_secret(address).to_owned(), source })
 }
 
-/// Binds `host` and `port`. An error names `variable` as the setting for the port.
-async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdListener, ServeError> {
-    let listener = if host.is_empty() {
-        // On most systems this takes IPv4 as well.
-        match TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)).await {
-            Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
-                TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).await
-            }
-            listener => listener,
-        }
+/// Binds `port` on all addresses of `host`. An error names `variable` as the setting for the port.
+async fn listen(
+    host: &str,
+    port: u16,
+    variable: &'static str,
+) -> Result<Vec<StdListener>, ServeError> {
+    let listeners = if host.is_empty() {
+        bind_everywhere(port).map(|listener| vec![listener])
     } else {
-        let host = host.trim_start_matches('[').trim_end_matches(']');
-        TcpListener::bind((host, port)).await
+        resolve(host).await.and_then(|ips| {
+            let retries = if port == 0 { FREE_PORT_RETRIES } else { 0 };
+            (0..retries)
+                .fold(bind_all(&ips, port), |bound, _| bound.or_else(|_| bind_all(&ips, port)))
+        })
     };
-    listener.and_then(TcpListener::into_std).map_err(|source| {
+    listeners.map_err(|source| {
         let host = if host.is_empty() { "all interfaces" } else { unless_secret(host) };
         ServeError::Bind { address: format!("{host}, port {port}"), variable, source }
     })
+}
+
+/// Returns the distinct addresses of a host, with port 0.
+async fn resolve(host: &str) -> io::Result<Vec<SocketAddr>> {
+    // Browsers and curl try both addresses, whatever the hosts file says (RFC 6761, section 6.3).
+    if host.eq_ignore_ascii_case("localhost") {
+        let ips = [IpAddr::from(Ipv4Addr::LOCALHOST), Ipv6Addr::LOCALHOST.into()];
+        return Ok(ips.map(|ip| (ip, 0).into()).into());
+    }
+    let mut addresses = Vec::new();
+    for address in lookup_host((host.trim_start_matches('[').trim_end_matches(']'), 0)).await? {
+        if !addresses.contains(&address) {
+            addresses.push(address);
+        }
+    }
+    Ok(addresses)
+}
+
+/// Binds one port on each address that this machine has. Fails if any of them is in use.
+fn bind_all(addresses: &[SocketAddr], mut port: u16) -> io::Result<Vec<StdListener>> {
+    let (mut listeners, mut first_error) = (Vec::new(), None);
+    for mut address in addresses.iter().copied() {
+        address.set_port(port);
+        match bind(address, |_| Ok(())) {
+            Ok(listener) => {
+                port = listener.local_addr()?.port();
+                listeners.push(listener);
+            }
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
+            Err(error) => first_error = first_error.or(Some(error)),
+        }
+    }
+    if listeners.is_empty() {
+        return Err(first_error.unwrap_or_else(|| io::ErrorKind::AddrNotAvailable.into()));
+    }
+    Ok(listeners)
+}
+
+/// Binds all IPv4 addresses and, if the system has IPv6, all IPv6 addresses.
+fn bind_everywhere(port: u16) -> io::Result<StdListener> {
+    match bind((Ipv6Addr::UNSPECIFIED, port).into(), |socket| socket.set_only_v6(false)) {
+        Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
+            bind((Ipv4Addr::UNSPECIFIED, port).into(), |_| Ok(()))
+        }
+        listener => listener,
+    }
+}
+
+fn bind(
+    address: SocketAddr,
+    configure: impl Fn(&Socket) -> io::Result<()>,
+) -> io::Result<StdListener> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    // On Windows, this option would allow binding a port that is in use.
+    socket.set_reuse_address(cfg!(not(windows)))?;
+    configure(&socket)?;
+    socket.bind(&address.into())?;
+    socket.listen(BACKLOG)?;
+    Ok(socket.into())
 }
 
 /// Creates `count` listeners with `SO_REUSEPORT`, among which the kernel distributes connections.
@@ -52,20 +114,16 @@ async fn listen(host: &str, port: u16, variable: &'static str) -> Result<StdList
 /// `first` was bound without that option, which proves that no other program uses the port.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
-    use tokio::net::TcpSocket;
-
-    /// Backlog of each listener.
-    const BACKLOG: u32 = 1024;
     let address = first.local_addr()?;
+    let is_dual_stack = address.is_ipv6() && !socket2::SockRef::from(&first).only_v6()?;
     drop(first);
-    let listener = || {
-        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-        socket.set_reuseaddr(true)?;
-        socket.set_reuseport(true)?;
-        socket.bind(address)?;
-        socket.listen(BACKLOG)?.into_std()
+    let configure = |socket: &Socket| {
+        if is_dual_stack {
+            socket.set_only_v6(false)?;
+        }
+        socket.set_reuse_port(true)
     };
-    (0..count).map(|_| listener()).collect()
+    (0..count).map(|_| bind(address, configure)).collect()
 }
 
 /// Shares one listener, because `SO_REUSEPORT` does not distribute connections on this system.
@@ -82,95 +140,67 @@ fn share(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     Ok(listeners)
 }
 
-/// The listeners of a server.
+/// The listeners that a service manager has passed to the process.
+#[derive(Default)]
+pub(super) struct Inherited {
+    pub(super) service: Vec<StdListener>,
+    pub(super) manage: Vec<StdListener>,
+}
+
+/// The listeners of a server. No list is empty.
 pub(super) struct Sockets {
     pub(super) service: Listeners,
     pub(super) address: SocketAddr,
     /// The separate management port, if any.
-    pub(super) manage: Option<StdListener>,
+    pub(super) manage: Option<Vec<StdListener>>,
 }
 
 /// The listeners of the service port.
 pub(super) enum Listeners {
-    /// One listener on the caller's runtime.
-    One(StdListener),
-    /// One listener per core.
-    PerCore(Vec<StdListener>),
+    /// One listener per address, on the caller's runtime.
+    One(Vec<StdListener>),
+    /// For each core, one listener per address.
+    PerCore(Vec<Vec<StdListener>>),
+}
+
+impl Listeners {
+    /// Returns one listener per address.
+    pub(super) fn distinct(&self) -> &[StdListener] {
+        match self {
+            Self::One(listeners) => listeners,
+            Self::PerCore(cores) => &cores[0],
+        }
+    }
 }
 
 /// Binds the service and management ports, except those for which a socket is passed.
 pub(super) async fn open(
     config: &Config,
     per_core: bool,
-    [service, manage]: [Option<StdListener>; 2],
+    Inherited { service, manage }: Inherited,
 ) -> Result<Sockets, ServeError> {
     let Config { host, port, .. } = config;
     // systemd keeps its socket open, so the address cannot be bound again.
-    let several = if service.is_some() { share } else { spread };
-    let first = match service {
-        Some(socket) => socket,
-        None => listen(host, *port, "GDD_PORT").await?,
-    };
-    let address = first.local_addr().map_err(ServeError::Listener)?;
+    let several = if service.is_empty() { spread } else { share };
+    let listeners =
+        if service.is_empty() { listen(host, *port, "GDD_PORT").await? } else { service };
+    let address = listeners[0].local_addr().map_err(ServeError::Listener)?;
     let service = if per_core {
-        Listeners::PerCore(several(first, cores::count()).map_err(ServeError::Listener)?)
+        let mut cores: Vec<_> = (0..cores::count()).map(|_| Vec::new()).collect();
+        for listener in listeners {
+            let copies = several(listener, cores.len()).map_err(ServeError::Listener)?;
+            cores.iter_mut().zip(copies).for_each(|(core, copy)| core.push(copy));
+        }
+        Listeners::PerCore(cores)
     } else {
-        Listeners::One(first)
+        Listeners::One(listeners)
     };
     let manage = match config.manage_port.filter(|_| config.manage_enable) {
+        _ if !manage.is_empty() => Some(manage),
         None => None,
-        Some(_) if manage.is_some() => manage,
         Some(port) => Some(listen(host, port, "GDD_MANAGE_PORT").await?),
     };
     Ok(Sockets { service, address, manage })
-}
-
-/// Accepts a connection. Errors are logged, and accepting goes on.
-///
-/// # Cancel safety
-///
-/// Dropping the future loses no connection.
-pub(super) async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
-    loop {
-        match listener.accept().await {
-            Ok(accepted) => return accepted,
-            Err(error) if is_of_one_connection(&error) => {}
-            Err(error) => {
-                tracing::warn!("couldn't accept a connection: {error}");
-                sleep(ACCEPT_PAUSE).await;
-            }
-        }
-    }
-}
-
-/// Whether the error says only that a connection was gone before it was accepted.
-fn is_of_one_connection(error: &io::Error) -> bool {
-    use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
-    matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset)
-}
-
-/// Accepts the connections in the backlog, up to the connection limit, and closes the listener.
-pub(super) fn accept_backlog(
-    listener: TcpListener,
-    has_capacity: impl Fn() -> bool,
-    mut open: impl FnMut(TcpStream, SocketAddr),
-) {
-    // Bypass tokio, which may not have seen the latest readiness event.
-    let Ok(listener) = listener.into_std() else { return };
-    while has_capacity() {
-        match listener.accept() {
-            Ok((stream, peer)) => {
-                let stream =
-                    stream.set_nonblocking(true).and_then(|()| TcpStream::from_std(stream));
-                if let Ok(stream) = stream {
-                    open(stream, peer);
-                }
-            }
-            Err(error) if is_of_one_connection(&error) => {}
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(_) => return,
-        }
-    }
 }
 
 #[cfg(test)]
@@ -181,14 +211,15 @@ mod tests {
     #[tokio::test]
     async fn the_runtimes_race_for_a_listener_that_was_handed_over() {
         let socket = StdListener::bind("127.0.0.1:0").unwrap();
-        socket.set_nonblocking(true).unwrap();
         let config = Config { port: 1, ..Config::default() };
-        let doors = open(&config, true, [Some(socket), None]).await.unwrap();
+        let doors = open(&config, true, Inherited { service: vec![socket], manage: Vec::new() })
+            .await
+            .unwrap();
         let Listeners::PerCore(listeners) = doors.service else { panic!("it is shared") };
         assert_eq!(listeners.len(), cores::count());
         for listener in listeners {
-            let client = TcpStream::connect(doors.address).await.unwrap();
-            let (_, peer) = accept(&TcpListener::from_std(listener).unwrap()).await;
+            let client = std::net::TcpStream::connect(doors.address).unwrap();
+            let (_, peer) = listener[0].accept().unwrap();
             assert_eq!(client.local_addr().unwrap(), peer);
         }
     }

@@ -1,5 +1,6 @@
 //! The HTTP server: connections, limits, startup and shutdown.
 
+mod accept;
 mod activity;
 mod announce;
 mod banner;
@@ -10,13 +11,18 @@ mod cores;
 mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
+mod event_streams;
 mod framing;
 mod handle;
 mod handler;
+mod head;
+mod intercept;
 mod listen;
 mod logging;
+mod outgoing;
 mod panic;
 mod pipeline;
+mod refusal;
 mod root_path;
 mod services;
 mod signals;
@@ -32,7 +38,6 @@ mod worker;
 use std::convert::Infallible;
 use std::fmt;
 use std::future::pending;
-use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -47,6 +52,7 @@ pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
 use handle::EndGuard;
 pub use handle::Handle;
 pub use handler::Stack;
+use listen::Inherited;
 use services::Services;
 
 pub use crate::body::Incoming;
@@ -80,8 +86,9 @@ use crate::{BoxError, Config, Service, config};
 /// # Slow and broken clients
 ///
 /// A request head must be complete within `GDD_READ_TIMEOUT` of its first byte, or of the connect.
-/// The body has the same time from when the service first waits for it, or the response is 408. A
-/// client that reads nothing for `GDD_WRITE_TIMEOUT` is disconnected. An idle connection is closed
+/// A body gets 408 if it stalls for that time, or falls that far behind 500 bytes per second. A
+/// client that accepts nothing for `GDD_WRITE_TIMEOUT` is disconnected. After a burst, it has one
+/// such timeout per 512 KiB, and at most 16, to read its own buffers. An idle connection is closed
 /// after `GDD_IDLE_TIMEOUT`. Timeouts are checked once per tick (a quarter of the shortest timeout,
 /// at most one second), so they can fire up to two ticks late.
 ///
@@ -91,8 +98,9 @@ use crate::{BoxError, Config, Service, config};
 ///
 /// # Limits
 ///
-/// A head above `GDD_HEADER_LIMIT`, or with more than 100 headers over HTTP/1, gets 431. A path
-/// above 64 KiB gets 414, and a body above `GDD_BODY_LIMIT` gets 413. An HTTP/2 connection may have
+/// A head above `GDD_HEADER_LIMIT` gets 431. HTTP/1 allows 100 headers; a limit above 64 KiB allows
+/// one per 64 bytes, up to 10,000. A URL above the limit or above 64 KiB gets 414. Refused heads
+/// are logged and counted. A body above `GDD_BODY_LIMIT` gets 413. An HTTP/2 connection may have
 /// 200 concurrent requests. It is closed if the client resets more than 400 pending streams or
 /// causes 1,024 resets by the server (CVE-2023-44487, CVE-2025-8671).
 ///
@@ -126,10 +134,10 @@ use crate::{BoxError, Config, Service, config};
 /// react. A cluster node announces that it is draining, serves for at least `GDD_MEM_DRAIN`, and
 /// then leaves within a second.
 ///
-/// The server then accepts its backlog, stops listening and finishes the open requests. Idle
-/// connections get half a second to send one more request. Finally the
-/// [`on_shutdown`](Self::on_shutdown) hooks run. These steps share `GDD_GRACE_TIMEOUT`. A second
-/// signal stops the server immediately.
+/// The server then accepts its backlog, stops listening, ends the event streams and finishes the
+/// open requests within `GDD_GRACE_TIMEOUT`. Idle connections get half a second to send one more
+/// request. Finally the [`on_shutdown`](Self::on_shutdown) hooks run. A second signal stops the
+/// server immediately.
 pub struct Server<S> {
     service: S,
     services: Services,
@@ -197,7 +205,8 @@ impl<S> Server<S> {
     /// sees a request first and its response last.
     ///
     /// A layer may change the type of the response's body, and may fail: an error is logged and
-    /// answered with 500. `/go-doudou/` doesn't go through layers.
+    /// answered with 500. `/go-doudou/` doesn't go through layers. The 500 after a panic of the
+    /// service does, and so do requests that the server refuses.
     ///
     /// Layers and services see a request's path without `GDD_ROUTE_ROOT_PATH`.
     pub fn layer<L: Layer<S>>(self, layer: L) -> Server<L::Service> {
@@ -243,8 +252,8 @@ impl<S> Server<S> {
 
     /// Adds a hook that runs at shutdown after the last response, for example to close a pool.
     ///
-    /// Hooks run in the order they were added, within the rest of `GDD_GRACE_TIMEOUT`. After that
-    /// time, each remaining hook is polled once. A panic is logged and does not stop the other
+    /// Hooks run in the order they were added. Each has the rest of `GDD_GRACE_TIMEOUT`, but at
+    /// least three seconds. A panic is logged and does not stop the other
     /// hooks. [`Handle::shutdown_now`] and a second signal skip all hooks.
     ///
     /// ```no_run
@@ -382,8 +391,9 @@ impl<S: Stack> Server<S> {
     /// subscriber. Adds a panic hook that logs panics; an existing hook still runs. Prints the
     /// banner and the routes, and logs the address.
     ///
-    /// Under systemd, reports readiness and shutdown (`NOTIFY_SOCKET`). A passed socket
-    /// (`LISTEN_FDS`) replaces `GDD_HOST` and `GDD_PORT`; a second one replaces `GDD_MANAGE_PORT`.
+    /// Under systemd, reports readiness and shutdown (`NOTIFY_SOCKET`). Passed sockets
+    /// (`LISTEN_FDS`) replace `GDD_HOST` and `GDD_PORT`; those named `manage` replace
+    /// `GDD_MANAGE_PORT`.
     ///
     /// # Exit codes
     ///
@@ -411,7 +421,8 @@ impl<S: Stack> Server<S> {
             tracing::warn!("{variable}");
         }
         let mut signals = signals::Signals::install().map_err(ServeError::Signal)?;
-        let bound = self.bind_to(config, inherited_sockets()?).await.inspect_err(|error| {
+        let sockets = inherited_sockets(&config)?;
+        let bound = self.bind_to(config, sockets).await.inspect_err(|error| {
             // `main` prints the error as plain text, which a log collector may drop.
             if is_json {
                 tracing::error!(?error, "the start failed");
@@ -448,13 +459,13 @@ impl<S: Stack> Server<S> {
     /// Fails on invalid settings, shadowed routes or an unavailable address.
     pub async fn bind(mut self) -> Result<Bound<S>, ServeError> {
         let config = self.take_config()?;
-        self.bind_to(config, [None, None]).await
+        self.bind_to(config, Inherited::default()).await
     }
 
     async fn bind_to(
         mut self,
         mut config: Config,
-        sockets: [Option<TcpListener>; 2],
+        sockets: Inherited,
     ) -> Result<Bound<S>, ServeError> {
         let address = self.options.address.take();
         if let Some(address) = &address {
@@ -477,8 +488,8 @@ use systemd::{report, sockets as inherited_sockets};
 
 /// There is no service manager to take sockets from.
 #[cfg(not(unix))]
-fn inherited_sockets() -> Result<[Option<TcpListener>; 2], ServeError> {
-    Ok([None, None])
+fn inherited_sockets(_: &Config) -> Result<Inherited, ServeError> {
+    Ok(Inherited::default())
 }
 
 /// There is no service manager to report to.

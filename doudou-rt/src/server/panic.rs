@@ -15,6 +15,9 @@ use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 use crate::escape::OneLine;
 
+/// The log message for a panic of a handler or a layer.
+pub(super) const HANDLER_PANICKED: &str = "a handler panicked";
+
 thread_local! {
     /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.
     static CATCHING: Cell<bool> = const { Cell::new(false) };

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::sleep;
 
 use super::Stack;
+use super::accept::{accept, accept_backlog, register};
 use super::activity::{Activity, Clock, Limits, Verdict};
 use super::connection::{self, Connection, Shared};
 use super::handle::{Stage, reached};
-use super::listen::{accept, accept_backlog};
 use super::panic::Panic;
 use super::ticks::Ticks;
 
@@ -32,13 +32,13 @@ const REAP_SLACK: usize = 64;
 ///
 /// Dropping the future closes the listener and all connections at once.
 pub(super) async fn serve<S: Stack>(
-    listener: StdListener,
+    listeners: Vec<StdListener>,
     service: S,
     shared: Arc<Shared>,
     ticks: Ticks,
     mut stage: watch::Receiver<Stage>,
 ) -> io::Result<usize> {
-    let listener = TcpListener::from_std(listener)?;
+    let mut listeners = listeners.into_iter().map(register).collect::<io::Result<Vec<_>>>()?;
     let mut connections = Connections::new(service, shared.clone());
     // Both futures live outside the loop to avoid registering them for every connection.
     let mut tick = pin!(ticks.next());
@@ -47,7 +47,7 @@ pub(super) async fn serve<S: Stack>(
         loop {
             let next = async {
                 shared.connection_limit.wait().await;
-                accept(&listener).await
+                accept(&mut listeners).await
             };
             // Not `biased`: a flood of connections must not starve the other branches.
             tokio::select! {
@@ -62,7 +62,10 @@ pub(super) async fn serve<S: Stack>(
     }
 
     let has_capacity = || !shared.connection_limit.is_full();
-    accept_backlog(listener, has_capacity, |stream, peer| connections.open(stream, peer));
+    for listener in listeners {
+        accept_backlog(listener, has_capacity, |stream, peer| connections.open(stream, peer));
+    }
+    shared.stop_streams.send_replace(true);
     let count = connections.count();
     if count == 0 {
         return Ok(0);

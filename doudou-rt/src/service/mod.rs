@@ -107,6 +107,10 @@ pub struct Description {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Peer(pub SocketAddr);
 
+/// A response extension that marks the 500 after a panic of the service.
+#[derive(Clone)]
+pub(crate) struct Panicked;
+
 /// A body that can be sent to a service: any [`http_body::Body`] of [`Bytes`] whose errors can be
 /// boxed.
 ///

@@ -30,11 +30,13 @@ impl RouteError {
         if *method == Method::OPTIONS { Self::Options { allow } } else { Self::Method { allow } }
     }
 
+    pub(crate) fn not_found() -> Problem {
+        Problem::new(404).with_detail("no route matches this path")
+    }
+
     pub(crate) fn into_response(self) -> Response {
         match self {
-            Self::NotFound => {
-                Problem::new(404).with_detail("no route matches this path").into_response()
-            }
+            Self::NotFound => Self::not_found().into_response(),
             Self::Method { allow } => other_methods(false, allow.into()),
             Self::Options { allow } => other_methods(true, allow.into()),
         }

@@ -148,3 +148,12 @@ async fn a_stream_of_http2_that_the_client_resets_is_logged_and_its_handler_is_g
     assert_eq!(state.dropped.load(Ordering::Relaxed), 1);
     connection.abort();
 }
+
+#[tokio::test]
+async fn an_empty_response_is_not_aborted() {
+    let log = Log::collect(Level::INFO);
+    let server = Running::start(logged()).await;
+    server.client().await.request("POST", "/echo", &[], "").await;
+    let event = &log.wait_for(ACCESS, 1).await[0];
+    assert_eq!((&event["status"], event.get("aborted")), (&200.into(), None));
+}

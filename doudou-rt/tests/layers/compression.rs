@@ -173,3 +173,38 @@ async fn a_compressed_body_is_read_completely_or_rejected() {
         }
     }
 }
+
+#[tokio::test]
+async fn responses_without_the_full_body_have_its_etag_and_vary() {
+    let (_server, mut client) = client(config()).await;
+    for path in [
+        "/file/text-plain/5000",
+        "/file/text-plain/10",
+        "/file/image-png/5000",
+        "/text/text-plain/5000",
+    ] {
+        for accept in [("accept-encoding", "gzip"), ("accept-encoding", "identity")] {
+            let full = client.get(path, &[accept]).await;
+            let cached =
+                client.get(path, &[accept, ("if-none-match", full.header("etag").unwrap())]).await;
+            assert_eq!((cached.status, cached.header("content-encoding")), (304, None));
+            let mut others = vec![(cached, &["etag", "vary"][..])];
+            if path.starts_with("/file") {
+                others.push((
+                    client.request("HEAD", path, &[accept], "").await,
+                    &["etag", "vary", "content-encoding", "content-length"],
+                ));
+                others.push((client.get(path, &[accept, ("range", "bytes=0-1")]).await, &["vary"]));
+            }
+            for (other, names) in others {
+                for name in names {
+                    assert_eq!(
+                        other.header(name),
+                        full.header(name),
+                        "{path} {accept:?} {other:?}"
+                    );
+                }
+            }
+        }
+    }
+}

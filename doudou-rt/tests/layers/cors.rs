@@ -1,6 +1,6 @@
 //! Cross-origin requests.
 
-use doudou_rt::{Server, layer};
+use doudou_rt::{Config, Server, layer};
 
 use crate::service::{Running, Shown, config};
 
@@ -43,4 +43,27 @@ async fn all_origins_may_be_let_in() {
     let server = Running::serve(server).await;
     let answer = server.client().await.get("/show/x", &[("origin", "https://any.org")]).await;
     assert_eq!(answer.header("access-control-allow-origin"), Some("*"));
+}
+
+#[tokio::test]
+async fn panics_and_refusals_pass_the_layers_and_no_layer_can_lift_a_refusal() {
+    let origin = "https://app.example.org";
+    let config = Config { route_root_path: "/api".parse().unwrap(), ..config() };
+    let server = Server::new(Shown::default()).layer(layer::cors([origin]).unwrap());
+    let server = Running::serve(server.config(config)).await;
+    let cookie = "x".repeat(70_000);
+    // The handler of `/wait` would never respond.
+    for (method, path, header, status) in [
+        ("GET", "/api/panic", ("a", "b"), 500),
+        ("GET", "/wait", ("a", "b"), 404),
+        ("GET", "/wait", ("host", "second"), 400),
+        ("GET", "/wait", ("cookie", &cookie), 431),
+        ("POST", "/api/echo", ("transfer-encoding", "gzip, chunked"), 501),
+        ("OPTIONS", "/api/echo", ("host", "second"), 400),
+    ] {
+        let answer =
+            server.client().await.request(method, path, &[("origin", origin), header], "x").await;
+        assert!(answer.is_problem(status), "{status}: {answer:?}");
+        assert_eq!(answer.header("access-control-allow-origin"), Some(origin), "{status}");
+    }
 }

@@ -61,6 +61,8 @@ const ROUTES: &[Route] = &[
     Route::new("relax", "GET", "/relax").annotated(&[("timeout", "1h")]),
     Route::new("stream", "GET", "/stream"),
     Route::new("text", "GET", "/text/{type}/{size}"),
+    Route::new("file", "GET", "/file/{type}/{size}"),
+    Route::new("file", "HEAD", "/file/{type}/{size}"),
     Route::new("nothing", "DELETE", "/nothing"),
 ];
 
@@ -94,7 +96,18 @@ impl Service for Shown {
                 Response::new(Body::from("done"))
             }
             "stream" => self.stream(),
+            "text" if request.headers().contains_key("if-none-match") => {
+                let response = http::Response::builder().status(304).header("etag", "\"v1\"");
+                response.body(Body::empty()).unwrap()
+            }
             "text" => text(&path),
+            "file" => {
+                let (head, body) = text(&path).into_parts();
+                let file = doudou_rt::Download::new(body.collect().await.unwrap().to_bytes())
+                    .with_content_type(head.headers[CONTENT_TYPE].to_str().unwrap())
+                    .with_etag("\"v1\"");
+                doudou_rt::codec::download(request.method(), request.headers(), 200, file).unwrap()
+            }
             _ => {
                 let mut response = Response::default();
                 *response.status_mut() = StatusCode::NO_CONTENT;

@@ -9,7 +9,7 @@ use crate::http2::{
     CONTINUATION, DATA, END_HEADERS, END_STREAM, Frames, GOAWAY, HEADERS, PING, RST_STREAM,
     WINDOW_UPDATE, head, header,
 };
-use crate::service::{Echo, Running, config};
+use crate::service::{Echo, Running, config, is_problem};
 use crate::stalls::with_growing_timeout;
 use crate::wire::{PATIENCE, Wire};
 
@@ -203,6 +203,7 @@ async fn the_management_on_its_own_port_is_reached_when_the_service_is_full() {
         let mut wire = Wire::connect(&manage).await;
         assert_eq!(wire.get("/go-doudou/health/ready").await.status, 200);
         assert_eq!(wire.get("/ping").await.status, 404);
+        assert!(is_problem(&wire.get(&"/x".repeat(40_000)).await, 414));
     }
 }
 

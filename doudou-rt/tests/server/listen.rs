@@ -28,3 +28,34 @@ async fn an_invalid_or_taken_address_is_named_in_the_error() {
         assert!(error.to_string().contains(address), "{error:?}");
     }
 }
+
+#[cfg(unix)]
+#[tokio::test]
+async fn localhost_is_served_on_both_loopback_addresses_or_not_at_all() {
+    for ip in ["127.0.0.1", "[::1]"] {
+        // The machine may have no IPv6.
+        let Ok(taken) = std::net::TcpListener::bind(format!("{ip}:0")) else { continue };
+        for per_core in [false, true] {
+            let server = |port| {
+                let host = "localhost".to_owned();
+                let config =
+                    Config { host, port, manage_enable: true, manage_port: Some(0), ..config() };
+                let server = Server::new(Echo).config(config);
+                if per_core { server.per_core() } else { server }
+            };
+            let running = Running::run(server(0)).await;
+            let [port, manage] = [running.handle.local_addr(), running.handle.manage_addr()]
+                .map(|it| it.unwrap().port());
+            for (port, path) in [(port, "/ping"), (manage, "/go-doudou/health/live")] {
+                assert_eq!(
+                    Wire::connect(&format!("{ip}:{port}")).await.get(path).await.status,
+                    200
+                );
+            }
+            for port in [port, taken.local_addr().unwrap().port()] {
+                let error = server(port).bind().await.unwrap_err();
+                assert!(format!("{error:?}").contains("in use"), "{error:?}");
+            }
+        }
+    }
+}

@@ -97,14 +97,21 @@ async fn idle_connections_do_not_hold_the_end_up() {
 }
 
 #[tokio::test]
-async fn the_grace_timeout_bounds_the_end() {
+async fn the_grace_timeout_bounds_the_requests_and_the_hooks_still_run() {
     let grace_timeout = Duration::from_millis(300);
-    let mut server = Running::start(Config { grace_timeout, ..config() }).await;
+    let (close, closed) = tokio::sync::oneshot::channel();
+    let hook = async {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        close.send(()).unwrap();
+    };
+    let server = Server::new(Echo).config(Config { grace_timeout, ..config() }).on_shutdown(hook);
+    let mut server = Running::run(server).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.hold().await;
     server.stop();
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::CutOff { connections: 1 }), "{failure}");
+    closed.await.unwrap();
     assert!(wire.answer().await.is_none());
 }
 
@@ -226,20 +233,22 @@ async fn what_is_to_be_closed_is_closed_in_order_after_the_last_answer() {
 }
 
 #[tokio::test]
-async fn what_is_to_be_closed_has_what_is_left_of_the_grace_time() {
+async fn a_hook_that_hangs_is_cut_off_and_the_next_one_runs() {
     let closed = Arc::new(AtomicUsize::new(0));
     let late = closed.clone();
     let server = Server::new(Echo)
         .config(Config { grace_timeout: Duration::from_millis(200), ..config() })
         .on_shutdown(std::future::pending())
         .on_shutdown(async move {
+            tokio::time::sleep(Duration::from_secs(2)).await;
             late.fetch_add(1, Ordering::Relaxed);
         });
     let mut server = Running::run(server).await;
+    tokio::time::pause();
     server.stop();
     let failure = timeout(PATIENCE, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::NotClosed), "{failure}");
-    assert_eq!(closed.load(Ordering::Relaxed), 1, "one that needs no time gets its turn");
+    assert_eq!(closed.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]

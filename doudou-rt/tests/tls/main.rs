@@ -145,10 +145,12 @@ async fn an_idle_connection_over_tls_is_closed() {
 
 #[tokio::test]
 async fn a_client_that_does_not_read_its_response_over_tls_is_cut_off() {
-    let server = Running::start(Config { write_timeout: SHORT, ..config() }).await;
+    let server =
+        Running::start(Config { write_timeout: SHORT, max_connections: 1, ..config() }).await;
     let mut stream = connect(&server.address, &[]).await.unwrap();
     stream.write_all(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
-    sleep(SHORT * 4).await;
+    // The next connection is accepted only after the first one was dropped.
+    connect(&server.address, &[]).await.unwrap();
     let mut answer = Vec::new();
     let end = timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap();
     assert!(end.is_err() && answer.len() < 32 << 20, "{end:?}, {} bytes", answer.len());
@@ -311,4 +313,16 @@ async fn wrong_files_are_named_with_what_is_wrong() {
     files.write("key.pem", "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n");
     let error = refusal(config).await;
     assert!(error.contains("key.pem of GDD_TLS_KEY holds a key that can't be used"), "{error}");
+}
+
+#[tokio::test]
+async fn a_head_that_is_too_large_gets_a_problem() {
+    let server = Running::start(config()).await;
+    let mut stream = connect(&server.address, &[]).await.unwrap();
+    let request = format!("GET /ping HTTP/1.1\r\nHost: x\r\nX: {}\r\n\r\n", "x".repeat(70_000));
+    stream.write_all(request.as_bytes()).await.unwrap();
+    stream.flush().await.unwrap();
+    let mut answer = String::new();
+    timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+    assert!(answer.starts_with("HTTP/1.1 431 ") && answer.contains("GDD_HEADER_LIMIT"), "{answer}");
 }

@@ -543,9 +543,9 @@ fn decode_goods_by_ids(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<Vec<u64>, ::doudou_rt::codec::Rejection> {
     let mut ids = ::std::vec::Vec::new();
-    for (key, value) in ::doudou_rt::codec::pairs(parts.uri.query()) {
+    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query()) {
         if key == "ids" {
-            ids.push(value);
+            ids.push(value.decode(&key)?);
         }
     }
     let ids: Vec<u64> = ::doudou_rt::codec::list(::doudou_rt::codec::Place::Query, "ids", ids)?;
@@ -637,11 +637,11 @@ fn decode_rename_good(
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let mut name = None;
     let mut dry_run = None;
-    for (key, value) in ::doudou_rt::codec::pairs(parts.uri.query())
-        .chain(::doudou_rt::codec::form_pairs(&bytes)) {
+    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query())
+        .chain(::doudou_rt::codec::form_fields(&bytes)) {
         match &*key {
-            "name" => name = Some(value),
-            "dryRun" => dry_run = Some(value),
+            "name" => name = Some(value.decode(&key)?),
+            "dryRun" => dry_run = Some(value.decode(&key)?),
             _ => {}
         }
     }
@@ -750,9 +750,9 @@ fn decode_watch(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<u32, ::doudou_rt::codec::Rejection> {
     let mut count = None;
-    for (key, value) in ::doudou_rt::codec::pairs(parts.uri.query()) {
+    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query()) {
         if key == "count" {
-            count = Some(value);
+            count = Some(value.decode(&key)?);
         }
     }
     let count: u32 =

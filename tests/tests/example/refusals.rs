@@ -18,7 +18,7 @@ fn wrong_and_missing_parameters_are_400s_that_name_them() {
         ("GET /user?id=-1", "query", "id", unsigned),
         ("GET /user?id=1.0", "query", "id", unsigned),
         ("GET /user?id=1%20", "query", "id", unsigned),
-        ("GET /user?id=%FF", "query", "id", unsigned),
+        ("GET /user?id=%FF", "query", "id", "isn't UTF-8"),
         ("GET /user?id=18446744073709551616", "query", "id", "18446744073709551615"),
         ("GET /users?limit=-1", "query", "limit", unsigned),
         ("GET /users?limit=4294967296", "query", "limit", "4294967295"),

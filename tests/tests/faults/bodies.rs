@@ -107,3 +107,26 @@ fn a_body_that_says_that_it_is_not_encoded_is_read() {
     let answer = Wire::connect(&target.address).ask(request("POST /import", content_type, b"abc"));
     assert_eq!(answer.unwrap().text, "3");
 }
+
+#[test]
+fn a_missing_temporary_directory_is_named_in_the_log() {
+    let mut target = Target::start(&[("TMPDIR", "missing")]);
+    let answer = Wire::connect(&target.address).ask(upload(b"a", 300 << 10));
+    answer.unwrap().assert_problem(500);
+    target.wait_for_log("256 KiB needs a temporary file, which couldn't be written in `missing`");
+    target.wait_for_log("set TMPDIR");
+}
+
+#[test]
+fn a_file_name_in_latin1_is_a_400() {
+    let target = Target::start(&[]);
+    let answer = Wire::connect(&target.address).ask(upload(b"M\xfcller", 1)).unwrap();
+    answer.assert_problem(400);
+    assert!(answer.text.contains("isn't UTF-8"), "{answer:?}");
+}
+
+fn upload(file_name: &[u8], size: usize) -> Vec<u8> {
+    let start = b"--b\r\nContent-Disposition: form-data; name=\"cover\"; filename=\"";
+    let body = [start, file_name, b"\"\r\n\r\n", &vec![0; size], b"\r\n--b--\r\n"].concat();
+    request("POST /goods/7/pictures", "multipart/form-data; boundary=b", &body)
+}

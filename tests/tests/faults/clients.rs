@@ -1,9 +1,11 @@
 //! Slow clients and half-closed connections.
 
+use std::io::Read;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::process::{MIB, PATIENCE, Target};
+use crate::frames::{DATA, Frames, frame, post};
+use crate::process::{MIB, PATIENCE, Target, despite_stalls};
 use crate::wire::Wire;
 
 #[test]
@@ -78,20 +80,39 @@ fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() 
 
 #[test]
 fn a_client_that_takes_an_endless_answer_slowly_keeps_it() {
-    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "4s")]);
-    let mut wire = Wire::connect(&target.address);
-    wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-    assert_eq!(wire.head().unwrap().status, 200);
-    // Read for longer than the timeout, in steps smaller than the socket buffers.
-    for _ in 0..70 {
-        sleep(Duration::from_millis(100));
-        let mut taken = 0;
-        while taken < 256 * 1024 {
-            let count = wire.read();
-            assert!(count > 0, "the connection was dropped");
-            taken += count;
-        }
+    // Steady steps that free little of the socket buffers, and bursts with pauses above the
+    // timeout.
+    for (steps, pause, size) in [(40, 100, 32 << 10), (2, 2_000, 8 << 20)] {
+        despite_stalls(|| {
+            let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s"), ("GDD_LOG_LEVEL", "debug")]);
+            let mut wire = Wire::connect(&target.address);
+            wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+            for _ in 0..steps {
+                wire.stream.read_exact(&mut vec![0; size]).unwrap();
+                sleep(Duration::from_millis(pause));
+            }
+            assert!(!target.log().contains("dropping a connection"));
+        });
     }
+}
+
+#[test]
+fn a_steady_upload_may_take_longer_than_the_read_timeout() {
+    despite_stalls(|| {
+        let target = Target::start(&[("GDD_READ_TIMEOUT", "2s")]);
+        let mut wire = Wire::connect(&target.address);
+        wire.send("POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 30000\r\n\r\n").unwrap();
+        let mut frames = Frames::connect(&target.address);
+        frames.send(&post(1, "/length")).unwrap();
+        for step in 1..=30 {
+            sleep(Duration::from_millis(100));
+            wire.send([0; 1000]).unwrap();
+            frames.send(&frame(DATA, u8::from(step == 30), 1, &[0; 1000])).unwrap();
+        }
+        assert_eq!(wire.answer().unwrap().text, "30000");
+        let data = std::iter::from_fn(|| frames.frame()).find(|frame| frame.kind == DATA);
+        assert_eq!(data.unwrap().payload, b"30000");
+    });
 }
 
 #[test]

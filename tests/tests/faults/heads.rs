@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::process::{MIB, PATIENCE, Target};
+use crate::process::{MIB, MODES, PATIENCE, Target, VERSIONS, curl_output};
 use crate::wire::{PING, Wire};
 
 /// Repeats `piece` up to 100 MiB or until the response arrives, and returns the status.
@@ -40,22 +40,58 @@ fn heads_without_an_end_are_a_431_or_a_414_and_take_no_memory() {
     assert_eq!(status(&target, start, &b"X-Many: 1\r\n".repeat(1000)), 431);
     assert_eq!(status(&target, &format!("{start}X-Huge: "), &line), 431);
     assert_eq!(status(&target, &format!("{start}X-Huge-"), &line), 431);
-    assert!([414, 431].contains(&status(&target, "GET /", &line)));
+    assert_eq!(status(&target, "GET /", &line), 414);
     target.assert_flat(before, 8 * MIB);
     assert!(Wire::connect(&target.address).ping());
 }
 
 #[test]
 fn as_many_headers_as_may_be_are_read_and_one_more_is_a_431() {
-    let target = Target::start(&[]);
     let with = |count: usize| {
         let more: String = (1..count).map(|n| format!("X-{n}: {n}\r\n")).collect();
         format!("GET /ping HTTP/1.1\r\nHost: x\r\n{more}\r\n")
     };
-    let mut wire = Wire::connect(&target.address);
-    assert_eq!(wire.ask(with(100)).unwrap().status, 200);
-    assert_eq!(wire.ask(with(101)).unwrap().status, 431);
-    assert!(wire.ends());
+    for (limit, most) in [("64KiB", 100), ("128KiB", 2048), ("1MiB", 10_000)] {
+        let target = Target::start(&[("GDD_HEADER_LIMIT", limit)]);
+        let mut wire = Wire::connect(&target.address);
+        assert_eq!(wire.ask(with(most)).unwrap().status, 200);
+        let answer = wire.ask(with(most + 1)).unwrap();
+        answer.assert_problem(431);
+        assert!(answer.text.contains(&format!("more than {most} headers")), "{answer:?}");
+        assert!(wire.ends());
+    }
+}
+
+#[test]
+fn a_refused_head_is_explained_logged_and_counted() {
+    let long = "s3cret".repeat(2000);
+    let (cookie, query) = (format!("cookie: a={long}"), format!("/ping?token={long}"));
+    for mode in MODES {
+        let mut target = Target::start(&[
+            ("MODE", mode),
+            ("GDD_HEADER_LIMIT", "8KiB"),
+            ("GDD_ACCESS_LOG", "on"),
+        ]);
+        let base = format!("http://{}", target.address);
+        for version in VERSIONS {
+            for (header, path, status) in [(&*cookie, "/ping", 431), ("a: b", &query, 414)] {
+                let text = curl_output(&[version, "-H", header], &format!("{base}{path}"));
+                assert!(text.contains(&format!("\"status\":{status}")), "{version}: {text}");
+                assert!(text.contains("8192 bytes (GDD_HEADER_LIMIT)"), "{version}: {text}");
+            }
+        }
+        for head in ["GET /ping HTTP/1.1\r\nbad name: x\r\n\r\n", "GET /ping HTTP/1.1\r\n\r\n"] {
+            Wire::connect(&target.address).ask(head).unwrap().assert_problem(400);
+        }
+        target.wait_for_log("method=- path=\"*\" status=400");
+        let (log, metrics) =
+            (target.log(), curl_output(&[], &format!("{base}/go-doudou/prometheus")));
+        for status in [400, 414, 431] {
+            assert!(metrics.contains(&format!("{{status=\"{status}\"}} 2\n")), "{metrics}");
+            assert_eq!(log.matches(&format!("status={status} error=")).count(), 2, "{log}");
+        }
+        assert!(!log.contains("s3cret"), "{log}");
+    }
 }
 
 #[test]

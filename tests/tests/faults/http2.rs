@@ -68,7 +68,7 @@ fn streams_that_are_opened_and_reset_at_once_leave_nothing_behind() {
 
 #[test]
 fn floods_of_small_frames_take_no_memory_whether_their_answers_are_read_or_not() {
-    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "2s")]);
+    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "2s"), ("GDD_IDLE_TIMEOUT", "0")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let (files, before) = (target.files(), target.forget_peak());
@@ -103,7 +103,8 @@ fn a_head_that_never_ends_is_refused() {
     let field = [&[0, 1, b'x', 0x7f, 0xa1, 0x1e][..], &[b'v'; 4000]].concat();
     let mut writing = frames.stream.try_clone().unwrap();
     thread::scope(|scope| {
-        scope.spawn(move || flood(&mut writing, &frame(CONTINUATION, 0, 1, &field), 100 << 20));
+        let piece = frame(CONTINUATION, 0, 1, &field);
+        scope.spawn(move || (0..25_000).all(|_| writing.write_all(&piece).is_ok()));
         let mut refused = false;
         while let Some(frame) = frames.frame() {
             refused |= frame.kind == GOAWAY;
@@ -116,7 +117,7 @@ fn a_head_that_never_ends_is_refused() {
 
 #[test]
 fn bodies_of_empty_frames_come_to_nothing() {
-    let target = Target::start(&[("GDD_READ_TIMEOUT", "4s")]);
+    let target = Target::start(&[("GDD_READ_TIMEOUT", "0")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let before = target.forget_peak();
@@ -135,20 +136,20 @@ fn bodies_of_empty_frames_come_to_nothing() {
 #[test]
 fn a_client_that_opens_no_window_is_dropped() {
     const INITIAL_WINDOW_SIZE: u16 = 4;
-    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s"), ("GDD_IDLE_TIMEOUT", "1s")]);
+    let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s"), ("GDD_IDLE_TIMEOUT", "0")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
     let before = target.forget_peak();
     // Try a zero flow-control window and one that is soon exhausted.
-    for window in [0, 20_000] {
-        for path in ["/endless", "/ping"] {
-            let mut frames =
-                Frames::connect_with(&target.address, &[(INITIAL_WINDOW_SIZE, window)]);
-            frames.send(&get(1, path)).unwrap();
-            while frames.frame().is_some() {}
-        }
+    let cases = [(0, "/endless"), (0, "/ping"), (20_000, "/endless"), (20_000, "/large")];
+    let connections = cases.map(|(window, path)| {
+        let mut frames = Frames::connect_with(&target.address, &[(INITIAL_WINDOW_SIZE, window)]);
+        frames.send(&get(1, path)).unwrap();
+        frames
+    });
+    for mut frames in connections {
+        while frames.frame().is_some() {}
     }
-    let mut other = Wire::connect(&target.address);
     assert_eq!(active(&mut other), 0);
     target.assert_flat(before, 8 * MIB);
 }

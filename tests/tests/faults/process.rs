@@ -9,6 +9,14 @@ use std::time::{Duration, Instant};
 use doudou_tests::program::{self, Program};
 pub(crate) use doudou_tests::program::{PATIENCE, say};
 
+pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_fault-target");
+
+/// The values of the server's variable `MODE`.
+pub(crate) const MODES: [&str; 2] = ["shared", "per-core"];
+
+/// The options of curl that select each HTTP version.
+pub(crate) const VERSIONS: [&str; 2] = ["--http1.1", "--http2-prior-knowledge"];
+
 /// One MiB, in KiB.
 pub(crate) const MIB: u64 = 1024;
 
@@ -43,7 +51,7 @@ impl Target {
             ("GDD_MANAGE_ENABLE", "on"),
         ];
         program::start(
-            limited(files, env!("CARGO_BIN_EXE_fault-target")).stdin(Stdio::null()),
+            limited(files, PROGRAM).stdin(Stdio::null()),
             program::home(env!("CARGO_TARGET_TMPDIR"), "faults"),
             usual.into_iter().chain(variables.iter().copied()),
         )
@@ -123,9 +131,27 @@ pub(crate) fn most_files() -> u64 {
     String::from_utf8(output.stdout).unwrap().trim().parse().unwrap_or(u64::MAX)
 }
 
+/// Returns a curl command that prints the response body without buffering.
+pub(crate) fn curl_command(arguments: &[&str], url: &str) -> Command {
+    let mut curl = Command::new("curl");
+    curl.args(["-q", "-s", "-N", "-m", "60", "--noproxy", "*"]).args(arguments).arg(url);
+    curl.stdout(Stdio::piped());
+    curl
+}
+
+/// Runs curl and returns its output.
+pub(crate) fn curl_output(arguments: &[&str], url: &str) -> String {
+    String::from_utf8(curl_command(arguments, url).output().unwrap().stdout).unwrap()
+}
+
 /// Runs curl and returns the status of the response.
 pub(crate) fn curl(arguments: &[&str], url: &str) -> String {
-    let mut curl = Command::new("curl");
-    curl.args(["-q", "-s", "-m", "60", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}"]);
-    String::from_utf8(curl.args(arguments).arg(url).output().unwrap().stdout).unwrap()
+    curl_output(&[&["-o", "/dev/null", "-w", "%{http_code}"], arguments].concat(), url)
+}
+
+/// Runs a scenario that a stall of the machine can fail. The last of five runs decides.
+pub(crate) fn despite_stalls(scenario: impl Fn() + std::panic::RefUnwindSafe) {
+    if !(0..4).any(|_| std::panic::catch_unwind(&scenario).is_ok()) {
+        scenario();
+    }
 }

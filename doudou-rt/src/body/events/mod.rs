@@ -15,7 +15,8 @@ use std::task::{Context, Poll};
 ///
 /// A service creates it from a stream or an iterator. Each value is sent as soon as it is ready. An
 /// error is sent as problem details and ends the stream. After the client disconnects, the stream
-/// is dropped when the next event or keep-alive comment (every 15 seconds) can't be sent.
+/// is dropped when the next event or keep-alive comment (every 15 seconds) can't be sent. A server
+/// that shuts down ends the stream without an error.
 ///
 /// A client reads it as a [`Stream`] of results that ends at the first error. Dropping it closes
 /// the connection.

@@ -116,5 +116,6 @@ async fn a_silent_stream_shows_signs_of_life() {
 fn the_head_says_that_events_follow() {
     let response = codec::events(200, EventStream::from_iter([1])).unwrap();
     assert_eq!(response.headers()["content-type"], "text/event-stream");
-    assert_eq!(response.headers()["cache-control"], "no-cache");
+    assert_eq!(response.headers()["cache-control"], "no-cache, no-transform");
+    assert_eq!(response.headers()["x-accel-buffering"], "no");
 }

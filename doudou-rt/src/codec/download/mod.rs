@@ -34,6 +34,11 @@ pub fn download(
 ) -> Result<Response, Rejection> {
     let mut response = with_status(status, Body::empty())?;
     let validators = write_head(response.headers_mut(), &download)?;
+    #[cfg(feature = "compression")]
+    {
+        let (content_type, size) = (response.headers()[CONTENT_TYPE].clone(), download.size());
+        response.extensions_mut().insert(crate::body::Representation { content_type, size });
+    }
     let is_read = matches!(*method, Method::GET | Method::HEAD);
     let is_plain = is_read && response.status() == StatusCode::OK;
     if is_plain {

@@ -117,6 +117,7 @@ impl Reader {
 /// Reads the rest of the boundary's line and the headers after it.
 fn parse(head: &[u8]) -> Result<Head, Rejection> {
     let text = String::from_utf8_lossy(head);
+    let is_lossy = text.as_bytes() != head;
     let mut lines = text.split("\r\n");
     if lines.next().is_some_and(|padding| !padding.trim_matches([' ', '\t']).is_empty()) {
         return Err(broken(&"unexpected text follows a boundary"));
@@ -131,6 +132,10 @@ fn parse(head: &[u8]) -> Result<Head, Rejection> {
         } else if name.eq_ignore_ascii_case("content-type") {
             head.content_type = Some(value.trim().to_owned());
         }
+    }
+    let file_name = head.disposition.file_name.as_deref().unwrap_or_default();
+    if is_lossy && file_name.contains(char::REPLACEMENT_CHARACTER) {
+        return Err(broken(&format_args!("the file name `{file_name}` isn't UTF-8")));
     }
     Ok(head)
 }

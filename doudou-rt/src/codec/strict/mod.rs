@@ -10,6 +10,7 @@
 
 mod visitors;
 
+use super::formats::WithExample;
 use super::pointer;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
@@ -125,9 +126,11 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
     forward! {
         |visitor, _| visitor;
         deserialize_bool deserialize_i128 deserialize_u128 deserialize_f32 deserialize_f64 deserialize_char
-        deserialize_str deserialize_string deserialize_unit deserialize_identifier
+        deserialize_string deserialize_unit deserialize_identifier
         deserialize_ignored_any
     }
+
+    forward! { |visitor, _| WithExample(visitor); deserialize_str }
 
     forward! {
         |visitor, _| Integer(visitor);

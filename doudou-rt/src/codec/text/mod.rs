@@ -20,5 +20,8 @@ pub(crate) use write::write;
 #[cfg(any(feature = "client", test))]
 pub(crate) use write_fields::write_fields;
 
+/// The error message for a value in another encoding.
+pub(super) const NOT_UTF8: &str = "the value isn't UTF-8";
+
 #[cfg(test)]
 mod tests;

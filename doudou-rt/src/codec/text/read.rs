@@ -1,6 +1,7 @@
 //! Deserialises a scalar from text.
 
 use super::TextError;
+use crate::codec::formats::{WithExample, mismatch};
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
@@ -16,11 +17,7 @@ pub(crate) fn read<T: DeserializeOwned>(text: Cow<'_, str>) -> Result<T, TextErr
 pub(super) struct Text<'de>(pub(super) Cow<'de, str>);
 
 fn wrong(text: &str, wanted: &str) -> TextError {
-    TextError::new(if text.is_empty() {
-        format!("the value is empty, it should be {wanted}")
-    } else {
-        format!("`{text}` isn't {wanted}")
-    })
+    TextError::new(mismatch(text, wanted))
 }
 
 fn not_one_value(what: &str) -> TextError {
@@ -93,6 +90,10 @@ impl<'de> Deserializer<'de> for Text<'de> {
         }
     }
 
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
+        self.deserialize_any(WithExample(visitor))
+    }
+
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
         visitor.visit_some(self)
     }
@@ -152,7 +153,7 @@ impl<'de> Deserializer<'de> for Text<'de> {
         visitor.visit_unit()
     }
 
-    forward_to_deserialize_any! { str string bytes byte_buf identifier unit unit_struct }
+    forward_to_deserialize_any! { string bytes byte_buf identifier unit unit_struct }
 }
 
 impl<'de> IntoDeserializer<'de, TextError> for Text<'de> {

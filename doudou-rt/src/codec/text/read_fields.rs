@@ -1,7 +1,7 @@
 //! Deserialises a struct from name-value pairs.
 
-use super::TextError;
 use super::read::Text;
+use super::{NOT_UTF8, TextError};
 use serde::de::value::SeqDeserializer;
 #[cfg(feature = "client")]
 use serde::de::value::UnitDeserializer;
@@ -9,7 +9,8 @@ use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, Visi
 use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
 
-type Pair<'de> = (Cow<'de, str>, Cow<'de, str>);
+/// A name and a value. The value is `None` if the field isn't UTF-8.
+type Pair<'de> = (Cow<'de, str>, Option<Cow<'de, str>>);
 
 /// Reads a struct or a map from name-value pairs in any order.
 ///
@@ -40,7 +41,7 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
     if lines.is_empty() {
         return T::deserialize(UnitDeserializer::<TextError>::new()).or(empty);
     }
-    let pair = |text| (Cow::Borrowed(name), Cow::Borrowed(text));
+    let pair = |text| (Cow::Borrowed(name), Some(Cow::Borrowed(text)));
     let pairs: Vec<Pair<'_>> = if empty.is_ok() {
         let elements = lines.iter().flat_map(|line| line.split(',')).map(str::trim);
         elements.filter(|element| !element.is_empty()).map(pair).collect()
@@ -130,10 +131,14 @@ struct Values<'de>(&'de [Pair<'de>], &'de str);
 
 impl<'de> Values<'de> {
     fn last(self) -> Result<Text<'de>, TextError> {
-        match self.0.last() {
-            Some((_, value)) => Ok(Text(Cow::Borrowed(value))),
-            None => Err(TextError::Missing(self.1.to_owned())),
+        self.all()?.next_back().ok_or_else(|| TextError::Missing(self.1.to_owned()))
+    }
+
+    fn all(self) -> Result<impl DoubleEndedIterator<Item = Text<'de>>, TextError> {
+        if self.0.iter().any(|(_, value)| value.is_none()) {
+            return Err(TextError::new(NOT_UTF8));
         }
+        Ok(self.0.iter().filter_map(|(_, value)| Some(Text(Cow::Borrowed(value.as_deref()?)))))
     }
 }
 
@@ -194,8 +199,7 @@ impl<'de> Deserializer<'de> for Values<'de> {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        let texts = self.0.iter().map(|(_, value)| Text(Cow::Borrowed(&**value)));
-        let mut list = SeqDeserializer::new(texts);
+        let mut list = SeqDeserializer::new(self.all()?);
         let value = visitor.visit_seq(&mut list)?;
         list.end()?;
         Ok(value)

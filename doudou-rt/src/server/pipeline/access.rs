@@ -2,6 +2,8 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use http::{HeaderValue, Method, StatusCode};
@@ -15,7 +17,7 @@ pub(crate) const ACCESS: &str = "doudou_rt::access";
 
 /// An access log entry. It is written on drop, when the response is complete or aborted.
 #[derive(Debug)]
-pub(super) struct Record {
+pub(in crate::server) struct Record {
     pub(super) start: Instant,
     pub(super) route: Option<&'static Route>,
     pub(super) root: RootPath,
@@ -27,13 +29,21 @@ pub(super) struct Record {
     pub(super) trace_id: Option<TraceId>,
     pub(super) user_agent: Option<HeaderValue>,
     pub(super) status: Option<StatusCode>,
-    pub(super) bytes: u64,
-    /// Whether the whole response was passed to the connection.
-    pub(super) is_whole: bool,
+    /// Number of body bytes written to the connection.
+    pub(super) sent: AtomicU64,
+    /// Size of the whole body in bytes, once it is known.
+    pub(super) length: OnceLock<u64>,
+}
+
+impl Record {
+    pub(in crate::server) fn add_sent(&self, count: usize) {
+        self.sent.fetch_add(count as u64, Ordering::Relaxed);
+    }
 }
 
 impl Drop for Record {
     fn drop(&mut self) {
+        let bytes = *self.sent.get_mut();
         tracing::info!(
             target: ACCESS,
             request_id = self.request_id.as_ref().and_then(text),
@@ -45,9 +55,9 @@ impl Drop for Record {
             path = self.target,
             status = self.status.map(|status| status.as_u16()),
             ms = self.start.elapsed().as_secs_f64() * 1_000.0,
-            bytes = self.bytes,
+            bytes,
             user_agent = self.user_agent.as_ref().and_then(text),
-            aborted = (!self.is_whole).then_some(true),
+            aborted = self.length.get().is_none_or(|&length| bytes < length).then_some(true),
         );
     }
 }

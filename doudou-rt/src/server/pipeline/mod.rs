@@ -3,16 +3,15 @@
 mod access;
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use http::header::{HeaderMap, HeaderName, USER_AGENT};
+use http::header::{CONTENT_LENGTH, HeaderMap, HeaderName, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
-pub(super) use self::access::ACCESS;
-use self::access::Record;
+pub(super) use self::access::{ACCESS, Record};
 use crate::body::tee::{BODIES, Direction, Tee};
 use crate::config::Network;
 use crate::context::Current;
@@ -27,7 +26,7 @@ use crate::layer::Defaults;
 use crate::manage::{self, Manage};
 use crate::metrics::{Metrics, OpenConnection};
 use crate::path::RootPath;
-use crate::{Config, Route};
+use crate::{Config, Problem, Route};
 
 /// A static, so that comparisons need no temporary.
 pub(super) static ID_NAME: HeaderName = X_REQUEST_ID;
@@ -103,7 +102,9 @@ pub(super) struct Notes {
 
 /// Counts and copies a response body for the logs.
 pub(super) struct Watch {
-    record: Option<Record>,
+    record: Option<Arc<Record>>,
+    /// Number of bytes that the body has produced.
+    produced: u64,
     tee: Option<Tee>,
 }
 
@@ -206,8 +207,8 @@ impl Front {
                 trace_id: TraceContext::from_headers(request.headers()).map(|it| it.trace_id()),
                 user_agent: request.headers().get(USER_AGENT).cloned(),
                 status: None,
-                bytes: 0,
-                is_whole: false,
+                sent: AtomicU64::new(0),
+                length: OnceLock::new(),
             });
         }
         notes.bodies = logs_bodies.then_some(redactor);
@@ -336,41 +337,59 @@ impl Arrival {
         Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redact))
     }
 
-    /// Returns the observer of the response body, if the request is logged.
+    /// Logs that the head of the request was refused.
+    #[cold]
+    pub(super) fn log_refusal(&self, peer: SocketAddr, problem: &Problem) {
+        tracing::warn!(
+            target: "doudou_rt::server::connection",
+            request_id = self.current.request_id(),
+            peer = %self.peer().unwrap_or(peer),
+            status = problem.status.as_u16(),
+            error = problem.detail.as_deref(),
+            "refused a request"
+        );
+    }
+
+    /// Returns the observer of a response body of `length` bytes, if the request is logged.
     pub(super) fn watch(
         &mut self,
         status: StatusCode,
         headers: &HeaderMap,
-        has_body: bool,
+        length: Option<u64>,
     ) -> Option<Box<Watch>> {
         let Notes { mut record, bodies, .. } = *self.notes.take()?;
         if let Some(record) = &mut record {
             record.status = Some(status);
             let trace = self.current.trace.as_ref();
             record.trace_id = trace.map(|it| it.trace_id()).or(record.trace_id);
-            record.is_whole = !has_body;
+            let declared = || headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok();
+            record.length = length.or_else(declared).map(OnceLock::from).unwrap_or_default();
         }
         let tee = bodies
             .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact));
-        (record.is_some() || tee.is_some()).then(|| Box::new(Watch { record, tee }))
+        (record.is_some() || tee.is_some())
+            .then(|| Box::new(Watch { record: record.map(Arc::new), produced: 0, tee }))
     }
 }
 
 impl Watch {
+    /// Returns the access log entry, which is written when its last reference is dropped.
+    pub(super) fn record(&self) -> Option<Arc<Record>> {
+        self.record.clone()
+    }
+
     /// Records bytes passed to the connection.
     pub(super) fn pass(&mut self, bytes: &bytes::Bytes) {
-        if let Some(record) = &mut self.record {
-            record.bytes += bytes.len() as u64;
-        }
+        self.produced += bytes.len() as u64;
         if let Some(tee) = &mut self.tee {
             tee.pass(bytes);
         }
     }
 
-    /// Records that the response is complete.
-    pub(super) fn end(&mut self) {
-        if let Some(record) = &mut self.record {
-            record.is_whole = true;
+    /// Records that the body has produced its last byte.
+    pub(super) fn end(&self) {
+        if let Some(record) = &self.record {
+            record.length.get_or_init(|| self.produced);
         }
     }
 }

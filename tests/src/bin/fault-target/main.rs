@@ -14,9 +14,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use doudou_rt::codec::{BodyKind, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
-use doudou_rt::{Body, Description, Response, Route, ServeError, Server, Service, codec};
+use doudou_rt::{
+    Body, Description, EventStream, Response, Route, ServeError, Server, Service, codec,
+};
 use doudou_tests::cases::kitchen_sink::api::ShopServer;
 use doudou_tests::shop::{Door, Memory};
+use futures_util::{StreamExt, stream};
 use http_body::Frame;
 
 const ROUTES: &[Route] = &[
@@ -27,6 +30,9 @@ const ROUTES: &[Route] = &[
     Route::new("endless", "GET", "/endless"),
     Route::new("length", "POST", "/length"),
     Route::new("smuggled", "GET", "/smuggled"),
+    Route::new("large", "GET", "/large"),
+    Route::new("one_event", "GET", "/one-event"),
+    Route::new("many_events", "GET", "/many-events"),
     Route::new("active", "GET", "/active"),
 ];
 
@@ -94,6 +100,19 @@ impl Service for Faults {
                 Ok(bytes) => Response::new(Body::from(bytes.len().to_string())),
                 Err(failure) => failure.into_response(),
             },
+            Some("large") => Response::new(Body::from(vec![0; 64 << 20])),
+            // Neither stream ends. The first one waits, and the second is always ready.
+            Some("one_event") => {
+                let events = stream::iter([Ok(1)]).chain(stream::pending());
+                codec::events(200, EventStream::new(events)).unwrap_or_default()
+            }
+            Some("many_events") => {
+                let events = stream::repeat_with(|| {
+                    std::thread::sleep(Duration::from_millis(1));
+                    Ok("x".repeat(1000))
+                });
+                codec::events(200, EventStream::new(events)).unwrap_or_default()
+            }
             Some("smuggled") => Response::new(Body::from("smuggled")),
             // The count excludes this request.
             Some(_) => {
@@ -132,7 +151,11 @@ impl http_body::Body for Zeros {
 async fn main() -> Result<(), ServeError> {
     let faults = Faults::default();
     let pings = Arc::clone(&faults.pings);
-    Server::new((ShopServer::new(Memory::new(), Door), careless::Careless, faults)).run().await?;
+    let server = Server::new((ShopServer::new(Memory::new(), Door), careless::Careless, faults));
+    #[cfg(unix)]
+    let server =
+        if std::env::var("MODE").as_deref() == Ok("per-core") { server.per_core() } else { server };
+    server.run().await?;
     // Standard output may already be closed.
     let _ = writeln!(std::io::stdout(), "pings: {}", pings.load(Ordering::SeqCst));
     Ok(())

@@ -1,0 +1,78 @@
+//! Accepts connections from the listeners of one runtime.
+
+use std::future::poll_fn;
+use std::io;
+use std::net::{SocketAddr, TcpListener as StdListener};
+use std::task::Poll;
+use std::time::Duration;
+
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::sleep;
+
+/// Pause after an accept error such as "too many open files".
+const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+
+/// Registers a listener with the current runtime.
+pub(super) fn register(listener: StdListener) -> io::Result<TcpListener> {
+    // By default, Linux queues megabytes and reports no progress until a third has been sent. A
+    // slow reader would look stalled. Connections inherit this option; some sandboxes don't support
+    // it.
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    let _ = socket2::SockRef::from(&listener).set_tcp_notsent_lowat(32 * 1024);
+    listener.set_nonblocking(true)?;
+    TcpListener::from_std(listener)
+}
+
+/// Accepts a connection. Errors are logged, and accepting goes on.
+///
+/// # Cancel safety
+///
+/// Dropping the future loses no connection.
+pub(super) async fn accept(listeners: &mut [TcpListener]) -> (TcpStream, SocketAddr) {
+    loop {
+        // A busy listener must not starve the others.
+        listeners.rotate_left(1);
+        let next = poll_fn(|context| {
+            let mut polls = listeners.iter().map(|listener| listener.poll_accept(context));
+            polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
+        });
+        match next.await {
+            Ok(accepted) => return accepted,
+            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) => {
+                tracing::warn!("couldn't accept a connection: {error}");
+                sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+}
+
+/// Whether the error says only that a connection was gone before it was accepted.
+fn is_of_one_connection(error: &io::Error) -> bool {
+    use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
+    matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset)
+}
+
+/// Accepts the connections in the backlog, up to the connection limit, and closes the listener.
+pub(super) fn accept_backlog(
+    listener: TcpListener,
+    has_capacity: impl Fn() -> bool,
+    mut open: impl FnMut(TcpStream, SocketAddr),
+) {
+    // Bypass tokio, which may not have seen the latest readiness event.
+    let Ok(listener) = listener.into_std() else { return };
+    while has_capacity() {
+        match listener.accept() {
+            Ok((stream, peer)) => {
+                let stream =
+                    stream.set_nonblocking(true).and_then(|()| TcpStream::from_std(stream));
+                if let Ok(stream) = stream {
+                    open(stream, peer);
+                }
+            }
+            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(_) => return,
+        }
+    }
+}

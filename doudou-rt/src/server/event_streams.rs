@@ -1,0 +1,55 @@
+//! Ends event streams at shutdown. They have no end to wait for, and their clients reconnect.
+
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use http::HeaderMap;
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use tokio::sync::watch;
+
+use crate::service::BoxFuture;
+
+/// Time for which a stopped stream may still send the events that are ready.
+const FLUSH_TIME: Duration = Duration::from_millis(500);
+
+/// Whether these are the headers of an event stream of unknown length.
+pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
+    let essence =
+        headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
+    essence.is_some_and(|essence| essence.trim().eq_ignore_ascii_case("text/event-stream"))
+        && !headers.contains_key(CONTENT_LENGTH)
+}
+
+/// The shutdown state of one event stream.
+pub(super) enum StreamStop {
+    Waiting(BoxFuture<()>),
+    Stopped(Instant),
+}
+
+impl StreamStop {
+    /// Creates a state that stops when `signal` is true.
+    pub(super) fn new(mut signal: watch::Receiver<bool>) -> Self {
+        Self::Waiting(Box::pin(async move { drop(signal.wait_for(|stopped| *stopped).await) }))
+    }
+
+    /// Polls a stream through `next`. After the stop, ends it instead of waiting.
+    pub(super) fn poll_until<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        next: impl FnOnce(&mut Context<'_>) -> Poll<Option<T>>,
+    ) -> Poll<Option<T>> {
+        if let Self::Waiting(signal) = self
+            && signal.as_mut().poll(context).is_ready()
+        {
+            *self = Self::Stopped(Instant::now());
+        }
+        match self {
+            Self::Waiting(_) => next(context),
+            Self::Stopped(since) if since.elapsed() > FLUSH_TIME => Poll::Ready(None),
+            Self::Stopped(_) => match next(context) {
+                Poll::Pending => Poll::Ready(None),
+                ready @ Poll::Ready(_) => ready,
+            },
+        }
+    }
+}

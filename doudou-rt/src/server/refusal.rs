@@ -1,0 +1,37 @@
+//! Sends refused requests through the layers, but not to the service.
+
+use http::header::VARY;
+use http::{Request, Response};
+
+use crate::Problem;
+use crate::body::Incoming;
+use crate::codec::Rejection;
+
+/// A request extension with the response to a refused request.
+#[derive(Clone)]
+struct Refused(Problem);
+
+/// Marks both the head and the body as refused, because a layer may replace either.
+#[cold]
+pub(super) fn mark(request: &mut Request<Incoming>, problem: &Problem) {
+    request.extensions_mut().insert(Refused(problem.clone()));
+    request.body_mut().refuse(problem.clone());
+}
+
+/// Returns the problem of a refused request.
+#[inline]
+pub(super) fn of(request: &Request<Incoming>) -> Option<&Problem> {
+    request.body().refusal().or_else(|| Some(&request.extensions().get::<Refused>()?.0))
+}
+
+/// Replaces the response of a layer that answered a refused request itself. Keeps the CORS headers.
+#[cold]
+pub(super) fn overrule<B>(response: &Response<B>, problem: Problem) -> Rejection {
+    let headers = response.headers().iter();
+    let cors =
+        headers.filter(|(name, _)| *name == VARY || name.as_str().starts_with("access-control-"));
+    Rejection::with_headers(
+        problem,
+        cors.map(|(name, value)| (name.clone(), value.clone())).collect(),
+    )
+}

@@ -12,6 +12,7 @@ const TAKEN: &[&str] = &[
     "NaiveDate",
     "NaiveDateTime",
     "Option",
+    "Problem", // A reserved schema name: such a struct could not be part of an API.
     "Result",
     "Self",
     "Send",

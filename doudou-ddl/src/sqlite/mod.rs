@@ -6,11 +6,13 @@
 
 mod catalog;
 mod convert;
+mod describe;
 mod diff;
 mod error;
 mod run;
 mod tokens;
 mod write;
 
+pub use describe::describe;
 pub use error::Error;
 pub use run::{apply, definitions, open, plan};

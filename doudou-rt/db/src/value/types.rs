@@ -62,8 +62,9 @@ value!(char, |letter| Bound::Text(letter.to_string()), |cell| match cell.text()?
     "" => ' ',
     text => text.parse()?,
 });
-value!(String, |text| Bound::Text(text.clone()), |cell| cell.text()?.to_owned(), owned: Bound::Text);
-value!(Box<str>, |text| Bound::Text(text.to_string()), |cell| cell.text()?.into());
+// SQLite stores text that looks like a number as a number, unless the column has text affinity.
+value!(String, |text| Bound::Text(text.clone()), |cell| cell.number()?.into_owned(), owned: Bound::Text);
+value!(Box<str>, |text| Bound::Text(text.to_string()), |cell| cell.number()?.into());
 value!(Vec<u8>, |bytes| Bound::Bytes(bytes.clone()), |cell| cell.bytes()?.to_vec(), owned: Bound::Bytes);
 value!(serde_json::Value, |json| Bound::json(json), |cell| serde_json::from_slice(cell.bytes()?)?);
 value!(Uuid, |uuid| Bound::Uuid(*uuid), |cell| match cell.bytes()? {

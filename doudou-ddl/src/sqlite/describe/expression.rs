@@ -1,0 +1,60 @@
+//! Rewrites SQLite expressions with the quoting and the operators of the model, which are MySQL's.
+
+use super::super::tokens::tokens;
+use crate::sql::{identifier, string};
+
+/// Rewrites a default. SQLite reads a lone identifier there as a string.
+pub(super) fn default(sql: &str) -> String {
+    const KEYWORDS: &[&str] =
+        &["null", "true", "false", "current_date", "current_time", "current_timestamp"];
+    match &tokens(sql)[..] {
+        [word] if KEYWORDS.contains(&&*word.to_lowercase()) => sql.to_owned(),
+        [word] if !word.starts_with(|c: char| c.is_ascii_digit()) => string(&unquote(word)),
+        tokens => rewrite(&mut tokens.iter()),
+    }
+}
+
+/// Rewrites the expression in the definition of a generated column.
+pub(super) fn generated(clause: &[&str]) -> String {
+    let start = clause.windows(2).position(|it| it[0].eq_ignore_ascii_case("as") && it[1] == "(");
+    start.map_or_else(|| "NULL".to_owned(), |at| rewrite(&mut clause[at + 2..].iter()))
+}
+
+fn unquote(token: &str) -> String {
+    let inner = token.get(1..token.len() - 1).unwrap_or_default();
+    match token.get(..1) {
+        Some(quote @ ("'" | "\"" | "`")) => inner.replace(&quote.repeat(2), quote),
+        Some("[") => inner.to_owned(),
+        _ => token.to_owned(),
+    }
+}
+
+/// Rewrites tokens of one statement, up to an unmatched `)`.
+fn rewrite(tokens: &mut std::slice::Iter<'_, &str>) -> String {
+    // Operands and symbols, each with its leading space. A call is one operand.
+    let mut terms: Vec<String> = Vec::new();
+    let mut end = None;
+    while let Some(&token) = tokens.next() {
+        let range = token.as_bytes().as_ptr_range();
+        let space = if end.replace(range.end) == Some(range.start) { "" } else { " " };
+        let text = match token.get(..1) {
+            Some(")") => break,
+            Some("(") => format!("({})", rewrite(tokens)),
+            Some("'") => string(&unquote(token)),
+            Some("\"" | "`" | "[") => identifier(&unquote(token)),
+            _ if token.starts_with("/*") => " ".to_owned(),
+            _ => token.to_owned(),
+        };
+        let is_name = |last: &str| last.ends_with(char::is_alphanumeric);
+        match terms.last_mut() {
+            Some(last) if token == "(" && space.is_empty() && is_name(last) => *last += &text,
+            _ => terms.push(format!("{space}{text}")),
+        }
+    }
+    // `||` binds most tightly in SQLite, and means OR in MySQL.
+    while let Some(at) = terms.windows(4).position(|it| it[1].trim() == "|" && it[2] == "|") {
+        let call = format!(" concat({}, {})", terms[at].trim(), terms[at + 3].trim());
+        terms.splice(at..at + 4, [call]);
+    }
+    terms.concat().trim().to_owned()
+}

@@ -78,12 +78,13 @@ pub(crate) struct Selection {
 #[command(after_help = "Examples:
   doudou new bookshop
   doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
+  doudou new blog --database sqlite://blog.db
   doudou new .          add the missing files to the current folder")]
 pub(crate) struct New {
     /// Folder to create; its name is the name of the package
     #[arg(value_name = "NAME")]
     pub(crate) folder: PathBuf,
-    /// MySQL or MariaDB database whose tables the service lists, reads and changes
+    /// MySQL, MariaDB or SQLite database whose tables the service lists, reads and changes
     #[arg(long, value_name = "URL")]
     pub(crate) database: Option<String>,
     /// Tables to serve, separated by commas [default: all]
@@ -219,8 +220,8 @@ pub(crate) struct Push {
 pub(crate) struct ManifestChoice {
     #[command(flatten)]
     pub(crate) selection: Selection,
-    /// Manifest [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` with `GDD_MODE=micro` or
-    /// `svc`]
+    /// Manifest, or a folder of them [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` with
+    /// `GDD_MODE=micro` or `svc`]
     #[arg(short, long, value_name = "FILE", conflicts_with = "package")]
     pub(crate) k8sfile: Option<PathBuf>,
     /// Whether the default is the stateful set in every mode.

@@ -1,7 +1,6 @@
 //! `doudou doctor`: checks the tools and the project.
 
 use std::path::Path;
-use std::process::Command;
 use std::{env, fs};
 
 use crate::origin::Origin;
@@ -55,13 +54,9 @@ fn is_on_path(program: &str) -> bool {
 
 fn toolchain() -> Result<String> {
     const NEEDED: &str = env!("CARGO_PKG_RUST_VERSION");
-    let version = |program| -> Result<String> {
-        let line = tools::capture(Command::new(program).arg("--version"))?;
-        Ok(line.split(' ').nth(1).unwrap_or_default().to_owned())
-    };
     let numbers =
         |text: &str| text.split('.').map_while(|it| it.parse().ok()).collect::<Vec<u32>>();
-    let (rustc, cargo) = (version("rustc")?, version("cargo")?);
+    let (rustc, cargo) = (tools::version("rustc")?, tools::version("cargo")?);
     if numbers(&rustc) < numbers(NEEDED) {
         return Err(failure!("rustc {rustc} is older than {NEEDED}").help("rustup update"));
     }

@@ -1,9 +1,28 @@
 //! Translates the `svc` command lines of go-doudou 0.7.2.
 
+use std::env;
+use std::ffi::OsString;
 use std::path::Path;
 
 use crate::arguments::{Command, Generate, Http, New, Run, Strategy, Svc};
 use crate::outcome::{Result, failure};
+
+/// The boolean flags of `svc` and `name`.
+const SWITCHES: &[&str] = &["--doc", "--handler", "--omitempty", "-o", "--watch", "-w"];
+
+/// Returns the command line, with Go's `--flag=true` as `--flag` and without `--flag=false`.
+pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
+    let mut applies = env::args_os().nth(1).is_some_and(|it| it == "svc" || it == "name");
+    env::args_os().filter_map(move |word| {
+        applies &= word != "--";
+        let parts = word.to_str().and_then(|word| word.split_once('='));
+        match parts.filter(|(flag, _)| applies && SWITCHES.contains(flag)) {
+            Some((flag, "true")) => Some(flag.into()),
+            Some((_, "false")) => None,
+            _ => Some(word),
+        }
+    })
+}
 
 /// Returns the equivalent command.
 pub(crate) fn translate(command: Svc) -> Result<Command> {

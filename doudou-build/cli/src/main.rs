@@ -34,7 +34,7 @@ use origin::Origin;
 use outcome::{Outcome, Result};
 
 fn main() -> ExitCode {
-    match execute(Arguments::parse().command) {
+    match execute(Arguments::parse_from(go_doudou::command_line()).command) {
         Ok(outcome) => outcome.into(),
         Err(failure) => {
             output::failure(&failure);

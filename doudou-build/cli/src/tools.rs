@@ -39,6 +39,12 @@ pub(crate) fn capture(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
 }
 
+/// Returns the version of rustc or cargo.
+pub(crate) fn version(program: &str) -> Result<String> {
+    let line = capture(Command::new(program).arg("--version"))?;
+    Ok(line.split(' ').nth(1).unwrap_or_default().to_owned())
+}
+
 /// Prints a command line and runs it on the terminal. Returns whether it succeeded.
 pub(crate) fn show_and_run(command: &mut Command) -> Result<bool> {
     output::bold(words(command, usize::MAX));

@@ -7,10 +7,10 @@ mod signature;
 mod tree;
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::arguments::Generate;
-use crate::outcome::{Outcome, Result};
+use crate::outcome::{Outcome, Result, failure};
 use crate::project::{Declared, Workspace, enter_build_environment, membership};
 use crate::{files, output};
 
@@ -26,6 +26,7 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         let service = Declared::only(&services)?;
         let default = || package.folder().join(format!("{}_openapi3.json", package.name));
         let path = path.clone().unwrap_or_else(default);
+        check_document_path(&path)?;
         let is_yaml = files::has_extension(&path, &["yaml", "yml"]);
         products.push((path, if is_yaml { service.yaml()? } else { service.document.clone() }));
     }
@@ -60,4 +61,22 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         output::line("Everything is up to date");
     }
     Ok(Outcome::found_if(outdated && arguments.check))
+}
+
+/// Refuses to replace a file that is not an OpenAPI document, as in `--doc src/svc.rs`.
+fn check_document_path(path: &Path) -> Result<()> {
+    let help = "--doc takes the file to write, such as openapi.json or openapi.yaml";
+    if path == "-" || files::has_extension(path, &["rs"]) {
+        return Err(failure!("can't write the document to `{}`", path.display()).help(help));
+    }
+    // The text is not parsed: a document with merge conflicts may be replaced.
+    let is_document = |text: String| {
+        text.trim().is_empty() || text.contains("\"openapi\"") || text.contains("openapi:")
+    };
+    if path.is_file() && !fs::read_to_string(path).is_ok_and(is_document) {
+        return Err(
+            failure!("{} exists and is not an OpenAPI document", files::shown(path)).help(help)
+        );
+    }
+    Ok(())
 }

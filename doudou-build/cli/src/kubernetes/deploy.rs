@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_rt::config::Mode;
@@ -73,11 +74,25 @@ fn read(choice: &ManifestChoice) -> Result<(String, Vec<Resource>)> {
             failure!("{name} doesn't exist").help("`doudou push -r REGISTRY` writes the manifests")
         );
     }
-    let documents = yaml::documents(&TextFile::read(&path)?.text);
-    let documents = documents.context(format_args!("{name} is not valid YAML"))?.into_iter();
-    let items =
-        documents.flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
+    let mut documents = Vec::new();
+    for file in manifests(&path) {
+        let parsed = yaml::documents(&TextFile::read(&file)?.text);
+        documents
+            .extend(parsed.context(format_args!("{} is not valid YAML", files::shown(&file)))?);
+    }
+    let items = documents
+        .into_iter()
+        .flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
     Ok((name, items.filter(Value::is_object).map(Resource).collect()))
+}
+
+/// Lists the files that `kubectl -f` reads for a file or a folder.
+fn manifests(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path.to_owned()] };
+    let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
+    paths.retain(|path| path.is_file() && files::has_extension(path, &["json", "yaml", "yml"]));
+    paths.sort();
+    paths
 }
 
 /// Describes kubectl's target. Inside a pod there is no named context.

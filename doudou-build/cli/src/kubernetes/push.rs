@@ -1,5 +1,6 @@
 //! `doudou push`: builds and pushes an image, then points the manifests to it.
 
+use std::path::Path;
 use std::process::Command;
 
 use super::image_edit::replace_image;
@@ -39,7 +40,8 @@ pub(crate) fn push(arguments: &Push) -> Result<Outcome> {
              database server"
         ));
     }
-    output::line("Next: doudou deploy");
+    let selection = arguments.selection.package.as_ref().map(|name| format!(" -p {name}"));
+    output::line(format_args!("Next: doudou deploy{}", selection.unwrap_or_default()));
     Ok(Outcome::Done)
 }
 
@@ -72,6 +74,23 @@ fn docker(arguments: &[&str]) -> Result<()> {
     }
 }
 
+/// Adds new members and dependencies to Cargo.lock, because the image is built with `--locked`.
+/// Locked versions stay.
+fn update_lock_file(workspace: &Workspace) -> Result<()> {
+    let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).ok();
+    let locked = modified(&workspace.root.join("Cargo.lock"));
+    let root = workspace.root.join("Cargo.toml");
+    let mut manifests = workspace.packages.iter().map(|it| &it.manifest_path).chain([&root]);
+    if manifests.any(|path| modified(path) >= locked) {
+        let updated = tools::capture(Command::new("cargo").args(["update", "--workspace"]));
+        // After a failure, an existing lock file may still be right.
+        if locked.is_none() {
+            updated?;
+        }
+    }
+    Ok(())
+}
+
 /// Builds the image. The context is the root of the workspace, which has the lock file.
 fn build(workspace: &Workspace, package: &Package) -> Result<()> {
     let candidates = [package.folder(), &workspace.root].map(|folder| folder.join("Dockerfile"));
@@ -79,9 +98,7 @@ fn build(workspace: &Workspace, package: &Package) -> Result<()> {
         failure!("{} has no Dockerfile", package.name).help("run `doudou new .` in its folder")
     })?;
     let (dockerfile, current) = (TextFile::read(path)?.text, files::current_dir()?);
-    if !workspace.root.join("Cargo.lock").exists() {
-        tools::capture(Command::new("cargo").arg("generate-lockfile"))?;
-    }
+    update_lock_file(workspace)?;
 
     let mut options = vec![("-t", resource_name(package))];
     if *path != candidates[1] {
@@ -89,6 +106,12 @@ fn build(workspace: &Workspace, package: &Package) -> Result<()> {
     }
     if dockerfile.contains("ARG SERVICE") {
         options.push(("--build-arg", format!("SERVICE={}", package.binary(None)?)));
+    } else if *path != candidates[0] && workspace.services().count() > 1 {
+        return Err(failure!("{} would build the same image for all services", files::shown(path))
+            .help(format!(
+                "select the binary with `ARG SERVICE`, or give {} its own Dockerfile",
+                package.name
+            )));
     }
     let mut readable = vec![workspace.root.clone()];
     if dockerfile.contains("--from=doudou ") {
@@ -111,7 +134,10 @@ fn build(workspace: &Workspace, package: &Package) -> Result<()> {
         let help = outside.map(|path| {
             format!("docker can't read {}: use a git dependency, or move it here", path.display())
         });
-        Failure { help: failure.help.or(help), ..failure }
+        let mut sources = package.dependencies.iter().filter_map(|it| it.source.as_ref());
+        let local = sources.find(|source| source.starts_with("git+file:"));
+        let local = local.map(|url| format!("docker can't read {url}: use a remote repository"));
+        Failure { help: failure.help.or(help).or(local), ..failure }
     })
 }
 

@@ -20,6 +20,8 @@ pub(super) struct Application {
     pub(super) feature: &'static str,
     /// Additional lines for `.env`.
     pub(super) settings: String,
+    /// The line of `main` that syncs the tables.
+    pub(super) sync: String,
 }
 
 const PROJECT: &[(&str, &str)] = &[
@@ -56,7 +58,12 @@ pub(super) fn books(names: &Names) -> Application {
         dependencies: String::new(),
         feature: "db",
         settings: fill(template!("books/env"), &values),
+        sync: sync_statement(names),
     }
+}
+
+pub(super) fn sync_statement(names: &Names) -> String {
+    format!("db.sync({}::dao::TABLES).await?;", names.module)
 }
 
 /// Fills pairs of a path and its contents.
@@ -81,22 +88,32 @@ pub(super) fn project(
         ("dependencies", &application.dependencies),
         ("feature", application.feature),
         ("settings", &application.settings),
+        ("sync", &application.sync),
         ("profile", if is_member { "" } else { PROFILE }),
     ];
     let mut files = fill_all(PROJECT, &values);
     files.extend(application.files);
     if !is_member {
-        files.extend(docker(template!("docker/package"), &names.package, origin));
+        files.extend(docker(&names.package, origin));
     }
     formatted(&files).unwrap_or(files)
 }
 
 /// Returns the files that the members of a workspace share.
-pub(super) fn workspace(origin: &Origin) -> Files {
-    docker(template!("docker/workspace"), "$SERVICE", origin)
+pub(super) fn workspace(names: &Names, origin: &Origin) -> Files {
+    let mut files = docker(&names.package, origin);
+    files.insert(".gitignore".into(), template!("project/gitignore").into());
+    files
 }
 
-fn docker(build_stage: &str, binary: &str, origin: &Origin) -> Files {
+/// Returns the version of the `rust` image: that of the local stable compiler, for which cargo
+/// selects the dependencies.
+fn rust_version() -> String {
+    let stable = tools::version("rustc").ok().filter(|version| !version.contains('-'));
+    stable.unwrap_or_else(|| env!("CARGO_PKG_RUST_VERSION").to_owned())
+}
+
+fn docker(binary: &str, origin: &Origin) -> Files {
     let mut checkout = String::new();
     if let Origin::Path(root) = origin {
         checkout += "# The path dependencies on doudou. `doudou push` passes --build-context doudou=PATH.\n";
@@ -105,10 +122,10 @@ fn docker(build_stage: &str, binary: &str, origin: &Origin) -> Files {
             checkout += &format!("COPY --from=doudou [\"{part}\", {destination}]\n");
         }
     }
-    let values =
-        [("rust", env!("CARGO_PKG_RUST_VERSION")), ("checkout", &checkout), ("binary", binary)];
+    let rust = rust_version();
+    let values = [("rust", &*rust), ("checkout", &checkout), ("binary", binary)];
     Files::from([
-        ("Dockerfile".to_owned(), fill(build_stage, &values) + template!("docker/image")),
+        ("Dockerfile".to_owned(), fill(template!("docker/Dockerfile.in"), &values)),
         (".dockerignore".to_owned(), template!("docker/ignore").to_owned()),
     ])
 }

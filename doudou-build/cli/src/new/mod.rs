@@ -48,7 +48,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     }
     let created = write(&folder, &project)?;
     if let Some(workspace) = workspace {
-        write(&workspace.root, &contents::workspace(&origin))?;
+        write(&workspace.root, &contents::workspace(&names, &origin))?;
         workspace.manifest.save()?;
     }
     if !folder.ancestors().any(|dir| dir.join(".git").exists())
@@ -58,12 +58,11 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         let _ = tools::capture(Command::new("git").arg("init").current_dir(&folder));
     }
 
-    if arguments.database.is_some()
-        && !project.get(".gitignore").is_some_and(|text| {
-            fs::read_to_string(folder.join(".gitignore")).is_ok_and(|own| own == *text)
-        })
-    {
-        output::note(".env.local has the database's password: make sure that .gitignore lists it");
+    let ignored = fs::read_to_string(folder.join(".gitignore")).unwrap_or_default();
+    if !ignored.contains(".local") {
+        output::note(
+            "secrets go into .env.local and .env.*.local: make sure that git ignores them",
+        );
     }
 
     let count = output::count(created, "file");

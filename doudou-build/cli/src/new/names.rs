@@ -18,7 +18,7 @@ const RESERVED: &[&str] = &[
 /// Types that the sample code uses. A trait of such a name gets the suffix `Service`.
 #[rustfmt::skip]
 const TYPES: &[&str] = &[
-    "App", "Book", "BookError", "NewBook", "Db", "Page", "ApiError", "Serialize", "Deserialize",
+    "App", "Book", "BookError", "NewBook", "Db", "Page", "PageOf", "ApiError", "Serialize", "Deserialize",
     "From", "Option", "Result", "String", "Vec",
 ];
 

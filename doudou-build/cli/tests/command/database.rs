@@ -1,8 +1,42 @@
-//! `new --database`, against a MariaDB that the test starts.
+//! `new --database`, against a SQLite file and a MariaDB that the test starts.
+
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::support::{Folder, Running, assert_has, free_ports};
+
+/// Calls a running service.
+struct Api<'a> {
+    folder: &'a Folder,
+    port: String,
+}
+
+impl<'a> Api<'a> {
+    fn of(folder: &'a Folder, running: &mut Running) -> Self {
+        Self { folder, port: running.wait_for("answers at http://127.0.0.1:") }
+    }
+
+    fn curl(&self, path: &str, options: &str) -> String {
+        self.folder.run(0, &format!("curl -s '127.0.0.1:{}{path}' {options}", self.port))
+    }
+
+    /// Each case is a method, a path, a body, the status and a part of the response.
+    fn check(&self, cases: &[(&str, &str, &str, u16, &str)]) {
+        for (method, path, body, status, expected) in cases {
+            let response = self.curl(path, &format!("-i -X {method} --json '{body}'"));
+            assert_has(&response, &[&format!("HTTP/1.1 {status}"), expected]);
+        }
+    }
+
+    fn check_two_pages(&self, list: &str, [first, second]: [&str; 2]) {
+        let page: Value = self.curl(&format!("{list}&page_size=1"), "").parse().unwrap();
+        assert_has(&page["items"].to_string(), &[first]);
+        let token = page["next_page_token"].as_str().unwrap();
+        let page = self.curl(&format!("{list}&page_size=1&page_token={token}"), "");
+        assert_has(&page, &[second, r#""next_page_token":null"#]);
+    }
+}
 
 fn start_mariadb(folder: &Folder, port: u16) -> Running {
     let home = folder.home.path().display();
@@ -30,18 +64,26 @@ fn a_database_becomes_a_service() {
     let (mut folder, port) = (Folder::empty(), free_ports(15_000));
     let _server = start_mariadb(&folder, port);
     let new = format!("doudou new --database 'mysql://shop:hunter$2@127.0.0.1:{port}/shop'");
-    folder.expect(2, "doudou new crm --database sqlite:a.db", &["only MySQL and MariaDB"]);
+    folder.expect(
+        2,
+        "doudou new crm --database postgres://a/b",
+        &["only MySQL, MariaDB and SQLite"],
+    );
     assert!(!folder.run(2, &format!("{} crm", new.replace("$2", "3"))).contains("hunter"));
     folder.expect(2, &format!("{new} crm --tables customer,other"), &["no table `other`"]);
     folder.expect(2, &format!("{new} crm --tables log"), &["no primary key"]);
-    folder.run(0, &format!("{new} part --tables domain && cd part && doudou generate --check"));
+    folder.run(
+        0,
+        &format!("{new} part --tables 'Domain, match' && cd part && doudou generate --check"),
+    );
     assert!(folder.has("part/src/domain/customer.rs") && !folder.has("part/src/svc/customer.rs"));
+    assert_has(&folder.run(0, "cat part/.env part/src/main.rs"), &["DB_SYNC=check", "db.sync("]);
     folder.expect(2, &format!("cd part && {new} ."), &["already has code"]);
 
     folder.expect(
         0,
         &format!("{new} crm"),
-        &["Found 6 tables", "`log`", "`token`", "`_prisma_migrations`"],
+        &["Found 7 tables", "`log`", "zero dates", "`_prisma_migrations`"],
     );
     folder.enter("crm");
     assert_eq!(
@@ -49,19 +91,25 @@ fn a_database_becomes_a_service() {
         ".gitignore:4:.env.local\n"
     );
     let output = folder.run(0, "cargo fmt --check && cargo test --test api");
-    assert!(output.contains("3 passed") && !output.contains("warning: `crm`"), "{output}");
+    assert!(output.contains("5 passed") && !output.contains("warning: `crm`"), "{output}");
 
-    let mut running = folder.start("doudou run --once --port 0");
-    let port = running.wait_for("crm answers at http://127.0.0.1:");
-    let curl =
-        |path: &str, more: &str| folder.run(0, &format!("curl -s '127.0.0.1:{port}{path}' {more}"));
-    for (method, path, body, status, expected) in [
+    // The start then shows that the zero date is the only difference between tables and structs.
+    let sync = r#"println!("{:?}", db.sync(crm::dao::TABLES).await.unwrap_err().to_string()); //"#;
+    folder.replace("src/main.rs", "//", sync);
+    let mut running = folder.start("DB_SYNC=check doudou run --once --port 0");
+    let differences = running.wait_for("the tables differ");
+    assert!(
+        differences.contains("solved") && differences.matches(r"\n  ").count() == 1,
+        "{differences}"
+    );
+    let api = Api::of(&folder, &mut running);
+    api.check(&[
         (
             "GET",
             "/customer/1",
             "",
             200,
-            r#""credit":"1.50","born":"1815-12-10","call_at":[90000,0],"photo":[120]"#,
+            r#""credit":"1.50","born":"1815-12-10","call_at":[90000,0],"photo":"eA==""#,
         ),
         (
             "POST",
@@ -86,16 +134,55 @@ fn a_database_becomes_a_service() {
         ("DELETE", "/customer/2", "", 409, "foreign key"),
         ("DELETE", "/domain/a.org/2", "", 204, ""),
         ("GET", "/domain/a.org/2", "", 404, "no row"),
-    ] {
-        let response = curl(path, &format!("-i -X {method} --json '{body}'"));
-        assert_has(&response, &[&format!("HTTP/1.1 {status}"), expected]);
-    }
-    let list = "/customer?order_by=-full_name&page_size=1";
-    let first: Value = curl(list, "").parse().unwrap();
-    assert_eq!(first["items"][0]["full_name"], "Bobby");
-    let token = first["next_page_token"].as_str().unwrap();
-    assert_has(
-        &curl(&format!("{list}&page_token={token}"), ""),
-        &["Ada", r#""next_page_token":null"#],
+        ("POST", "/problem", r#"{"id": "+/8="}"#, 201, r#""solved":null"#),
+        ("PUT", "/problem/+%2F8=", "{}", 200, "+/8="),
+        ("GET", "/problem?id=%2B%2F8=", "", 200, "+/8="),
+        ("GET", "/problem?order_by=solved", "", 422, "solved"),
+    ]);
+    api.check_two_pages("/customer?order_by=-full_name", ["Bobby", "Ada"]);
+}
+
+#[test]
+fn a_sqlite_file_becomes_a_service() {
+    let mut folder = Folder::empty();
+    let url = format!("sqlite://{}/it's 1%25.db?mode=rwc", folder.current.display());
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let mut connection = doudou_ddl::sqlite::open(&url, Duration::ZERO).await.unwrap();
+        sqlx::raw_sql(include_str!("../data/blog.sql")).execute(&mut connection).await.unwrap();
+    });
+    let checksum = folder.run(0, "cksum *.db");
+    folder.expect(2, "doudou new blog --database 'sqlite:a.db?mode=rwc'", &["no SQLite file"]);
+    folder.run(0, "doudou new part --database *.db --tables post");
+    assert!(folder.has("part/src/domain/author.rs") && !folder.has("part/src/domain/own.rs"));
+    folder.expect(
+        0,
+        "doudou new blog --database \"sqlite://it's 1%25.db\"",
+        &["Found 5 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
     );
+    folder.enter("blog");
+    let test = r#"#[tokio::test]
+        async fn the_structs_make_a_test_database() {
+            let db = Db::test(blog::dao::TABLES).await;
+            let insert = "INSERT INTO author (email, rank) VALUES ('c', 1) RETURNING label || folder";
+            assert_eq!(db.query::<String>(insert, ()).await.unwrap(), [r"C guestc:\"]);
+        }"#;
+    folder.write("tests/api.rs", &(folder.read("tests/api.rs") + test));
+    let output = folder.run(0, "cargo test --test api");
+    assert!(output.contains("4 passed") && !output.contains("warning: `blog`"), "{output}");
+
+    let mut running = folder.start("doudou run --once --port 0");
+    let api = Api::of(&folder, &mut running);
+    assert_eq!(folder.run(0, "cd .. && cksum *.db"), checksum);
+    api.check_two_pages("/author?order_by=joined", ["a@x", "b@x"]);
+    let first = r#""active":true,"credit":-1.5,"joined":"2020-01-02 03:04:05","seen":1700000000000,"imported":"7""#;
+    api.check(&[
+        ("GET", "/author/1", "", 200, first),
+        ("POST", "/author", r#"{"email": "c@x", "joined": "2021"}"#, 201, r#""joined":"2021""#),
+        ("POST", "/author", r#"{"email": "A@X"}"#, 409, "`email`"),
+        ("POST", "/author", r#"{"email": "none"}"#, 422, "CHECK"),
+        ("DELETE", "/author/1", "", 409, "foreign key"),
+        ("PUT", "/post/a%2Fb/1", r#"{"cover": "eA=="}"#, 200, "eA=="),
+        ("DELETE", "/post/a%2Fb/1", "", 204, ""),
+        ("POST", "/own", r#"{"price": "7.5"}"#, 201, r#"{"id":1,"price":"7.50"}"#),
+    ]);
 }

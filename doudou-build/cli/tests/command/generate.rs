@@ -201,3 +201,15 @@ struct Plain { e_f: u8 }"#,
         assert_eq!(folder.read("vo/deep/a.rs"), before);
     }
 }
+
+#[test]
+fn the_document_replaces_no_other_file() {
+    let folder = Folder::project("shop");
+    folder.write("shop.yaml", "kind: Deployment");
+    for file in ["src/svc.rs", "svc.rs", "Cargo.toml", "shop.yaml", "-"] {
+        folder.expect(2, &format!("doudou generate --doc {file}"), &["takes the file to write"]);
+    }
+    folder.expect(2, "doudou svc http -c typescript", &["only Rust clients"]);
+    let output = folder.run(0, "doudou svc http --doc=true --handler=false");
+    assert_eq!(output, "Wrote shop_openapi3.json\n");
+}

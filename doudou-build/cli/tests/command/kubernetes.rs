@@ -11,7 +11,10 @@ const PUSH: &str = "doudou push -r registry.example.com/team --ver 2";
 fn push_builds_tags_and_pushes() {
     let folder = Folder::project("my_shop");
     let calls = [
-        &format!("docker build -t my-shop --build-context doudou={} .", repository().display()),
+        &format!(
+            "docker build -t my-shop --build-arg SERVICE=my_shop --build-context doudou={} .",
+            repository().display()
+        ),
         "docker tag my-shop registry.example.com/team/x-my-shop:2",
         "docker push registry.example.com/team/x-my-shop:2",
     ];
@@ -32,6 +35,19 @@ fn push_builds_tags_and_pushes() {
     folder.expect(0, "doudou push -r team/", &["SQLite file would be lost"]);
     let tag = folder.calls()[2].replace("docker push team/my-shop:v", "");
     chrono::NaiveDateTime::parse_from_str(&tag, "%Y%m%d%H%M%S").unwrap();
+}
+
+#[test]
+fn a_second_service_gets_its_own_image() {
+    let folder = Folder::project("shop");
+    folder.run(0, "echo '[workspace]' >> Cargo.toml && doudou new orders");
+    folder.expect(0, &format!("{PUSH} -p orders"), &["Next: doudou deploy -p orders"]);
+    assert_has(&folder.calls()[0], &["--build-arg SERVICE=orders"]);
+    assert_has(&folder.read("Cargo.lock"), &["name = \"orders\""]);
+    folder.replace("Cargo.toml", "thiserror = \"2\"", "other.git = \"file:///nowhere\"");
+    folder.expect(2, "FAIL=build doudou push", &["use a remote repository"]);
+    folder.write("Dockerfile", "FROM scratch");
+    folder.expect(2, "doudou push -p orders", &["the same image for all services"]);
 }
 
 #[test]
@@ -133,6 +149,11 @@ fn deploy_and_shutdown_call_kubectl() {
             ]
         );
     }
+    folder.expect(
+        0,
+        "doudou svc deploy -k .",
+        &["deployment/shop is ready", "statefulset/shop is ready"],
+    );
     folder.expect(2, "doudou deploy --timeout soon", &["not a duration"]);
     folder.expect(2, "FAIL=apply doudou deploy", &["`kubectl apply` failed"]);
     folder.expect(2, "FAIL=delete doudou shutdown", &["`kubectl delete` failed"]);

@@ -5,6 +5,7 @@
 
 mod built;
 mod database;
+mod dockerfile;
 mod generate;
 mod kubernetes;
 mod new;

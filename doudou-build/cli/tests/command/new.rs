@@ -10,7 +10,13 @@ fn existing_files_stay() {
     folder.expect(0, "doudou svc init shop", &["kept: .env\n", "14 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
-    folder.expect(0, "cd shop && rm Dockerfile src/shop.rs && doudou new .", &["Added 1 file"]);
+    folder.run(0, r#"grep -F "rust:$(rustc -V | cut -d' ' -f2 | grep -v -e -)" shop/Dockerfile"#);
+    folder.write("shop/.gitignore", "/target");
+    folder.expect(
+        0,
+        "cd shop && rm Dockerfile src/shop.rs && doudou new .",
+        &["Added 1 file", "git ignores them"],
+    );
     assert!(folder.has("shop/Dockerfile") && !folder.has("shop/src/shop.rs"));
 }
 
@@ -50,6 +56,7 @@ fn a_package_joins_its_workspace() {
         folder.run(0, "doudou new apps/shop");
         assert_eq!(folder.read("Cargo.toml"), after);
         assert_eq!(folder.has("Dockerfile"), !marked.contains("exclude"));
+        assert_eq!(folder.has(".gitignore"), folder.has("Dockerfile"));
         assert_ne!(folder.has("Dockerfile"), folder.has("apps/shop/Dockerfile"));
     }
 }
@@ -84,7 +91,7 @@ fn the_crates_come_from_the_source_of_the_command() {
         );
     }
     folder.run(0, "cd a && touch Cargo.lock && doudou push");
-    assert_eq!(folder.calls(), ["docker build -t a ."]);
+    assert_eq!(folder.calls(), ["docker build -t a --build-arg SERVICE=a ."]);
     folder.expect(1, "cd a && GDD_PORT=0 doudou doctor", &["different sources"]);
     folder.expect(2, "doudou new d --doudou nowhere", &["neither a checkout"]);
 }

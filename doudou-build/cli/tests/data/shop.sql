@@ -23,7 +23,8 @@ CREATE TABLE domain (
 );
 CREATE TABLE `match` (type int PRIMARY KEY, page_size int, KEY (page_size));
 CREATE TABLE log (line text);
-CREATE TABLE token (id binary(16) PRIMARY KEY);
+CREATE TABLE problem (id binary(2) PRIMARY KEY, solved date NOT NULL DEFAULT '0000-00-00', KEY (solved));
+CREATE TABLE page_domain (id int PRIMARY KEY);
 CREATE TABLE _prisma_migrations (id int PRIMARY KEY);
 CREATE VIEW names AS SELECT FullName FROM customer;
 INSERT INTO customer (FullName, credit, born, call_at, photo, notes)

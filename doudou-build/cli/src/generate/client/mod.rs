@@ -24,9 +24,13 @@ pub(super) fn files(
     service: &Declared,
     folder: &Path,
 ) -> Result<Vec<(PathBuf, String)>> {
-    if files::has_extension(folder, &["ts", "js", "go", "py", "rs"]) || folder.ends_with("ts") {
-        return Err(failure!("-c takes the folder of a Rust crate")
-            .help("for another language, give the file of --doc to an OpenAPI generator"));
+    let is_language =
+        ["ts", "typescript", "js", "java", "python"].iter().any(|it| folder.ends_with(it));
+    if is_language || files::has_extension(folder, &["ts", "js", "go", "py", "rs"]) {
+        return Err(failure!(
+            "doudou writes only Rust clients: -c takes the folder of a Rust crate"
+        )
+        .help("for another language, give the file of --doc to an OpenAPI generator"));
     }
     let (manifest_path, library_path) = (folder.join("Cargo.toml"), folder.join("src/lib.rs"));
     let is_generated =

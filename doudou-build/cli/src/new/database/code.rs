@@ -2,11 +2,16 @@
 
 use doudou_ddl::emit::File;
 
-use super::resource::{Field, Resource};
-use crate::new::contents::{Application, Files};
+use super::resource::{Field, Resource, base64_attribute, defaults_to_zero_date};
+use crate::new::contents::{Application, Files, sync_statement};
 use crate::new::names::Names;
 use crate::output::list;
 use crate::template::{fill, template};
+
+const CHECK_TABLES: &str = "
+# The start compares the tables with src/domain/ and changes nothing.
+DB_SYNC=check
+";
 
 /// The crates that column types may need.
 const CRATES: &[(&str, &str)] = &[
@@ -26,10 +31,12 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
     ),
 ];
 
+/// `difference` says how the structs differ from the tables, if they do.
 pub(super) fn application(
     resources: &[Resource],
     structs: &[File],
     url: &str,
+    difference: Option<&str>,
     names: &Names,
 ) -> Application {
     let mut files: Files = structs
@@ -37,8 +44,13 @@ pub(super) fn application(
         .map(|it| (format!("src/domain/{}", it.name), with_serde(&it.text)))
         .collect();
     let [mut modules, mut declarations, mut methods, mut tests] = [const { String::new() }; 4];
+    // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
+    let mut page = "Page".to_owned();
+    while resources.iter().any(|it| it.row.starts_with(&page)) {
+        page += "Of";
+    }
     for resource in resources {
-        let write = |template| for_table(template, resource);
+        let write = |template| for_table(template, resource, &page);
         files.insert(
             format!("src/svc/{}.rs", resource.module),
             write(template!("tables/types.rs.in")),
@@ -60,6 +72,7 @@ pub(super) fn application(
     let values = [
         ("module", &*names.module),
         ("Service", &names.service),
+        ("Page", &page),
         ("modules", &modules),
         ("declarations", &declarations),
         ("methods", &methods),
@@ -87,7 +100,11 @@ pub(super) fn application(
         files,
         dependencies: needed.map(|(name, source)| format!("{name} = {source}\n")).collect(),
         feature: if imports("bigdecimal") { "db-bigdecimal" } else { "db" },
-        settings: template!("tables/env").to_owned(),
+        settings: [template!("tables/env"), difference.map_or(CHECK_TABLES, |_| "")].concat(),
+        sync: difference.map_or_else(
+            || sync_statement(names),
+            |difference| format!("// No `db.sync`: the structs {difference}."),
+        ),
     }
 }
 
@@ -107,13 +124,16 @@ fn with_serde(text: &str) -> String {
         if in_enum && line.starts_with("    #[sqlx(rename") {
             result += &line.replacen("sqlx", "serde", 1);
         }
+        if line.starts_with("    pub ") && line.contains("Vec<u8>") {
+            result += &base64_attribute(line.contains("Option<"));
+        }
         result += line;
     }
     result
 }
 
 /// Fills a template for one table. The part after `@update@` needs a column that can change.
-fn for_table(template: &str, resource: &Resource) -> String {
+fn for_table(template: &str, resource: &Resource, page: &str) -> String {
     let (always, update) = template.split_once("@update@").unwrap_or((template, ""));
     let update = if resource.changeable().next().is_some() { update } else { "" };
     let searchable = || resource.fields.iter().filter(|field| field.searchable);
@@ -127,29 +147,45 @@ fn for_table(template: &str, resource: &Resource) -> String {
         if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{number}") }
     });
     let key: Vec<String> = key.collect();
-    let of_row =
-        |it: &Field| format!("row.{}{}", it.ident, if it.ty == "String" { ".clone()" } else { "" });
+    let of_row = |it: &Field| match &*it.ty {
+        "String" => format!("row.{}.clone()", it.ident),
+        _ if it.is_binary() => format!("row.{}.clone().into()", it.ident),
+        _ => format!("row.{}", it.ident),
+    };
+    let values = list(
+        key.iter()
+            .zip(&resource.key)
+            .map(|(name, it)| format!("{name}{}", if it.is_binary() { ".to_vec()" } else { "" })),
+    );
+    let filter_field =
+        |it: &Field| format!("    pub {}: Option<{}>,\n", it.ident, it.parameter_type());
+    let filter = |it: &Field| {
+        let borrow = if it.is_binary() { ".as_deref()" } else { "" };
+        format!(".and({}.eq_some(self.{}{borrow}))", it.constant(), it.ident)
+    };
+    let assignment =
+        |it: &Field| call(it, if defaults_to_zero_date(&it.column) { "set_some" } else { "set" });
     fill(
         &[always, update].concat(),
         &[
             ("name", &resource.name),
             ("module", &resource.module),
+            ("Page", page),
             ("dao", &resource.dao),
             ("Row", &resource.row),
             ("path", &key.iter().map(|name| format!("/{{{name}}}")).collect::<String>()),
             (
                 "parameters",
-                &list(key.iter().zip(&resource.key).map(|(name, it)| format!("{name}: {}", it.ty))),
+                &list(
+                    key.iter()
+                        .zip(&resource.key)
+                        .map(|(name, it)| format!("{name}: {}", it.parameter_type())),
+                ),
             ),
-            ("key", &if key.len() == 1 { list(&key) } else { format!("({})", list(&key)) }),
+            ("key", &if key.len() == 1 { values } else { format!("({values})") }),
             ("key_of_row", &list(resource.key.iter().map(of_row))),
-            ("filter_fields", &searchable().map(|it| it.declaration(true)).collect::<String>()),
-            (
-                "filters",
-                &searchable()
-                    .map(|it| format!(".and({})", call(it, "eq_some")))
-                    .collect::<String>(),
-            ),
+            ("filter_fields", &searchable().map(filter_field).collect::<String>()),
+            ("filters", &searchable().map(filter).collect::<String>()),
             ("order_names", &list(searchable().map(|it| format!("`{}`", it.wire_name())))),
             (
                 "orders",
@@ -180,7 +216,7 @@ fn for_table(template: &str, resource: &Resource) -> String {
                     .map(|it| it.declaration(it.column.nullable))
                     .collect::<String>(),
             ),
-            ("updates", &list(resource.changeable().map(|it| call(it, "set")))),
+            ("updates", &list(resource.changeable().map(assignment))),
         ],
     )
 }

@@ -2,17 +2,19 @@
 
 mod code;
 mod resource;
+mod source;
 
 use std::collections::BTreeSet;
 
-use doudou_ddl::database::{ConnectOptions, Connection, Inspected, inspect};
-use doudou_ddl::{Schema, Server};
+use doudou_ddl::Schema;
+use doudou_ddl::model::{Index, Table, same_name};
 
 use super::contents::Application;
 use super::names::Names;
-use crate::outcome::{Context, Result, failure};
+use crate::outcome::{Result, failure};
 use crate::output;
-use resource::Resource;
+use resource::{Resource, defaults_to_zero_date};
+use source::Source;
 
 /// The bookkeeping tables of migration tools. They are left out unless `--tables` names them.
 #[rustfmt::skip]
@@ -24,16 +26,13 @@ const MIGRATION_TABLES: &[&str] = &[
 
 /// Reads the database without changing it. An empty `chosen` means all tables.
 pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result<Application> {
-    let (Inspected { mut schema, inexpressible, .. }, server) = read(url)?;
-    let mut left_out: Vec<_> = inexpressible.into_iter().map(|it| (it.table, it.reason)).collect();
+    let Source { url, mut schema, omitted, server, is_sqlite } = source::read(url)?;
+    let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
     let all: Vec<String> = schema.tables.iter().map(|table| table.name.clone()).collect();
-    let exists = |name: &String| all.contains(name) || left_out.iter().any(|it| it.0 == *name);
-    if let Some(unknown) = chosen.iter().find(|name| !exists(name)) {
-        return Err(failure!("the database has no table `{unknown}`")
-            .help(format!("it has: {}", all.join(", "))));
-    }
-    output::line(format_args!("Found {}", output::count(all.len() + left_out.len(), "table")));
-    let mut wanted = chosen.to_vec();
+    let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
+    let chosen = chosen.iter().map(|name| find_table(&known, name)).collect::<Result<Vec<_>>>()?;
+    output::line(format_args!("Found {}", output::count(known.len(), "table")));
+    let mut wanted = chosen.clone();
     if chosen.is_empty() {
         let bookkeeping: Vec<String>;
         (bookkeeping, wanted) = all.into_iter().partition(|it| MIGRATION_TABLES.contains(&&**it));
@@ -42,6 +41,18 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
         );
     }
     keep_with_references(&mut schema, &wanted);
+    let mut difference = is_sqlite.then_some("only approximate the SQLite tables");
+    let columns = schema.tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
+        let is_key = |name: &str| primary_key.iter().flat_map(Index::columns).any(|it| it == name);
+        columns.iter_mut().filter(move |column| !is_key(&column.name))
+    });
+    for column in columns {
+        // Only an `Option` can read a zero date.
+        if defaults_to_zero_date(column) && !column.nullable {
+            column.nullable = true;
+            difference = Some("have an `Option` for `NOT NULL` columns with zero dates");
+        }
+    }
 
     // `emit` returns one file per table in the same order, and then mod.rs.
     let structs = doudou_ddl::emit("", &schema, &server);
@@ -67,20 +78,24 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
     output::note(
         "the API reads and changes all columns, for any caller: add `#[security]` before you deploy it",
     );
-    Ok(code::application(&resources, &structs, url, names))
+    if let Some(difference) = difference {
+        output::note(format!(
+            "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"
+        ));
+    }
+    Ok(code::application(&resources, &structs, &url, difference, names))
 }
 
-fn read(url: &str) -> Result<(Inspected, Server)> {
-    if !["mysql://", "mariadb://"].iter().any(|scheme| url.to_lowercase().starts_with(scheme)) {
-        return Err(failure!("--database reads only MySQL and MariaDB")
-            .help("write the URL as mysql://user:password@host/database"));
+/// Returns a table's name as the database spells it.
+fn find_table(known: &[&String], name: &str) -> Result<String> {
+    let name = name.trim();
+    let similar: Vec<_> = known.iter().filter(|it| same_name(it, name)).collect();
+    match similar[..] {
+        [only] => Ok((*only).clone()),
+        _ if known.iter().any(|it| *it == name) => Ok(name.to_owned()),
+        _ => Err(failure!("the database has no table `{name}`")
+            .help(format!("it has: {}", output::list(known)))),
     }
-    let runtime = tokio::runtime::Runtime::new().context("can't read the database")?;
-    let read = async {
-        let mut connection = Connection::open(&url.parse::<ConnectOptions>()?).await?;
-        inspect(&mut connection).await.map(|tables| (tables, connection.server().clone()))
-    };
-    runtime.block_on(read).context("can't read the database")
 }
 
 /// Removes all tables but the wanted ones and the targets of their foreign keys.

@@ -2,7 +2,7 @@
 
 use doudou_build::syntax::ident_text;
 use doudou_ddl::emit::File;
-use doudou_ddl::model::{Column, ColumnType, IndexKind, Table, same_name};
+use doudou_ddl::model::{Column, ColumnType, DefaultValue, IndexKind, Table, same_name};
 use quote::ToTokens;
 use syn::Item;
 
@@ -14,6 +14,20 @@ const RESERVED: &[&str] =
 
 /// The parameters of every list, which no filter may use.
 const LIST_PARAMETERS: &[&str] = &["order_by", "page_size", "page_token"];
+
+/// The attribute that sends a binary field as base64.
+pub(super) fn base64_attribute(optional: bool) -> String {
+    format!(
+        "    #[serde({}with = \"doudou_rt::base64\")]\n",
+        if optional { "default, " } else { "" }
+    )
+}
+
+/// Whether MySQL fills a column with `0000-00-00`, which no date type can hold.
+pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
+    matches!(column.ty, ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_))
+        && matches!(&column.default, Some(DefaultValue::Literal(it)) if it.starts_with("0000-00-00"))
+}
 
 pub(super) struct Resource {
     /// The name in routes and methods.
@@ -110,13 +124,18 @@ impl Field {
             "BigDecimal" => ("bigdecimal::BigDecimal".into(), false),
             "TimeDelta" => ("chrono::TimeDelta".into(), false),
             "Value" => ("serde_json::Value".into(), false),
-            name => (name.to_owned(), name != "Vec<u8>"),
+            name @ "Vec<u8>" => {
+                (name.into(), !matches!(column.ty, ColumnType::Geometry(_) | ColumnType::Other(_)))
+            }
+            name => (name.to_owned(), true),
         };
         let ident = field.ident.to_token_stream().to_string();
         let indexes = table.primary_key.iter().chain(&table.indexes);
         let mut ordered = indexes.filter(|index| index.kind != IndexKind::Fulltext);
         let indexed = ordered.any(|index| index.columns().any(|it| same_name(it, &column.name)));
-        let searchable = indexed && scalar && !LIST_PARAMETERS.contains(&&*ident);
+        // A page token can't tell a zero date from null.
+        let is_ambiguous = column.nullable && defaults_to_zero_date(column);
+        let searchable = indexed && scalar && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);
         Self { ident, ty, column: column.clone(), searchable, scalar }
     }
 
@@ -129,8 +148,19 @@ impl Field {
         format!("table::{}", self.wire_name().to_uppercase())
     }
 
+    pub(super) fn is_binary(&self) -> bool {
+        self.ty == "Vec<u8>"
+    }
+
+    /// Returns the type in a path or a query.
+    pub(super) fn parameter_type(&self) -> &str {
+        if self.is_binary() { "doudou_rt::Base64" } else { &self.ty }
+    }
+
+    /// Declares the field of a request body.
     pub(super) fn declaration(&self, optional: bool) -> String {
         let ty = if optional { format!("Option<{}>", self.ty) } else { self.ty.clone() };
-        format!("    pub {}: {ty},\n", self.ident)
+        let attribute = if self.is_binary() { base64_attribute(optional) } else { String::new() };
+        format!("{attribute}    pub {}: {ty},\n", self.ident)
     }
 }

@@ -7,12 +7,12 @@ use doudou_text::yaml;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde_json::json;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 use super::with_type;
 use crate::path::RootPath;
-use crate::{Description, Problem, Response};
+use crate::{Description, Problem, Response, mock};
 
 /// All characters except the unreserved ones of RFC 3986.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -23,9 +23,11 @@ pub(super) struct Document {
     pub(super) name: String,
     /// Encoded relative path without extension, used when there are several documents.
     place: String,
-    text: Bytes,
-    /// The YAML form, created on first use.
-    yaml: OnceLock<Bytes>,
+    /// The document as served at `openapi.json`.
+    pub(super) unnamed: Served,
+    /// The document as served at [`path`](Self::path), which is one folder deeper.
+    pub(super) named: Served,
+    samples: OnceLock<String>,
 }
 
 impl Document {
@@ -34,15 +36,37 @@ impl Document {
         format!("{}.{form}", self.place)
     }
 
+    /// Returns the samples for the documentation page, as JSON. They are created on first use.
+    pub(super) fn samples(&self) -> &str {
+        self.samples.get_or_init(|| {
+            let document = serde_json::from_str(self.named.source).unwrap_or_default();
+            json!(mock::samples(&document)).to_string()
+        })
+    }
+}
+
+/// A document with the server URLs for one location. Both formats are created on first use.
+pub(super) struct Served {
+    source: &'static str,
+    servers: Vec<String>,
+    json: OnceLock<Bytes>,
+    yaml: OnceLock<Bytes>,
+}
+
+impl Served {
+    fn text(&self) -> &Bytes {
+        self.json.get_or_init(|| with_servers(&self.servers, self.source))
+    }
+
     pub(super) fn json(&self) -> Response {
-        with_type("application/json", self.text.clone())
+        with_type("application/json", self.text().clone())
     }
 
     /// The document as YAML (RFC 9512).
     pub(super) fn yaml(&self) -> Response {
         let yaml = match self.yaml.get() {
             Some(yaml) => yaml.clone(),
-            None => match yaml::from_json(&self.text) {
+            None => match yaml::from_json(self.text()) {
                 Ok(yaml) => self.yaml.get_or_init(|| yaml.into()).clone(),
                 Err(error) => return Problem::internal(&error).into_response(),
             },
@@ -52,7 +76,10 @@ impl Document {
 }
 
 /// The documents of the services that have one. A name that is used again gets a number.
-pub(super) fn all(services: &[Description], root: &RootPath) -> Vec<Document> {
+///
+/// The first server URL is relative to the document, so it holds behind a proxy that strips a
+/// prefix. It is omitted if the pages have their own port. The root path follows, for saved copies.
+pub(super) fn all(services: &[Description], root: &RootPath, has_own_port: bool) -> Vec<Document> {
     let mut documents: Vec<Document> = Vec::new();
     for Description { name, openapi, .. } in services {
         let Some(text) = openapi else { continue };
@@ -61,16 +88,21 @@ pub(super) fn all(services: &[Description], root: &RootPath) -> Vec<Document> {
         let names = std::iter::once((*name).to_owned()).chain(numbered);
         let Some(name) = names.into_iter().find(|name| !is_taken(name)) else { continue };
         let place = format!("openapi/{}", utf8_percent_encode(&name, ENCODED));
-        let text = below(root, text);
-        documents.push(Document { name, place, text, yaml: OnceLock::new() });
+        let [unnamed, named] = ["..", "../.."].map(|relative| {
+            let relative = (!has_own_port).then_some(relative);
+            let root = (!root.is_empty()).then(|| root.as_str());
+            let servers = relative.into_iter().chain(root).map(str::to_owned).collect();
+            Served { source: text, servers, json: OnceLock::new(), yaml: OnceLock::new() }
+        });
+        documents.push(Document { name, place, unnamed, named, samples: OnceLock::new() });
     }
     documents
 }
 
-/// Sets the document's server URL to the root path.
+/// Sets the document's server URLs.
 ///
 /// A document that lists a server other than `/`, or that cannot be parsed, is returned unchanged.
-fn below(root: &RootPath, text: &'static str) -> Bytes {
+fn with_servers(urls: &[String], text: &'static str) -> Bytes {
     #[derive(Deserialize)]
     struct Top<'a> {
         #[serde(rename = "openapi")]
@@ -85,11 +117,11 @@ fn below(root: &RootPath, text: &'static str) -> Bytes {
     }
 
     let unchanged = Bytes::from_static(text.as_bytes());
-    if root.is_empty() {
+    if urls.is_empty() {
         return unchanged;
     }
     let Ok(Top { servers: old, .. }) = serde_json::from_str(text) else { return unchanged };
-    let servers = json!([{ "url": root.as_str() }]);
+    let servers: Value = urls.iter().map(|url| json!({ "url": url })).collect();
     let Some(old) = old.map(RawValue::get) else {
         let text = text.trim_end();
         // The text is a non-empty object, so a member can be appended.
@@ -115,11 +147,13 @@ mod tests {
     use super::*;
 
     fn served(root: &str, text: &'static str) -> String {
-        String::from_utf8(below(&root.parse().unwrap(), text).to_vec()).unwrap()
+        let services = [Description { name: "", routes: &[], openapi: Some(text), peer: false }];
+        let documents = all(&services, &root.parse().unwrap(), true);
+        String::from_utf8(documents[0].unnamed.text().to_vec()).unwrap()
     }
 
     #[test]
-    fn a_document_names_the_root_as_its_server_and_stays_as_it_is_otherwise() {
+    fn on_a_separate_port_the_server_url_is_the_root_path() {
         for (text, expected) in [
             (
                 r#"{"openapi":"3.0.3", "servers": [ {"url": "/"} ], "paths":{"/b":{},"/a":{}}}"#,
@@ -157,7 +191,7 @@ mod tests {
         let names = ["Users", "Users", "", "Größe", "../x"];
         let services =
             names.map(|name| Description { name, routes: &[], openapi: Some("{}"), peer: false });
-        let documents = all(&services, &RootPath::default());
+        let documents = all(&services, &RootPath::default(), false);
         let paths: Vec<String> = documents.iter().map(|document| document.path("json")).collect();
         let expected = [
             "openapi/Users.json",

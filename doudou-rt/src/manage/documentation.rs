@@ -28,29 +28,7 @@ const END_OF_SEVERAL: &str = "<script src=\"doc/swagger-ui.js\"></script>\n\
                               <script src=\"doc/start.js\"></script>\n";
 
 /// Starts Swagger UI. [`start`] prepends the options.
-const START: &str = r##"
-const dark = matchMedia("(prefers-color-scheme: dark)");
-const follow = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
-dark.addEventListener("change", follow);
-follow();
-SwaggerUIBundle({
-  ...documents,
-  dom_id: "#doc",
-  deepLinking: true,
-  validatorUrl: null,
-  requestInterceptor: (request) => {
-    // Never send the management password to the service. Credentials come only from the "Authorize"
-    // dialog.
-    if (!request.loadSpec) request.credentials = credentials;
-    return request;
-  },
-  onComplete: () => {
-    const title = document.querySelector("#doc .info .title");
-    if (title) document.title = title.firstChild.textContent;
-    follow();
-  },
-});
-"##;
+const START: &str = include_str!("documentation.js");
 
 /// Settings of "Try it out".
 pub(super) struct TryOut {
@@ -108,8 +86,14 @@ fn start(documents: &[Document], try_out: &TryOut) -> String {
     };
     let credentials = if try_out.cookies { "same-origin" } else { "omit" };
     let methods = if try_out.enabled { "" } else { "documents.supportedSubmitMethods = [];\n" };
+    let samples = documents.iter().map(|it| {
+        let path = if documents.len() > 1 { it.path("json") } else { "openapi.json".to_owned() };
+        format!("{}: {}", json!(path), it.samples())
+    });
+    let samples = samples.collect::<Vec<_>>().join(", ");
     format!(
-        "const documents = {options};\nconst credentials = \"{credentials}\";\n{methods}{START}"
+        "const documents = {options};\nconst credentials = \"{credentials}\";\n\
+         const samples = {{ {samples} }};\n{methods}{START}"
     )
 }
 
@@ -145,7 +129,7 @@ mod tests {
     fn what_a_browser_cannot_reach_is_not_tried_out() {
         let (name, openapi) = ("Users", Some("{}"));
         let services = [Description { name, routes: &[], openapi, peer: false }];
-        let documents = document::all(&services, &RootPath::default());
+        let documents = document::all(&services, &RootPath::default(), false);
         for (has_own_port, expected) in [(true, true), (false, false)] {
             let try_out = TryOut::new(&services, has_own_port);
             let script = start(&documents, &try_out);

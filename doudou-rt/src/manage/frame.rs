@@ -19,9 +19,10 @@ const PAGES: [(&str, &str); 5] = [
 
 const STYLE: &str = include_str!("style.css");
 
-/// Content security policy: only our style sheet and its icons.
-const POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self' data:; \
-                      base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+/// Content security policy: only our scripts, style sheet and icons.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+                      img-src 'self' data:; base-uri 'none'; form-action 'none'; \
+                      frame-ancestors 'none'";
 
 /// The layout shared by a server's pages.
 pub(super) struct Frame {
@@ -36,7 +37,7 @@ impl Frame {
         Self { name }
     }
 
-    /// A page that loads nothing but the style.
+    /// A page with a title and an introduction.
     pub(super) fn page(&self, path: &str, introduction: &Html, content: &Html) -> Response {
         let mut main = Html::title(title(path));
         main.push(introduction);

@@ -7,6 +7,7 @@ mod cluster;
 mod document;
 mod documentation;
 mod endpoints;
+mod filter;
 mod frame;
 mod health;
 mod html;
@@ -125,7 +126,11 @@ impl Manage {
             root: config.route_root_path.clone(),
             frame: Frame::new(services),
             services: services.to_vec(),
-            documents: document::all(services, &config.route_root_path),
+            documents: document::all(
+                services,
+                &config.route_root_path,
+                config.manage_port.is_some(),
+            ),
             try_out: TryOut::new(services, config.manage_port.is_some()),
             settings: config::settings(config),
             node: Node::new(config, services, address),
@@ -181,10 +186,11 @@ impl Manage {
                 self.frame.page("./", &Html::default(), &content)
             }
             "style.css" => frame::style(),
+            "config/filter.js" => filter::script(),
             "doc" => documentation::html(&self.frame, &self.documents, &self.try_out),
             "openapi.json" | "openapi.yaml" => match self.documents.first() {
-                Some(document) if place.ends_with("json") => document.json(),
-                Some(document) => document.yaml(),
+                Some(document) if place.ends_with("json") => document.unnamed.json(),
+                Some(document) => document.unnamed.yaml(),
                 None => not_found("the service has no OpenAPI document"),
             },
             "prometheus" => match self.metrics.text() {
@@ -246,8 +252,8 @@ impl Manage {
         let path = canonical(path);
         let documents = self.documents.iter().filter(|_| self.documents.len() > 1);
         documents.into_iter().find_map(|document| match path {
-            _ if document.path("json") == path => Some(document.json()),
-            _ if document.path("yaml") == path => Some(document.yaml()),
+            _ if document.path("json") == path => Some(document.named.json()),
+            _ if document.path("yaml") == path => Some(document.named.yaml()),
             _ => None,
         })
     }

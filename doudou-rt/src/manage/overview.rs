@@ -16,40 +16,32 @@ pub(super) fn html(
         "this standalone node"
     };
     let mut rows = vec![
-        row("doc", "Documentation", "every operation, to read and to try out"),
-        row("routes", "Routes", "methods, paths, security and roles"),
-        row("config", "Configuration", "every variable, its value and its source"),
-        row("registry", "Registry", registry),
+        row(&["doc"], "Documentation", "every operation, to read and to try out"),
+        row(&["routes", "routes.json"], "Routes", "methods, paths, security and roles"),
+        row(&["config", "config.json"], "Configuration", "each variable's value and source"),
+        row(&["registry", "registry.json"], "Registry", registry),
     ];
+    let description = "the document as JSON or YAML";
     match documents {
-        [] => {}
-        [_] => {
-            rows.push(row("openapi.json", "OpenAPI", "the document as JSON"));
-            rows.push(row("openapi.yaml", "OpenAPI", "the document as YAML"));
-        }
-        several => {
-            for document in several {
-                let what = format!("the OpenAPI document of {}", document.name);
-                for form in ["json", "yaml"] {
-                    rows.push(row(&document.path(form), "OpenAPI", &what));
-                }
-            }
-        }
+        [_] => rows.push(row(&["openapi.json", "openapi.yaml"], "OpenAPI", description)),
+        _ => rows.extend(documents.iter().map(|document| {
+            let name = format!("OpenAPI of {}", document.name);
+            row(&[&document.path("json"), &document.path("yaml")], &name, description)
+        })),
     }
     rows.extend([
-        row("prometheus", "Metrics", "requests, times and the process, for Prometheus"),
-        row("health/live", "Liveness", "succeeds while the process runs; needs no password"),
-        row("health/ready", "Readiness", "succeeds while the service is ready; needs no password"),
-        row("routes.json", "Routes", "as JSON"),
-        row("config.json", "Configuration", "as JSON"),
-        row("registry.json", "Registry", "as JSON"),
+        row(&["prometheus"], "Metrics", "requests, times and the process, for Prometheus"),
+        row(&["health/live"], "Liveness", "succeeds while the process runs; needs no password"),
+        row(&["health/ready"], "Readiness", "succeeds while ready for requests; needs no password"),
     ]);
     let mut html = facts.clone();
     html.push(checks);
-    html.push(&Html::table(["Page", "Path", "Description"], rows));
+    html.push(&Html::table(["Page", "Paths", "Description"], rows));
     html
 }
 
-fn row(place: &str, name: &'static str, what: &str) -> [Html; 3] {
-    [Html::link(place, &Html::text(name)), Html::code(place), Html::text(what)]
+/// Renders the row of a page, with a link to each of its formats.
+fn row(paths: &[&str], name: &str, description: &str) -> [Html; 3] {
+    let links = paths.iter().map(|path| Html::link(path, &Html::code(path)));
+    [Html::text(name), Html::words(links), Html::text(description)]
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::filter;
 use super::html::Html;
 use crate::config::{Origin, Setting};
 
@@ -22,7 +23,8 @@ pub(super) fn html(settings: &[Setting]) -> Html {
             meaning(variable.doc),
         ]
     });
-    Html::table(columns, rows)
+    let script = Html::fixed("<script src=\"config/filter.js\"></script>\n");
+    Html::words([Html::fixed(filter::FIELD), Html::table(columns, rows), script])
 }
 
 /// Renders a description, turning backquoted parts into `<code>`.

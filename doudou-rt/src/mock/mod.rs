@@ -10,6 +10,8 @@
 
 mod pattern;
 mod random;
+mod sample;
+mod sample_text;
 mod schema;
 #[cfg(test)]
 mod tests;
@@ -19,6 +21,8 @@ mod value;
 use std::fmt;
 use std::marker::PhantomData;
 
+#[doc(hidden)]
+pub use sample::samples;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 

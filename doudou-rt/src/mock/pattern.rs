@@ -13,9 +13,18 @@ const LONGEST: usize = 4096;
 /// Returns a string that matches the pattern as a whole. Returns `None` if the pattern is invalid,
 /// depends on surrounding text, or needs too long a string.
 pub(super) fn text(pattern: &str, random: &mut Random) -> Option<String> {
-    let expression = regex_syntax::parse(pattern).ok()?;
-    let mut text = Text { text: String::new(), ended: false };
-    text.push(&expression, random)?;
+    generate(&regex_syntax::parse(pattern).ok()?, None, random)
+}
+
+/// Like [`text`]. `extra` fixes the total number of optional repetitions, which is otherwise
+/// random.
+pub(super) fn generate(
+    expression: &Hir,
+    extra: Option<u32>,
+    random: &mut Random,
+) -> Option<String> {
+    let mut text = Text { text: String::new(), ended: false, extra };
+    text.push(expression, random)?;
     Some(text.text)
 }
 
@@ -24,6 +33,8 @@ struct Text {
     text: String,
     /// Whether an end anchor has been passed.
     ended: bool,
+    /// The number of optional repetitions that remain to be made.
+    extra: Option<u32>,
 }
 
 impl Text {
@@ -41,7 +52,11 @@ impl Text {
             HirKind::Repetition(repetition) => {
                 let most = repetition.max.unwrap_or(repetition.min.saturating_add(MOST));
                 let choices = most.saturating_sub(repetition.min).min(MOST);
-                let more = random.below(u64::from(choices) + 1) as u32;
+                let mut more = random.below(u64::from(choices) + 1) as u32;
+                if let Some(extra) = &mut self.extra {
+                    more = repetition.max.map_or(*extra, |max| (max - repetition.min).min(*extra));
+                    *extra -= more;
+                }
                 for _ in 0..repetition.min.saturating_add(more) {
                     self.push(&repetition.sub, random)?;
                 }

@@ -35,6 +35,7 @@ impl<'a> Schema<'a> {
         path: &mut Vec<&'a str>,
     ) -> Result<(), String> {
         let Some(members) = part.as_object() else { return Ok(()) };
+        self.parts.push(members);
         if let Some(reference) = members.get("$ref").and_then(Value::as_str) {
             let twice = around.iter().skip(DEEPEST).chain(&*path).any(|known| *known == reference);
             if twice {
@@ -51,7 +52,6 @@ impl<'a> Schema<'a> {
             path.pop();
             return Ok(());
         }
-        self.parts.push(members);
         if members.get("enum").and_then(Value::as_array).is_some_and(Vec::is_empty) {
             return Err("an enum without variants has no value".to_owned());
         }
@@ -65,7 +65,7 @@ impl<'a> Schema<'a> {
     }
 
     /// Returns the values of a keyword in all parts.
-    fn all(&self, key: &str) -> impl Iterator<Item = &'a Value> {
+    pub(super) fn all(&self, key: &str) -> impl Iterator<Item = &'a Value> {
         self.parts.iter().filter_map(move |part| part.get(key))
     }
 
@@ -98,6 +98,42 @@ impl<'a> Schema<'a> {
 
     pub(super) fn is_nullable(&self) -> bool {
         self.all("nullable").any(|yes| *yes == true)
+    }
+
+    /// Returns the JSON type. Of a list of types, it is the first other than `null`.
+    pub(super) fn kind(&self) -> Option<&'a str> {
+        let listed = self.all("type").filter_map(Value::as_array).flatten();
+        self.text("type").or_else(|| listed.filter_map(Value::as_str).find(|it| *it != "null"))
+    }
+
+    /// Returns the example or the constant, in either version of OpenAPI.
+    pub(super) fn example(&self) -> Option<&'a Value> {
+        let example = self.get("example").or_else(|| self.get("examples")?.get(0));
+        // An example of one part of an `allOf` lacks the properties of the other parts.
+        let is_whole = |example: &&Value| {
+            let required = self.all("required").filter_map(Value::as_array).flatten();
+            self.all("properties").count() < 2
+                || required.filter_map(Value::as_str).all(|name| example.get(name).is_some())
+        };
+        example.filter(is_whole).or_else(|| self.get("const"))
+    }
+
+    /// Returns the default, unless it is empty or out of range.
+    pub(super) fn useful_default(&self) -> Option<&'a Value> {
+        self.get("default").filter(|default| match default {
+            Value::Null => false,
+            Value::Bool(_) => true,
+            Value::Number(number) => number.as_f64().is_some_and(|it| self.clamp(it) == it),
+            Value::String(text) => !text.is_empty(),
+            Value::Array(items) => !items.is_empty(),
+            Value::Object(members) => !members.is_empty(),
+        })
+    }
+
+    /// Returns the closest number within `minimum` and `maximum`.
+    pub(super) fn clamp(&self, number: f64) -> f64 {
+        let number = number.max(self.largest("minimum", Value::as_f64).unwrap_or(f64::MIN));
+        number.min(self.smallest("maximum", Value::as_f64).unwrap_or(f64::MAX))
     }
 
     /// The values that every `enum` has; `None` without an `enum`.

@@ -206,7 +206,7 @@ fn snake_case(name: &str) -> String {
     snake
 }
 
-fn word(random: &mut Random) -> &'static str {
+pub(super) fn word(random: &mut Random) -> &'static str {
     random.one_of(WORDS)
 }
 

@@ -4,10 +4,24 @@ use serde_json::{Map, Number, Value};
 
 use super::random::Random;
 use super::schema::Schema;
-use super::{pattern, text};
+use super::{pattern, sample_text, text};
 
 /// Width of the range of generated numbers.
 const SPREAD: u16 = 999;
+
+/// Maximum number of values in one sample.
+const MAX_SAMPLE_VALUES: usize = 2000;
+
+/// The use of a generated value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// Varied data for a mock.
+    Mock,
+    /// A short sample of a request: defaults, first variants and small numbers.
+    Request,
+    /// Like `Request`, for a response.
+    Response,
+}
 
 /// Content types that carry JSON, and the location of their schemas.
 const JSON: [(&str, &str); 2] = [
@@ -23,7 +37,7 @@ pub(super) fn answer(document: &Value, operation: &str, seed: u64) -> Result<Val
             JSON.iter().find_map(|(json, schema)| content.get(json)?.pointer(schema))
         })
         .ok_or("the OpenAPI document describes no JSON response for it")?;
-    make(document, schema, operation, Random::new(seed).at(operation))
+    make(document, schema, operation, Random::new(seed).at(operation), Purpose::Mock)
 }
 
 /// Generates a header of an operation's success response.
@@ -36,12 +50,19 @@ pub(super) fn header(
     let schema = success(document, operation)
         .and_then(|success| success.get("headers")?.get(name)?.get("schema"))
         .ok_or_else(|| format!("the OpenAPI document describes no header `{name}`"))?;
-    make(document, schema, name, Random::new(seed).at(operation).at(name))
+    make(document, schema, name, Random::new(seed).at(operation).at(name), Purpose::Mock)
 }
 
-fn make(document: &Value, schema: &Value, name: &str, random: Random) -> Result<Value, String> {
-    let mut maker = Maker { document, around: Vec::new() };
-    maker.make(maker.schema(&[schema]), Place { name, random })
+/// Generates a value of a schema. `name` selects the kind of a string.
+pub(super) fn make(
+    document: &Value,
+    schema: &Value,
+    name: &str,
+    random: Random,
+    purpose: Purpose,
+) -> Result<Value, String> {
+    let mut maker = Maker { document, around: Vec::new(), purpose, count: 0 };
+    maker.make(maker.schema(&[schema]), Place { name, random, index: 0 })
 }
 
 fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
@@ -59,15 +80,30 @@ struct Place<'p> {
     name: &'p str,
     /// The random generator of this position.
     random: Random,
+    /// The index in the enclosing list. It keeps the sample items of a set distinct.
+    index: u64,
 }
 
 struct Maker<'a> {
     document: &'a Value,
     /// The enclosing references, outermost first.
     around: Vec<&'a str>,
+    purpose: Purpose,
+    /// The number of values generated so far.
+    count: usize,
 }
 
 impl<'a> Maker<'a> {
+    fn is_sample(&self) -> bool {
+        self.purpose != Purpose::Mock
+    }
+
+    /// Picks an index below `count`: at random for a mock, and in order for a sample.
+    fn pick(&self, count: usize, mut random: Random, index: u64) -> usize {
+        let count = count.max(1) as u64;
+        (if self.is_sample() { index % count } else { random.below(count) }) as usize
+    }
+
     fn schema(&self, parts: &[&'a Value]) -> Schema<'a> {
         let mut schema = Schema::default();
         for part in parts {
@@ -77,7 +113,12 @@ impl<'a> Maker<'a> {
     }
 
     fn make(&mut self, mut schema: Schema<'a>, place: Place<'_>) -> Result<Value, String> {
-        if let Some(example) = schema.get("example") {
+        self.count += 1;
+        if self.is_sample() && self.count > MAX_SAMPLE_VALUES {
+            return Err("the sample is too large".to_owned());
+        }
+        let default = schema.useful_default().filter(|_| self.is_sample());
+        if let Some(example) = schema.example().or(default) {
             return Ok(example.clone());
         }
         if schema.is_nullable() && schema.is_deep(&self.around) {
@@ -103,11 +144,15 @@ impl<'a> Maker<'a> {
         schema: &Schema<'a>,
         place: Place<'_>,
     ) -> Result<Value, String> {
-        let start = place.random.at("oneOf").below(choice.len() as u64) as usize;
+        let start = self.pick(choice.len(), place.random.at("oneOf"), place.index);
+        let has_null = choice.iter().any(|part| part["type"] == "null");
         let mut made = Err("the schema has no alternatives".to_owned());
         for part in choice.iter().cycle().skip(start).take(choice.len()) {
             let mut chosen = schema.clone();
             chosen.add(self.document, &self.around, part);
+            if self.is_sample() && has_null && chosen.is_deep(&self.around) {
+                return Ok(Value::Null);
+            }
             made = self.make(chosen, place);
             if made.is_ok() {
                 break;
@@ -119,10 +164,16 @@ impl<'a> Maker<'a> {
     fn of_type(&mut self, schema: &Schema<'a>, mut place: Place<'_>) -> Result<Value, String> {
         let random = &mut place.random;
         if let Some(values) = schema.values() {
-            let value = values.get(random.below(values.len() as u64) as usize);
+            let value = values.get(self.pick(values.len(), *random, place.index));
             return value.copied().cloned().ok_or_else(|| "no value fits every `enum`".to_owned());
         }
-        match schema.text("type") {
+        match schema.kind() {
+            Some("null") => Ok(Value::Null),
+            Some("integer") if self.is_sample() => Ok(small_integer(schema, place.index)),
+            Some("number") if self.is_sample() => Ok(schema.clamp(1.5).into()),
+            Some("string") if self.is_sample() => {
+                Ok(sample_text::text(schema, place.name, random).into())
+            }
             Some("boolean") => Ok(Value::from(random.below(2) == 1)),
             Some("integer") => Ok(integer(schema, random)),
             Some("number") => Ok(number(schema, random)),
@@ -141,12 +192,13 @@ impl<'a> Maker<'a> {
         }
     }
 
-    /// Generates an object without the properties that serde doesn't read. A map gets its minimum
+    /// Generates an object without the properties of the other direction. A map gets its minimum
     /// size, because the document doesn't describe its keys.
     fn object(&mut self, schema: &Schema<'a>, place: Place<'_>) -> Result<Value, String> {
         let mut members = Map::new();
+        let absent = if self.purpose == Purpose::Response { "writeOnly" } else { "readOnly" };
         for (name, parts) in schema.properties() {
-            if parts.iter().any(|part| part["readOnly"] == true) {
+            if parts.iter().any(|part| part[absent] == true) {
                 continue;
             }
             let property = self.schema(&parts);
@@ -154,14 +206,19 @@ impl<'a> Maker<'a> {
             if !schema.requires(name) && !may_be_null && property.is_deep(&self.around) {
                 continue;
             }
-            let place = Place { name, random: place.random.at(name) };
-            members.insert(name.to_owned(), self.make(property, place)?);
+            let place = Place { name, random: place.random.at(name), ..place };
+            let value = self.make(property, place)?;
+            // Swagger UI would turn a `null` object into `{}`.
+            if !(self.is_sample() && value.is_null()) || schema.requires(name) {
+                members.insert(name.to_owned(), value);
+            }
         }
         let least = schema.largest("minProperties", Value::as_u64).unwrap_or(0);
         let values: Vec<&Value> = schema.get("additionalProperties").into_iter().collect();
         for number in (1..=least).skip(members.len()) {
-            let name = format!("key{number}");
-            let place = Place { name: &name, random: place.random.at(&name) };
+            // A number is valid both as a string key and as an integer key.
+            let name = if self.is_sample() { number.to_string() } else { format!("key{number}") };
+            let place = Place { name: &name, random: place.random.at(&name), ..place };
             let value = self.make(self.schema(&values), place)?;
             members.insert(name, value);
         }
@@ -175,22 +232,33 @@ impl<'a> Maker<'a> {
         let most = schema.smallest("maxItems", Value::as_u64).unwrap_or(u64::MAX);
         let length = match items.is_deep(&self.around) {
             true => least,
+            false if self.is_sample() => least.max(1).min(most),
             false => (1 + place.random.below(3)).max(least).min(most),
         };
         let item = |i: u64| {
-            let place = Place { random: place.random.at(&i.to_string()), ..place };
+            let place = Place { random: place.random.at(&i.to_string()), index: i, ..place };
             self.make(items.clone(), place)
         };
         (0..length).map(item).collect::<Result<Vec<_>, _>>().map(Value::from)
     }
 }
 
+fn whole(value: &Value) -> Option<i128> {
+    value.as_number()?.as_i128().or_else(|| value.as_f64().map(|number| number as i128))
+}
+
+/// Counts from 1, or from the nearest bound. Zero is avoided, because `NonZero` excludes it.
+fn small_integer(schema: &Schema<'_>, index: u64) -> Value {
+    let minimum = schema.largest("minimum", whole).unwrap_or(i128::MIN);
+    let number = match schema.smallest("maximum", whole).unwrap_or(i128::MAX) {
+        maximum @ 1.. => minimum.max(1).saturating_add(index.into()).min(maximum),
+        maximum => maximum.min(-1).saturating_sub(index.into()).max(minimum),
+    };
+    Number::from_i128(number).map_or(Value::Null, Value::Number)
+}
+
 /// A small number within the bounds, positive where it may be.
 fn integer(schema: &Schema<'_>, random: &mut Random) -> Value {
-    let whole = |value: &Value| {
-        let whole = value.as_i64().map(i128::from).or_else(|| value.as_u64().map(i128::from));
-        whole.or_else(|| value.as_f64().map(|number| number as i128))
-    };
     let minimum = schema.largest("minimum", whole);
     let maximum = schema.smallest("maximum", whole);
     let maximum = maximum.unwrap_or_else(|| minimum.unwrap_or(0).max(i64::MAX.into()));
@@ -224,7 +292,7 @@ fn number(schema: &Schema<'_>, random: &mut Random) -> Value {
 }
 
 fn string(schema: &Schema<'_>, place: Place<'_>) -> String {
-    let Place { name, mut random } = place;
+    let Place { name, mut random, .. } = place;
     if let Some(text) = schema.text("format").and_then(|it| text::of_format(it, &mut random)) {
         return text;
     }

@@ -104,7 +104,8 @@ async fn this_machine_needs_no_password_when_none_is_set() {
     assert_eq!((answer.status, answer.text()), (200, OPENAPI));
     assert_eq!(answer.header("content-type"), Some("application/json"));
     let answer = wire.get("/go-doudou/openapi.yaml").await;
-    let yaml = "openapi: '3.0.3'\ninfo:\n  title: Echo\n  version: '1'\npaths: {}\n";
+    let yaml = "openapi: '3.0.3'\ninfo:\n  title: Echo\n  version: '1'\n\
+                servers:\n  - url: '..'\npaths: {}\n";
     assert_eq!((answer.status, answer.text()), (200, yaml));
     assert_eq!(answer.header("content-type"), Some("application/yaml"));
     for nothing in
@@ -323,9 +324,10 @@ async fn every_document_of_several_is_there_as_yaml_too() {
         ("openapi/Posts.yaml", "Posts"),
     ] {
         let answer = wire.get(&format!("/api/go-doudou/{place}")).await;
+        let up = if place.contains('/') { "../.." } else { "'..'" };
         let expected = format!(
             "openapi: '3.0.3'\ninfo:\n  title: {title}\n  version: '1'\n\
-             servers:\n  - url: /api\npaths: {{}}\n"
+             servers:\n  - url: {up}\n  - url: /api\npaths: {{}}\n"
         );
         assert_eq!((answer.status, answer.text()), (200, &*expected), "{place}");
         assert_eq!(answer.header("content-type"), Some("application/yaml"));
@@ -344,7 +346,7 @@ async fn no_name_is_markup_on_any_page() {
     for page in ["", "doc", "routes", "config", "registry"] {
         let page = wire.get(&format!("/go-doudou/{page}")).await;
         assert!(page.text().contains("&lt;i&gt;Guarded&lt;/i&gt;"), "{page:?}");
-        assert!(!page.text().contains("<i>") && !page.text().contains("<script"), "{page:?}");
+        assert!(!page.text().contains("<i>") && !page.text().contains("<script>"), "{page:?}");
     }
 }
 

@@ -86,7 +86,8 @@ async fn the_management_is_below_the_root_and_tells_it() {
         ("openapi/Posts.json", Posts::OPENAPI),
     ] {
         let answer = wire.get(&format!("/api/go-doudou/{path}")).await;
-        let expected = document.replace(r#"[{"url":"/"}]"#, r#"[{"url":"/api"}]"#);
+        let up = if path.contains('/') { "../.." } else { ".." };
+        let expected = document.replace(r#""/""#, &format!(r#""{up}"}},{{"url":"/api""#));
         assert_ne!(expected, document);
         assert_eq!((answer.status, answer.text()), (200, &*expected), "{path}");
     }

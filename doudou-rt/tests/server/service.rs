@@ -23,8 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Route::new("large", "GET", "/large"),
 ];
 
-pub(crate) const OPENAPI: &str =
-    r#"{"openapi":"3.0.3","info":{"title":"Echo","version":"1"},"paths":{}}"#;
+pub(crate) const OPENAPI: &str = r#"{"openapi":"3.0.3","info":{"title":"Echo","version":"1"},"servers":[{"url":".."}],"paths":{}}"#;
 
 impl Service for Echo {
     fn descriptions() -> impl Iterator<Item = Description> {

@@ -55,11 +55,12 @@ pub struct PageQuery {
 }
 
 /// Search conditions. A user must match all that are given.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, doudou_rt::Schema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Filter {
     /// A part of the name. The case of ASCII letters doesn't matter.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[example("a")]
     pub name: Option<String>,
     /// The department.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -67,7 +68,7 @@ pub struct Filter {
 }
 
 /// The page number, page size and sort order.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, doudou_rt::Schema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Page {
     /// Up to 4 sort keys, most significant first. The id breaks ties.
@@ -75,6 +76,7 @@ pub struct Page {
     /// Counts from 1, which is the default. A page past the end is empty.
     pub page_no: u32,
     /// Users on a page: 1 to 100, and 20 by default.
+    #[example(20)]
     pub size: u32,
 }
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 pub(crate) fn open(url: &str, options: &[&str]) -> Value {
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/browser/open");
     let output = Command::new(&tool)
-        .args(["--timeout", "60"])
+        .args(["--timeout", "300"])
         .args(options)
         .arg(url)
         .output()

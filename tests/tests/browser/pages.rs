@@ -1,5 +1,6 @@
 //! The management pages of a standalone service.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use doudou_rt::{Config, Server, Service};
@@ -12,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::open::{open, screenshot};
 use crate::process::{self, Example};
+use crate::proxy::{self, PREFIX};
 
 /// Asserts that the documentation page rendered correctly.
 fn check(seen: &Value, screenshot: &Path) {
@@ -57,7 +59,7 @@ fn the_documentation_asks_for_the_user_and_the_password() {
     check(&open(&url, &[user.as_slice(), &options].concat()), &image);
 }
 
-/// An in-process server that stops when dropped.
+/// An in-process server behind a proxy with a path prefix. It stops when dropped.
 struct Served {
     _runtime: tokio::runtime::Runtime,
     address: String,
@@ -80,20 +82,38 @@ impl Served {
                 Server::new(service.await).ready_check("stock", || async { Ok::<_, String>(()) });
             server.config(config).bind().await.unwrap()
         });
-        let address = bound.local_addr().to_string();
+        let address = runtime.block_on(proxy::start(bound.local_addr().to_string()));
         runtime.spawn(bound.serve(std::future::pending()));
         Self { _runtime: runtime, address }
     }
 
     fn open(&self, path: &str, options: &[&str]) -> Value {
         let user = ["--user", "ada:secret"];
-        open(&format!("http://{}{path}", self.address), &[user.as_slice(), options].concat())
+        open(
+            &format!("http://{}{PREFIX}{path}", self.address),
+            &[user.as_slice(), options].concat(),
+        )
     }
+}
+
+async fn users() -> impl Service {
+    let url = format!("sqlite:{}?mode=rwc", process::home().join("users.db").display());
+    UsersvcServer::new(Users::new(database::open(&url).await.unwrap()))
 }
 
 async fn shop() -> impl Service {
     ShopServer::new(Memory::new(), Door)
 }
+
+/// Reads the properties that all pages must share: width, typeface and link colour.
+const LOOK: &str = "[
+    document.body.clientWidth,
+    getComputedStyle(document.querySelector('main :is(h1, .info .title)')).fontFamily,
+    getComputedStyle(document.querySelector('main a')).color,
+]";
+
+/// Reads the first cell of each visible row.
+const ROWS: &str = "[...document.querySelectorAll('tbody tr')].filter(r => r.offsetHeight).map(r => r.cells[0].innerText)";
 
 #[test]
 fn every_page_opens_from_the_first_one_with_one_login() {
@@ -111,24 +131,31 @@ fn every_page_opens_from_the_first_one_with_one_login() {
             [0, 1, 2, 3, 4].map(|index| images[index].to_str().unwrap());
         let steps = [
             &["--wait", "Up for", "--wait", "stock", "--wait", "http://127.0.0.1"][..],
-            &["--screenshot", overview],
+            &["--screenshot", overview, "--evaluate", ROWS],
             &["--click", "nav a[href=routes]", "--wait", "/api/goods/{id}/price"],
             &["--wait", "audit=full", "--screenshot", routes],
             &["--click", "nav a[href=config]", "--wait", "GDD_MANAGE_PASS"],
-            &["--wait", "not shown", "--screenshot", config],
+            &["--wait", "not shown", "--screenshot", config, "--evaluate", LOOK],
+            &["--type", "#filter", "no-such-word", "--wait", "No row matches."],
+            &["--type", "#filter", " ADA  gdd_manage_user", "--evaluate", ROWS],
             &["--click", "nav a[href=registry]", "--wait", "there is no cluster"],
-            &["--screenshot", registry],
+            &["--screenshot", registry, "--evaluate", LOOK],
             &["--click", "nav a[href=doc]", "--wait", "Pages through the goods"],
-            &["--screenshot", documentation],
+            &["--screenshot", documentation, "--evaluate", LOOK],
             &["--click", "header .name", "--wait", "Up for"],
         ];
         let seen = server.open("/api/go-doudou", &[options, &steps.concat()].concat());
-        let place = |place: &str| json!([format!("/api/go-doudou/{place}"), 200]);
+        let place = |place: &str| json!([format!("{PREFIX}/api/go-doudou/{place}"), 200]);
         let expected = ["", "routes", "config", "registry", "doc", ""].map(place);
         assert_eq!(seen["documents"], Value::from(expected.to_vec()), "{look}: {seen}");
         assert_eq!(seen["title"], "Overview - Shop", "{look}: {seen}");
         assert_eq!(seen["console_errors"], json!([]), "{look}: {seen}");
         assert_eq!(seen["foreign_requests"], json!([]), "{look}: {seen}");
+        let read: [Vec<Value>; 5] = serde_json::from_value(seen["read"].clone()).unwrap();
+        let [pages, long_page, filtered, short_page, swagger] = read;
+        assert_eq!(pages.iter().collect::<HashSet<_>>().len(), pages.len(), "{pages:?}");
+        assert_eq!(filtered, ["GDD_MANAGE_USER"]);
+        assert_eq!([&short_page, &swagger], [&long_page; 2], "{look}");
         for image in images {
             let bytes = std::fs::read(&image).unwrap();
             assert!(bytes.len() > 10_000, "{}: {} bytes", image.display(), bytes.len());
@@ -153,29 +180,26 @@ fn every_place_on_the_first_page_can_be_opened() {
         // The browser would download YAML instead of showing it, so check only the link.
         if place.ends_with(".yaml") {
             let seen = server.open("/go-doudou/", &["--read", &link]);
-            assert_eq!(seen["read"], json!(["OpenAPI"]), "{seen}");
+            assert_eq!(seen["read"], json!([place]), "{seen}");
             continue;
         }
         let seen = server.open("/go-doudou/", &["--click", &link, "--wait", expected]);
-        let path = format!("/go-doudou/{place}");
-        assert_eq!(seen["documents"], json!([["/go-doudou/", 200], [path, 200]]), "{seen}");
+        let path = format!("{PREFIX}/go-doudou/{place}");
+        assert_eq!(seen["documents"], json!([["/shop/go-doudou/", 200], [path, 200]]), "{seen}");
         assert_eq!(seen["console_errors"], json!([]), "{seen}");
         assert_eq!(seen["foreign_requests"], json!([]), "{seen}");
     }
 }
 
-/// Returns the browser steps that expand an operation, fill in its parameters and send the request.
-fn try_out<'a>(operation: &'a str, parameters: &[&'a str]) -> Vec<String> {
+/// Returns the browser steps that expand an operation and send its sample unchanged.
+fn try_out(name: &str) -> Vec<String> {
+    let operation = format!("[id$=-{name}]");
     let mut steps = vec![
         "--click".to_owned(),
         format!("{operation} .opblock-summary-control"),
         "--click".to_owned(),
         format!("{operation} .try-out__btn"),
     ];
-    for (index, value) in parameters.iter().enumerate() {
-        let row = format!("{operation} .parameters tbody tr:nth-child({}) input", index + 1);
-        steps.extend(["--type".to_owned(), row, (*value).to_owned()]);
-    }
     steps.extend(["--click".to_owned(), format!("{operation} .execute")]);
     let answer = format!("{operation} .live-responses-table .response");
     for part in ["response-col_status", "response-col_description"] {
@@ -195,23 +219,30 @@ fn answers(seen: &Value) -> Vec<(&str, &str)> {
     read.chunks(2).map(|pair| (pair[0].split_whitespace().next().unwrap_or(""), pair[1])).collect()
 }
 
+/// Reads whether the page shows the limit of an integer type, and the keys of a sample body.
+const SAMPLES: &str = "[
+    /4294967295|1844674407/.test(document.body.innerText),
+    Object.keys(JSON.parse(document.querySelector('[id$=-post_user] textarea').value)),
+]";
+
 #[test]
-fn an_operation_is_tried_out_on_the_page() {
-    let variables = [("GDD_MANAGE_USER", "admin"), ("GDD_MANAGE_PASS", "secret")];
-    let example = Example::start_with(&variables);
-    let steps = try_out("[id$=-get_user]", &["1"]);
+fn the_samples_of_the_example_succeed_unchanged() {
+    let server = Served::start(users(), Config::default());
+    let steps = ["get_users", "post_user", "move_user", "page_users"].map(try_out).concat();
     let image = screenshot("tried-out-dark.png");
     let options = [
-        &["--user", "admin:secret", "--dark", "--expect", "GET"][..],
+        &["--dark", "--expect", "GET"][..],
         &texts(&steps),
+        &["--evaluate", SAMPLES],
         &["--screenshot", image.to_str().unwrap()],
     ]
     .concat();
-    let seen = open(&example.url("/go-doudou/doc"), &options);
+    let seen = server.open("/go-doudou/doc", &options);
     let answers = answers(&seen);
-    assert_eq!(answers.len(), 1, "{seen}");
-    assert_eq!(answers[0].0, "200", "{seen}");
-    assert!(answers[0].1.contains("\"id\": 1"), "{seen}");
+    let statuses: Vec<_> = answers.iter().map(|(status, _)| *status).collect();
+    assert_eq!(statuses, ["200", "201", "200", "200"], "{seen}");
+    assert_eq!(seen["read"][8], json!([false, ["name", "email", "dept"]]), "{seen}");
+    assert!(answers[3].1.contains("\"id\": 1"), "{seen}");
     assert!(image.exists());
     assert_eq!(seen["console_errors"], json!([]), "{seen}");
     assert_eq!(seen["foreign_requests"], json!([]), "{seen}");
@@ -222,8 +253,8 @@ fn an_operation_is_tried_out_on_the_page() {
 #[test]
 fn the_password_of_the_management_is_not_sent_to_the_service() {
     let server = Served::start(shop(), Config::default());
-    let staff = try_out("[id$=-get_staff]", &[]);
-    let me = try_out("[id$=-get_me]", &[]);
+    let staff = try_out("get_staff");
+    let me = try_out("get_me");
     let bearer = [
         &["--click", ".auth-wrapper .authorize", "--type", "#auth-bearer-value", "secret"][..],
         &["--click", ".auth-container:has(#auth-bearer-value) .authorize"],
@@ -246,22 +277,20 @@ fn the_password_of_the_management_is_not_sent_to_the_service() {
 
 #[test]
 fn one_of_several_documents_is_chosen_on_the_page() {
-    let services = async {
-        let home = process::home();
-        let pool =
-            database::open(&format!("sqlite:{}?mode=rwc", home.join("users.db").display())).await;
-        (ShopServer::new(Memory::new(), Door), UsersvcServer::new(Users::new(pool.unwrap())))
-    };
-    let server = Served::start(services, Config::default());
+    let services = async { (shop().await, users().await) };
+    let server = Served::start(
+        services,
+        Config { route_root_path: "/api".parse().unwrap(), ..Config::default() },
+    );
     let image = screenshot("doc-of-several.png");
-    let tried = try_out("[id$=-get_user]", &["1"]);
+    let tried = try_out("get_user");
     let steps = [
         &["--dark", "--expect", "Pages through the goods", "--select", ".topbar select", "Usersvc"]
             [..],
         &["--wait", &summary(), "--screenshot", image.to_str().unwrap()],
         &texts(&tried),
     ];
-    let seen = server.open("/go-doudou/doc", &steps.concat());
+    let seen = server.open("/api/go-doudou/doc", &steps.concat());
     assert_eq!(answers(&seen)[0].0, "200", "{seen}");
     assert_eq!(seen["title"], "Usersvc", "{seen}");
     assert_eq!(seen["console_errors"], json!([]), "{seen}");

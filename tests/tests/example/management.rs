@@ -13,7 +13,9 @@ fn the_document_is_the_generated_one() {
     let example = Example::start();
     let answer = Wire::connect(&example.address).get("/go-doudou/openapi.json");
     assert_eq!((answer.status, answer.header("content-type")), (200, Some("application/json")));
-    assert_eq!(answer.text, OPENAPI);
+    let mut expected: Value = OPENAPI.parse().unwrap();
+    expected["servers"][0]["url"] = "..".into();
+    assert_eq!(answer.json(), expected);
     assert_eq!(answer.json()["info"]["title"], "Usersvc");
 }
 

@@ -71,7 +71,7 @@ fn below_a_root_path_the_start_shows_where_everything_is() {
     wire.get("/user?id=1").problem(404);
     wire.get("/go-doudou/openapi.json").problem(404);
     let document = wire.get("/api/go-doudou/openapi.json").json();
-    assert_eq!(document["servers"], serde_json::json!([{ "url": "/api" }]));
+    assert_eq!(document["servers"], serde_json::json!([{ "url": ".." }, { "url": "/api" }]));
 }
 
 #[test]

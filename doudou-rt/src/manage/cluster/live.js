@@ -1,6 +1,5 @@
 // Polls the server-rendered fragment and merges its changes into the page. Expanded elements, the
-// selection and the scroll position are preserved.
-"use strict";
+// selection and the scroll position are preserved. It is served after filter.js, which has `sift`.
 
 const root = document.getElementById("registry");
 const note = document.getElementById("live");
@@ -91,17 +90,6 @@ function take(text) {
   sift();
 }
 
-// Shows the rows that contain all words of the filter. Only large clusters have one.
-function sift() {
-  const filter = document.getElementById("filter");
-  if (filter) filter.hidden = false;
-  const words = (filter?.value ?? "").toLowerCase().split(/\s+/);
-  for (const row of root.querySelectorAll("tbody tr")) {
-    const text = row.textContent.toLowerCase();
-    row.hidden = !words.every((word) => text.includes(word));
-  }
-}
-
 // Polls once, and returns whether polling should continue.
 async function ask() {
   const answer = await fetch("registry/fragment", {
@@ -143,7 +131,5 @@ async function follow() {
   }
 }
 
-root.addEventListener("input", sift);
-sift();
 setInterval(() => document.hidden || tick(root), 1000);
 follow();

@@ -18,7 +18,7 @@ use http::{HeaderMap, StatusCode};
 use super::frame::Frame;
 use super::html::Html;
 use super::times::{Span, Utc};
-use super::{with_headers, with_type};
+use super::{filter, with_headers, with_type};
 use crate::registry::{Event, Member, Members, Registry};
 use crate::service::version::DOUDOU;
 use crate::{Problem, Response};
@@ -47,7 +47,7 @@ const AROUND: &str = concat!(
      <p id=\"live\" role=\"status\" hidden></p>\n"
 );
 
-const SCRIPT: &str = include_str!("live.js");
+const SCRIPT: &str = concat!(include_str!("../filter.js"), include_str!("live.js"));
 const STYLE: &str = include_str!("style.css");
 
 /// Renders the pages about this node's cluster.
@@ -177,7 +177,7 @@ impl Cluster {
                     &Html::words([picture::html(view), events::html(view)]),
                 ));
                 if view.members.all.len() > FEW {
-                    content.push(&Html::fixed(FILTER));
+                    content.push(&Html::fixed(filter::FIELD));
                 }
                 content.push(&table::html(view));
             }
@@ -219,10 +219,6 @@ impl Cluster {
 
 /// Largest number of nodes shown without a filter field.
 const FEW: usize = 20;
-
-/// The filter field. It needs JavaScript, so it is hidden until the script runs.
-const FILTER: &str = "<input id=\"filter\" type=\"search\" placeholder=\"Filter: words of a row\" \
-                      aria-label=\"Filter the nodes by words of their rows\" hidden>";
 
 const NOT_STARTED: &str = "This node hasn’t joined its cluster yet.";
 

@@ -1,0 +1,74 @@
+// Starts Swagger UI. documentation.rs prepends `documents`, `credentials` and `samples`.
+
+// Follows a JSON pointer (RFC 6901).
+function at(spec, pointer) {
+  const keys = pointer.split("/").slice(1).map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
+  return keys.reduce((node, key) => node?.[key], spec);
+}
+
+// Puts the properties of a sample, which arrive sorted by name, into the order of their schemas.
+function ordered(spec, value, schemas) {
+  if (value === null || typeof value !== "object") return value;
+  const parts = new Set(schemas);
+  for (const part of parts) {
+    if (part?.$ref) parts.add(at(spec, part.$ref));
+    for (const key of ["allOf", "oneOf", "anyOf"]) part?.[key]?.forEach((inner) => parts.add(inner));
+  }
+  const all = (key) => [...parts].flatMap((part) => part?.[key] ?? []);
+  if (Array.isArray(value)) return value.map((item) => ordered(spec, item, all("items")));
+  const properties = all("properties");
+  const names = [...new Set([...properties, value].flatMap(Object.keys))];
+  const member = (name) => [name, ordered(spec, value[name], properties.map((it) => it[name]))];
+  return Object.fromEntries(names.filter((name) => Object.hasOwn(value, name)).map(member));
+}
+
+// JavaScript rounds the limits of 64-bit integers to numbers outside their range.
+function withoutRoundedLimits(key, value) {
+  const isLimit = (key === "minimum" || key === "maximum") && /int/.test(this.type);
+  return isLimit && Math.abs(value) >= 2 ** 63 ? undefined : value;
+}
+
+// Adds the samples to a document, and makes its server URLs absolute.
+function prepare(text, url, samples) {
+  const spec = JSON.parse(text, withoutRoundedLimits);
+  for (const [pointer, sample] of samples) {
+    const node = at(spec, pointer);
+    // The siblings of a `$ref` are ignored.
+    if (node.$ref) node.allOf = [{ $ref: node.$ref }, ...(node.allOf ?? [])];
+    delete node.$ref;
+    node.example = ordered(spec, sample, [node.schema ?? node]);
+  }
+  if (/^\.\.(\/\.\.)?$/.test(spec.servers?.[0]?.url)) {
+    spec.servers = [{ url: new URL(spec.servers[0].url, url).href.replace(/\/$/, "") }];
+  }
+  return JSON.stringify(spec);
+}
+
+const dark = matchMedia("(prefers-color-scheme: dark)");
+const follow = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
+dark.addEventListener("change", follow);
+follow();
+SwaggerUIBundle({
+  ...documents,
+  dom_id: "#doc",
+  deepLinking: true,
+  validatorUrl: null,
+  requestInterceptor: (request) => {
+    // Never send the management password to the service. Credentials come only from the "Authorize"
+    // dialog.
+    if (!request.loadSpec) request.credentials = credentials;
+    return request;
+  },
+  responseInterceptor: (response) => {
+    const path = Object.keys(samples).find((path) => response.url.endsWith(`/${path}`));
+    if (path && response.ok && response.body?.openapi) {
+      response.text = prepare(response.text, response.url, samples[path]);
+    }
+    return response;
+  },
+  onComplete: () => {
+    const title = document.querySelector("#doc .info .title");
+    if (title) document.title = title.firstChild.textContent;
+    follow();
+  },
+});

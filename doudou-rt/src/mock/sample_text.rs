@@ -1,0 +1,98 @@
+//! Sample strings that satisfy a schema's format, patterns and length together.
+
+use regex_syntax::hir::{Hir, Look};
+use serde_json::Value;
+
+use super::random::Random;
+use super::schema::Schema;
+use super::{pattern, text};
+
+/// The pattern of garde's `ascii`, which all generated words match.
+const ASCII: &str = r"^[\u0000-\u007f]*$";
+
+/// The description of garde's `alphanumeric`, which has no pattern.
+const ALPHANUMERIC: &str = "only letters and digits";
+
+/// Maximum length to which a sample is padded, in characters.
+const LONGEST: usize = 1024;
+
+/// Generates a string for the property or parameter `name`.
+pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
+    let length = |value: &Value| usize::try_from(value.as_u64()?).ok();
+    let most = schema.smallest("maxLength", length).unwrap_or(usize::MAX);
+    let least = schema.largest("minLength", length).unwrap_or(0).clamp(1, LONGEST).min(most);
+    let (mut prefix, mut infix, mut suffix) = (String::new(), String::new(), String::new());
+    let patterns = schema.all("pattern").filter_map(Value::as_str).filter(|it| *it != ASCII);
+    for expression in patterns.filter_map(|pattern| regex_syntax::parse(pattern).ok()) {
+        let properties = expression.properties();
+        let is_at_start = properties.look_set_prefix().contains(Look::Start);
+        let part = match (is_at_start, properties.look_set_suffix().contains(Look::End)) {
+            (true, true) => match whole_match(&expression, least, most, random) {
+                Some(text) => return text,
+                None => continue,
+            },
+            (true, false) => &mut prefix,
+            (false, true) => &mut suffix,
+            (false, false) => &mut infix,
+        };
+        part.extend(pattern::generate(&expression, Some(0), random));
+    }
+
+    let base = base(schema, name, random);
+    let mut middle = base.strip_prefix(&prefix).unwrap_or(&base);
+    // The suffix `@example.org` or `.org` replaces the corresponding end of an address.
+    if let Some(separator) = suffix.chars().next().filter(char::is_ascii_punctuation) {
+        middle = middle.rsplit_once(separator).map_or(middle, |(start, _)| start);
+    }
+    let fixed = |parts: [&str; 3]| parts.concat().chars().count();
+    if middle.contains(&infix) && fixed([&prefix, middle, &suffix]) <= most {
+        infix.clear();
+    }
+    let fixed = fixed([&prefix, &infix, &suffix]);
+    let length = middle.len().clamp(least.saturating_sub(fixed), most.saturating_sub(fixed));
+    format!("{prefix}{middle:x<length$.length$}{infix}{suffix}")
+}
+
+/// Returns ASCII text that suits the format, or else the name.
+fn base(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
+    let format = schema.text("format").or_else(|| schema.get("contentEncoding").map(|_| "byte"));
+    let mut descriptions = schema.all("description").filter_map(Value::as_str);
+    let is_free = !descriptions.any(|text| text.contains(ALPHANUMERIC));
+    format
+        .and_then(|format| text::of_format(format, random))
+        .or_else(|| text::of_name(name, random).filter(|_| is_free))
+        .unwrap_or_else(|| text::word(random).to_owned())
+}
+
+/// Finds a match of `least` to `most` characters, preferably with a few repetitions.
+fn whole_match(expression: &Hir, least: usize, most: usize, random: &mut Random) -> Option<String> {
+    let extras = (0..=4).rev().chain((5..).take(least));
+    let mut texts = extras.filter_map(|extra| pattern::generate(expression, Some(extra), random));
+    texts.find(|text| (least..=most).contains(&text.chars().count()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn combined_constraints_hold() {
+        for (constraints, expected) in [
+            (json!({"pattern": "^[a-z]+$", "minLength": 30, "maxLength": 30}), "^[a-z]{30}$"),
+            (json!({"pattern": "^[A-Z]*$", "maxLength": 2}), "^[A-Z]{2}$"),
+            (json!({"pattern": "^id-", "minLength": 20}), "^id-.{17}$"),
+            (json!({"pattern": "^é", "allOf": [{"pattern": "z$"}], "maxLength": 3}), "^é.z$"),
+            (json!({"pattern": "^https://", "format": "uri"}), "^https://example.com/"),
+            (json!({"pattern": "@a\\.org$", "format": "email"}), "^[a-z.]+@a.org$"),
+            (json!({"description": "Must contain only letters and digits."}), "^[a-z]+$"),
+            (json!({"maxLength": 0}), "^$"),
+        ] {
+            let mut schema = Schema::default();
+            schema.add(&constraints, &[], &constraints);
+            let text = text(&schema, "name", &mut Random::new(0));
+            assert!(regex::Regex::new(expected).unwrap().is_match(&text), "{constraints}: {text}");
+        }
+    }
+}

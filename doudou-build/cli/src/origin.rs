@@ -101,13 +101,17 @@ impl Origin {
     pub(crate) fn ddl_install_command() -> String {
         let source = match Self::of_command() {
             Ok(Self::Path(root)) => {
-                format!("--path {}", shell_word(&root.join("doudou-ddl").to_string_lossy()))
+                format!(
+                    "--path {} --profile tool",
+                    shell_word(&root.join("doudou-ddl").to_string_lossy())
+                )
             }
             Ok(Self::Git { url, commit }) => {
                 let rev = commit.map(|commit| format!(" --rev {commit}")).unwrap_or_default();
-                format!("--git {}{rev} doudou-ddl", shell_word(&url))
+                format!("--git {}{rev} doudou-ddl --profile tool", shell_word(&url))
             }
-            Ok(Self::Registry) | Err(_) => "doudou-ddl".to_owned(),
+            // A packed crate has none of the workspace's profiles.
+            Ok(Self::Registry) | Err(_) => "doudou-ddl --debug".to_owned(),
         };
         format!("cargo install --locked {source}")
     }

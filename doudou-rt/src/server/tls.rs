@@ -102,7 +102,11 @@ fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
         }
         error => malformed(KEY, key, format!("holds a key that can't be used ({error})")),
     };
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    // rustls 0.23.48 deprecates ring for its lack of post-quantum algorithms. The database and etcd
+    // clients use ring too, and aws-lc would add a large C library to the build.
+    #[allow(deprecated)]
+    let provider = Arc::new(ring::default_provider());
+    let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(fit)?
         .with_no_client_auth()

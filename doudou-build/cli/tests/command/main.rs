@@ -10,6 +10,7 @@ mod generate;
 mod kubernetes;
 mod new;
 mod other;
+mod packaging;
 mod support;
 #[path = "../../src/yaml.rs"]
 mod yaml;

@@ -2,49 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use crate::diagnostics::Diagnostic;
-use crate::model::{Direction, Field, Service, Type, TypeDef, TypeRef, Wrapper, types};
+use super::Sides;
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::{Direction, Field, Method, Service, Type, TypeDef, TypeRef, Wrapper, types};
 
 /// Checks the request and response types for the sides that are generated.
 pub(super) fn check(
     service: &Service,
-    server: bool,
-    client: bool,
+    sides: Sides,
     diagnostics: &mut Vec<Diagnostic>,
     client_only: &mut Vec<Diagnostic>,
 ) {
-    let methods = service.methods.iter();
-    let requests: Vec<_> =
-        methods.clone().flat_map(|method| &method.params).map(|param| &param.ty).collect();
-    let bodies =
-        methods.clone().filter_map(|method| Some(&method.reply(service)?.body.as_ref()?.ty));
-    let outputs = methods.filter_map(|method| method.output.as_ref());
-    let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
-    let responses: Vec<_> = outputs.clone().chain(bodies).chain(members).collect();
-
-    let (mut found, mut in_calls) = (Vec::new(), Vec::new());
+    let [requests, responses] = roots(service, &service.methods);
+    let mut found = missing_traits(service, &service.methods, sides);
+    let mut in_calls = Vec::new();
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
-        // The server deserializes requests and serializes responses; the client does the opposite.
-        let traits = match direction {
-            Direction::Request => ["Deserialize", "Serialize"],
-            Direction::Response => ["Serialize", "Deserialize"],
-        };
-        for (side, is_generated, needed) in
-            [("server", server, traits[0]), ("client", client, traits[1])]
-        {
-            // Rustc reports nested types at the derive of the type that contains them.
-            for root in roots.iter().filter(|_| is_generated) {
-                root.ty.each_named(&mut |id| {
-                    found.extend(missing_derive(service.type_def(id), side, needed));
-                });
-            }
-        }
         for def in reachable(service, roots) {
             let (parts, fields) = (def.kind.parts(), def.kind.fields());
             for ty in parts {
                 let Some(only) = ty.only_in else { continue };
-                if only != direction || (client && !ty.changes_type) {
+                if only != direction || (sides.client && !ty.changes_type) {
                     found.push(one_way_format(ty, only));
                 } else {
                     in_calls.push(one_way_format(ty, only));
@@ -53,16 +30,64 @@ pub(super) fn check(
             in_calls.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
         }
     }
-    let events = outputs.filter(|output| matches!(output.ty, Type::Events(_)));
-    let sent: Vec<_> = requests.into_iter().chain(events).collect();
-    let nested = reachable(service, &sent).flat_map(|def| def.kind.parts());
-    found.extend(nested.chain(sent.iter().copied()).filter_map(not_send));
 
     // A type can be reached in both directions, and a generic one once per instantiation.
     let mut seen = BTreeSet::new();
     let mut is_new = |diagnostic: &Diagnostic| seen.insert(diagnostic.primary.0);
     diagnostics.extend(found.into_iter().filter(&mut is_new));
     client_only.extend(in_calls.into_iter().filter(is_new));
+}
+
+/// Removes the methods whose types lack a trait. [`check`] has reported them, and rustc would
+/// repeat each error in the generated code.
+pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
+    let compiles = |methods: &[Method]| missing_traits(service, methods, sides).is_empty();
+    if !compiles(&service.methods) {
+        service.methods =
+            service.methods.chunks(1).filter(|it| compiles(it)).flatten().cloned().collect();
+    }
+}
+
+/// Lists the outermost types of the requests and of the responses.
+fn roots<'a>(service: &'a Service, methods: &'a [Method]) -> [Vec<&'a TypeRef>; 2] {
+    let requests = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
+    let bodies =
+        methods.iter().filter_map(|method| Some(&method.reply(service)?.body.as_ref()?.ty));
+    let outputs = methods.iter().filter_map(|method| method.output.as_ref());
+    let errors: BTreeSet<_> = methods.iter().filter_map(|method| method.error).collect();
+    let variants = errors.into_iter().flat_map(|error| &service.errors[error].variants);
+    let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
+    [requests.collect(), outputs.chain(bodies).chain(members).collect()]
+}
+
+/// Reports the types that lack `Serialize`, `Deserialize` or `Send` where generated code needs it.
+fn missing_traits(service: &Service, methods: &[Method], sides: Sides) -> Vec<Diagnostic> {
+    let [requests, responses] = roots(service, methods);
+    let mut found = Vec::new();
+    for (roots, side, is_generated, needed) in [
+        (&requests, "server", sides.server, "Deserialize"),
+        (&requests, "client", sides.client, "Serialize"),
+        (&responses, "server", sides.server, "Serialize"),
+        (&responses, "client", sides.client, "Deserialize"),
+    ] {
+        // Rustc reports nested types at the derive of the type that contains them.
+        for root in roots.iter().filter(|_| is_generated) {
+            root.ty.each_named(&mut |id| {
+                found.extend(missing_derive(service.type_def(id), side, needed));
+            });
+        }
+    }
+    let events = responses.into_iter().filter(|output| matches!(output.ty, Type::Events(_)));
+    let sent: Vec<_> = requests.into_iter().chain(events).collect();
+    let nested = reachable(service, &sent).flat_map(|def| def.kind.parts());
+    found.extend(
+        nested.chain(sent.iter().copied()).filter(|ty| has_rc(ty)).map(|ty| not_send(ty.span)),
+    );
+    // A server alone never holds such a value across an await.
+    let is_held = |ty: &&TypeRef| sides.mock || (sides.client && matches!(ty.ty, Type::Events(_)));
+    let held: Vec<_> = sent.into_iter().filter(is_held).collect();
+    found.extend(reachable(service, &held).filter_map(|def| def.skipped_rc).map(not_send));
+    found
 }
 
 fn reachable<'a>(service: &'a Service, roots: &[&TypeRef]) -> impl Iterator<Item = &'a TypeDef> {
@@ -110,10 +135,12 @@ fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic>
     })
 }
 
-fn not_send(ty: &TypeRef) -> Option<Diagnostic> {
+fn has_rc(ty: &TypeRef) -> bool {
     // The wrappers cover aliases; the spelling covers map keys and type arguments.
-    (ty.wrappers.contains(&Wrapper::Rc) || ty.rust.contains("::std::rc::Rc<")).then(|| {
-        Diagnostic::error("requests and events move between threads, and `Rc` can't", ty.span, "")
-            .with_help("write `Arc` or `Box`")
-    })
+    ty.wrappers.contains(&Wrapper::Rc) || ty.rust.contains("::std::rc::Rc<")
+}
+
+fn not_send(span: Span) -> Diagnostic {
+    Diagnostic::error("requests and events move between threads, and `Rc` can't", span, "")
+        .with_help("write `Arc` or `Box`")
 }

@@ -63,15 +63,18 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         extern_types: settings.options.externs.keys().map(|path| path.replace("r#", "")).collect(),
     };
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
-    let (mut modules, service) = match module {
-        Some(module) => parse::parse(modules, module, cargo::package(), &settings.options),
+    let Products { server, client, mock, .. } = settings.products;
+    let sides = check::Sides { server, client, mock };
+    let options = parse::Options { server, ..settings.options.clone() };
+    let (mut modules, mut service) = match module {
+        Some(module) => parse::parse(modules, module, cargo::package(), &options),
         None => (modules, None),
     };
-    if let Some(service) = &service {
-        let Products { server, client, .. } = settings.products;
+    if let Some(service) = &mut service {
         let is_client_used = || !server || foreign || modules.mentions(&emit::client_name(service));
-        let found = check::check(service, server, client, is_client_used);
+        let found = check::check(service, sides, is_client_used);
         modules.diagnostics.extend(found);
+        check::omit_uncompilable(service, sides);
     }
     modules.forbidden.extend(manifest.forbidden_lints());
     let products =

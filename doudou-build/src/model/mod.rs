@@ -253,7 +253,7 @@ impl Verb {
 pub struct Param {
     /// The name in Rust, without `r#`.
     pub name: String,
-    /// The name as a Rust identifier, including any `r#`.
+    /// The variable in generated code: the name with any `r#`, unless a constant has that name.
     pub ident: String,
     /// The name on the wire.
     pub wire: String,

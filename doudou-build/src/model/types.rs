@@ -47,10 +47,10 @@ pub(crate) enum Wrapper {
     Option,
     Vec,
     /// A set, queue or linked list.
-    Collection,
+    Collection(Comparable),
     Array,
     /// A map; the following wrappers are those of its values.
-    Map,
+    Map(Comparable),
     Box,
     Rc,
     Arc,
@@ -62,6 +62,9 @@ pub(crate) enum Wrapper {
     /// An `EventStream`, with its event type as generated code spells it.
     Events(String),
 }
+
+/// Whether a collection implements `Hash` and `Ord` when its items do.
+pub(crate) type Comparable = bool;
 
 impl Wrapper {
     pub(crate) fn is_pointer(&self) -> bool {
@@ -324,6 +327,8 @@ pub struct TypeDef {
     pub(crate) garde: GardeOptions,
     /// The serde traits that the type is known to lack.
     pub(crate) missing_derives: Vec<&'static str>,
+    /// The type of a field that serde skips and that holds an `Rc`.
+    pub(crate) skipped_rc: Option<Span>,
 }
 
 /// The effect of the `#[garde(…)]` attributes on a type itself.

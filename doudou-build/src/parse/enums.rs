@@ -51,6 +51,7 @@ impl Types<'_> {
         let serde = self.read_serde(module, &variant.attrs, On::Variant);
         self.reject_attributes(module, &variant.attrs, &["schema", "header", "body", "example"]);
         if serde.skips() {
+            variant.fields.iter().for_each(|field| self.note_skipped(module, field));
             return None;
         }
         if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing) {

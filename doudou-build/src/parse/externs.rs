@@ -108,9 +108,10 @@ impl Types<'_> {
             "Vec" | "std::vec::Vec" => Wrapper::Vec,
             "std::collections::VecDeque"
             | "std::collections::LinkedList"
-            | "std::collections::HashSet"
-            | "std::collections::BTreeSet"
-            | "std::collections::BinaryHeap" => Wrapper::Collection,
+            | "std::collections::BTreeSet" => Wrapper::Collection(true),
+            "std::collections::HashSet" | "std::collections::BinaryHeap" => {
+                Wrapper::Collection(false)
+            }
             "Box" | "std::boxed::Box" => Wrapper::Box,
             "std::rc::Rc" => Wrapper::Rc,
             "std::sync::Arc" => Wrapper::Arc,
@@ -185,7 +186,7 @@ impl Types<'_> {
         let rust = format!("{rust}<{lifetime}{}>", inner.rust);
         let ty = match holder {
             Wrapper::Option => Type::Option(Box::new(inner.ty)),
-            Wrapper::Vec | Wrapper::Collection => Type::List(Box::new(inner.ty), None),
+            Wrapper::Vec | Wrapper::Collection(_) => Type::List(Box::new(inner.ty), None),
             _ => inner.ty,
         };
         let ty = self.nested(module, path.span(), ty)?;
@@ -220,10 +221,11 @@ impl Types<'_> {
         let (key, value) = (key?, value?);
         self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
         self.check_element(rust, &key)?;
+        let wrapper = Wrapper::Map(rust.ends_with("BTreeMap"));
         let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
         let ty = Type::Map(Box::new(key.ty), Box::new(value.ty));
         self.nested(module, path.span(), ty)
-            .map(|ty| TypeRef::new(ty, rust, span).wrapping(Wrapper::Map, value.wrappers))
+            .map(|ty| TypeRef::new(ty, rust, span).wrapping(wrapper, value.wrappers))
     }
 
     fn read_nonzero(

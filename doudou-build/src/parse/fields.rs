@@ -155,6 +155,7 @@ impl Types<'_> {
         let serde = self.read_serde(module, &field.attrs, On::Field);
         self.reject_attributes(module, &field.attrs, &["header", "body"]);
         if serde.skips() {
+            self.note_skipped(module, field);
             return None;
         }
         let ty = self.read_wire(module, field, &serde)?;

@@ -298,10 +298,20 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<RuleSyntax>> {
 }
 
 /// Parses the `#[garde(…)]` attributes of a struct or enum. Garde reports syntax errors itself.
-pub(super) fn options(attributes: &[Attribute]) -> GardeOptions {
+fn container_options(attributes: &[Attribute]) -> Vec<RuleSyntax> {
     let attributes = attributes.iter().filter(|attribute| attribute.path().is_ident("garde"));
-    let options: Vec<RuleSyntax> =
-        attributes.flat_map(|attribute| attribute.parse_args_with(parse_rules)).flatten().collect();
+    attributes.flat_map(|attribute| attribute.parse_args_with(parse_rules)).flatten().collect()
+}
+
+/// Returns the type in `#[garde(context(Type))]` or `#[garde(context(Type as name))]`.
+pub(super) fn context(attributes: &[Attribute]) -> Option<syn::Path> {
+    let option = container_options(attributes).into_iter().find(|it| it.name == "context")?;
+    syn::parse2(option.arguments.into_iter().take_while(|it| it.to_string() != "as").collect()).ok()
+}
+
+/// Returns the effect of the `#[garde(…)]` attributes of a struct or enum.
+pub(super) fn options(attributes: &[Attribute]) -> GardeOptions {
+    let options = container_options(attributes);
     let has = |name: &str| options.iter().any(|option| option.name == name);
     GardeOptions { transparent: has("transparent"), has_rules: has("custom") }
 }

@@ -45,6 +45,8 @@ pub(crate) struct Options {
     pub(crate) case: Case,
     pub(crate) route_style: RouteStyle,
     pub(crate) externs: BTreeMap<String, ExternType>,
+    /// Whether the server is generated, which validates requests.
+    pub(crate) server: bool,
 }
 
 /// The rule that derives a route's path from a method name.

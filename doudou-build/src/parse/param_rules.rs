@@ -12,7 +12,9 @@ use super::modules::segments_of;
 use super::pattern::to_ecma;
 use super::types::Types;
 use crate::diagnostics::Diagnostic;
-use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, TypeRef, Wrapper, pascal};
+use crate::model::{
+    LengthUnit, Rule, RuleKind, Rules, Type, TypeRef, Wrapper, closest, ident_text, pascal,
+};
 
 /// An error message and a suggested fix.
 type Mismatch = (String, String);
@@ -37,10 +39,23 @@ impl Types<'_> {
         ty: &TypeRef,
         rules: &Rules,
     ) -> Option<Diagnostic> {
-        self.check_rules(&rules.all, &format!("`{name}`"), &ty.ty, &ty.wrappers).or_else(|| {
-            let (message, help) = self.unreachable_rules(ty)?;
-            Some(Diagnostic::error(message, ty.span, "").with_help(help))
-        })
+        self.check_rules(&rules.all, &format!("`{name}`"), &ty.ty, &ty.wrappers)
+            .or_else(|| {
+                let (message, help) = self.unreachable_rules(ty)?;
+                Some(Diagnostic::error(message, ty.span, "").with_help(help))
+            })
+            .or_else(|| self.missing_context(ty))
+    }
+
+    /// Rejects a type whose rules need a context that the server can't create.
+    fn missing_context(&mut self, param: &TypeRef) -> Option<Diagnostic> {
+        let mut ruled = None;
+        param.ty.each_named(&mut |id| ruled = Some(id).filter(|id| self.ruled[id.0]));
+        let context = self.context_without_default(ruled.filter(|_| self.options.server)?)?;
+        let message =
+            format!("the server can't create `{context}`, the garde context of this type");
+        let help = format!("implement `Default` for `{context}`, or validate in the method");
+        Some(Diagnostic::error(message, param.span, "").with_help(help))
     }
 
     fn check_rules(
@@ -62,10 +77,36 @@ impl Types<'_> {
                 .wrong_type(rule, subject, ty, wrappers)
                 .or_else(|| wrong_arguments(rule))
                 .or_else(|| self.private_function(rule))
+                .or_else(|| self.missing_function(rule))
                 .or_else(|| invalid_pattern(rule))
                 .or_else(|| wrong_bounds(rule, ty.without_option()))?;
             Some(Diagnostic::error(message, rule.span, "").with_help(help))
         })
+    }
+
+    /// Rejects a `custom` function that certainly doesn't exist.
+    fn missing_function(&mut self, rule: &Rule) -> Option<Mismatch> {
+        // If another crate includes the generated code, `crate::` means that crate.
+        if rule.name != "custom" || !self.options.server || self.modules.crate_name.is_some() {
+            return None;
+        }
+        let path = segments_of(&syn::parse_str(&rule.arguments).ok()?);
+        let [_, outer @ .., name] = &path[..] else { return None };
+        let help = if let Some(home) = self.modules.lacks_function(&path) {
+            let functions = self.modules.items(home).iter().filter_map(|item| match &**item {
+                Item::Fn(function) => Some(ident_text(&function.sig.ident)),
+                _ => None,
+            });
+            match closest(name, functions.collect::<Vec<_>>().iter().map(String::as_str)) {
+                Some(similar) => format!("did you mean `{similar}`?"),
+                None => format!("declare `pub fn {name}`, or correct the path"),
+            }
+        } else {
+            let (module, file) = self.modules.undeclared(outer)?;
+            format!("correct the path: {file} declares no `{module}`")
+        };
+        let message = format!("there is no function `{}`", rule.arguments);
+        self.modules.compiles_output().then_some((message, help))
     }
 
     /// Rejects a `custom` function that generated code can't call.

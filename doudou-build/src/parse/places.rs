@@ -6,6 +6,7 @@ use super::contract::ParamSyntax;
 use super::modules::ModuleId;
 use super::types::Types;
 use crate::diagnostics::{Diagnostic, Span};
+use crate::model::names::unique;
 use crate::model::types::is_text;
 use crate::model::{
     Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text, kebab,
@@ -42,7 +43,7 @@ pub(super) fn place_params(
             (None, _) => options.case.apply(&name),
         };
         placed.push(Param {
-            ident: param.ident.to_string(),
+            ident: variable(param, params),
             docs: attributes::docs(param.attrs),
             name,
             wire,
@@ -56,6 +57,18 @@ pub(super) fn place_params(
         });
     }
     is_valid.then_some(placed)
+}
+
+/// Returns the variable for a parameter. A variable can't shadow a constant of the generated code.
+fn variable(param: &ParamSyntax<'_>, all: &[(&ParamSyntax<'_>, TypeRef)]) -> String {
+    const CONSTANTS: [&str; 6] =
+        ["BODY_KINDS", "LOOKUP", "OPENAPI", "OPENAPI_YAML", "PATTERN", "ROUTES"];
+    let name = ident_text(param.ident);
+    if !CONSTANTS.contains(&&*name) && !name.starts_with("NAMES_") {
+        return param.ident.to_string();
+    }
+    let mut taken = all.iter().map(|(other, _)| ident_text(other.ident)).collect();
+    unique(&format!("{}_param", name.to_lowercase()), &mut taken)
 }
 
 /// The kind of request body that a method's parameters imply.
@@ -268,7 +281,7 @@ fn response_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static 
 /// Returns help if the Rust type has containers that the location's decoder cannot build.
 fn unsupported_wrapper(place: Place, ty: &TypeRef, encoding: Encoding) -> Option<&'static str> {
     match (encoding, &ty.wrappers[..]) {
-        (Encoding::File, [Wrapper::Collection]) => Some("take a `Vec<Upload>`"),
+        (Encoding::File, [Wrapper::Collection(_)]) => Some("take a `Vec<Upload>`"),
         _ if place == Place::Body => None,
         (Encoding::Texts, [_, Wrapper::Slice, ..]) => None,
         (_, [outer, ..])

@@ -3,11 +3,14 @@
 use std::collections::BTreeSet;
 
 use quote::ToTokens;
+use syn::spanned::Spanned;
 use syn::{Attribute, Ident, Item};
 
-use super::modules::{ItemId, Resolved, segments_of};
+use super::cfg;
+use super::generics::types_of;
+use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::types::{Impls, Types, derives, last_name};
-use crate::model::{Type, TypeId, TypeRef, ident_text};
+use crate::model::{Type, TypeId, TypeRef, Wrapper, ident_text};
 
 const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
 
@@ -18,15 +21,67 @@ const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialO
 impl Types<'_> {
     /// Returns the serde traits that a type's derive list omits and nothing else could supply.
     pub(super) fn missing_derives(&mut self, id: TypeId, attrs: &[Attribute]) -> Vec<&'static str> {
-        if !has_only_known_derives(attrs) {
+        if !self.are_traits_known(attrs) {
             return Vec::new();
         }
         SERDE.into_iter().filter(|name| !self.may_implement(id, &[name])).collect()
     }
 
+    /// Whether a trait that a type neither derives nor visibly implements is an error.
+    fn are_traits_known(&mut self, attrs: &[Attribute]) -> bool {
+        has_only_known_derives(attrs)
+            && (derives(attrs).next().is_some() || self.needs_visible_impls())
+    }
+
+    /// Whether the generated code is compiled, and all of the crate's implementations were found.
+    fn needs_visible_impls(&mut self) -> bool {
+        self.modules.compiles_output() && !self.impls().is_incomplete
+    }
+
+    /// Returns the name of a type's garde context if that certainly lacks `Default`.
+    pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<String> {
+        let owner = self.origins[id.0].item;
+        let path = super::garde::context(type_attributes(&self.modules.item(owner))?)?;
+        let Resolved::Item(context) = self.modules.resolve(owner.0, &segments_of(&path))? else {
+            return None;
+        };
+        let name = last_name(&path);
+        let is_lacking = has_only_known_derives(type_attributes(&self.modules.item(context))?)
+            && !self.item_may_implement(context, &name, &["Default"]);
+        (is_lacking && self.needs_visible_impls()).then_some(name)
+    }
+
+    /// Records a field that serde skips if it keeps the current type from being `Send`.
+    pub(super) fn note_skipped(&mut self, module: ModuleId, field: &syn::Field) {
+        if let Some(id) = self.current
+            && cfg::hold(&field.attrs)
+            && self.holds_rc(module, &field.ty)
+            && !self.may_implement(id, &["Send"])
+            && self.needs_visible_impls()
+        {
+            self.defs[id.0].skipped_rc = Some(self.modules.span(module, field.ty.span()));
+        }
+    }
+
+    /// Whether a type is an `Rc`, or a standard container of one.
+    fn holds_rc(&mut self, module: ModuleId, ty: &syn::Type) -> bool {
+        let syn::Type::Path(ty) = ty else { return false };
+        let Some(Resolved::Extern(path)) = self.modules.resolve(module, &segments_of(&ty.path))
+        else {
+            return false;
+        };
+        match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+            ["std" | "alloc", "rc", _] => true,
+            ["Option" | "Vec" | "Box"] | ["std", "cell" | "collections" | "sync", _] => {
+                types_of(&ty.path).iter().any(|inner| self.holds_rc(module, inner))
+            }
+            _ => false,
+        }
+    }
+
     /// Rejects an error enum that certainly doesn't implement `Display`.
     pub(super) fn check_display(&mut self, id: ItemId, item: &syn::ItemEnum) {
-        if item.variants.is_empty() || !has_only_known_derives(&item.attrs) {
+        if item.variants.is_empty() || !self.are_traits_known(&item.attrs) {
             return;
         }
         let (name, impls) = (ident_text(&item.ident), self.impls());
@@ -78,7 +133,12 @@ impl Types<'_> {
             ty = inner;
         }
         let is_unordered = |name: &str| ["Value", "Number", "Map"].contains(&name);
+        let is_incomparable =
+            |it: &Wrapper| matches!(it, Wrapper::Collection(false) | Wrapper::Map(false));
         let help = match ty {
+            _ if element.wrappers.iter().any(is_incomparable) && self.modules.compiles_output() => {
+                "use a `BTreeSet`, `BTreeMap` or `Vec` inside it".to_owned()
+            }
             Type::Named(id) if !needed.iter().all(|name| self.may_implement(*id, &[name])) => {
                 format!("add `#[derive({derive})]` to `{}`", self.origins[id.0].name)
             }
@@ -96,18 +156,18 @@ impl Types<'_> {
     /// Whether a type may implement one of the traits: by a derive, an `impl` or a macro.
     pub(super) fn may_implement(&mut self, id: TypeId, traits: &[&str]) -> bool {
         let (id, name) = (self.origins[id.0].item, self.origins[id.0].name.clone());
+        self.item_may_implement(id, &name, traits)
+    }
+
+    fn item_may_implement(&mut self, id: ItemId, name: &str, traits: &[&str]) -> bool {
         let item = self.modules.item(id);
-        let attrs = match &*item {
-            Item::Struct(item) => &item.attrs,
-            Item::Enum(item) => &item.attrs,
-            _ => return true,
-        };
+        let Some(attrs) = type_attributes(&item) else { return true };
         let attrs = attrs.iter().filter(|attribute| !attribute.path().is_ident("doc"));
         if attrs.flat_map(words).any(|word| traits.contains(&&*word)) {
             return true;
         }
         let impls = self.impls();
-        impls.macro_words.contains(&name)
+        impls.macro_words.contains(name)
             || traits.iter().any(|name| impls.traits.contains(&(id, (*name).to_owned())))
     }
 
@@ -120,7 +180,16 @@ impl Types<'_> {
             for module in modules.ids() {
                 for at in 0..modules.items(module).len() {
                     match &*modules.item((module, at)) {
-                        Item::Macro(item) => impls.macro_words.extend(words(&item.mac.tokens)),
+                        Item::Macro(item) => {
+                            let (name, words) = (last_name(&item.mac.path), words(&item.mac.tokens));
+                            let has_files = name == "include" || words.contains("mod");
+                            impls.is_incomplete |= has_files && !["include_service", "include_tables"].contains(&&*name);
+                            impls.macro_words.extend(words);
+                        }
+                        Item::Fn(item) => {
+                            let items = item.block.stmts.iter().filter(|it| matches!(it, syn::Stmt::Item(Item::Impl(_))));
+                            impls.macro_words.extend(items.flat_map(words));
+                        }
                         // `const _: () = { impl … };`
                         Item::Const(item) if item.ident == "_" => {
                             impls.macro_words.extend(words(&item.expr));
@@ -132,6 +201,12 @@ impl Types<'_> {
                                     modules.resolve(module, &segments_of(&ty.path))
                             {
                                 impls.traits.insert((id, last_name(path)));
+                                // The type or the trait may be written under another name.
+                                let is_renamed = matches!(
+                                    modules.resolve(module, &segments_of(path)),
+                                    Some(Resolved::Extern(full)) if full.last() != Some(&last_name(path))
+                                );
+                                impls.is_incomplete |= is_renamed || matches!(*modules.item(id), Item::Type(_));
                             }
                         }
                         _ => {}
@@ -143,11 +218,20 @@ impl Types<'_> {
     }
 }
 
-/// Whether a type has derives, and no derive or attribute whose effect is unknown.
+/// Returns the attributes of a struct or an enum.
+fn type_attributes(item: &Item) -> Option<&[Attribute]> {
+    match item {
+        Item::Struct(item) => Some(&item.attrs),
+        Item::Enum(item) => Some(&item.attrs),
+        _ => None,
+    }
+}
+
+/// Whether a type has no derive or attribute whose effect is unknown.
 fn has_only_known_derives(attrs: &[Attribute]) -> bool {
     let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
     let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
-    derives(attrs).next().is_some() && names.all(is_known)
+    names.all(is_known)
 }
 
 /// Returns the identifiers that occur in a piece of syntax.

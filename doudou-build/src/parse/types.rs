@@ -78,6 +78,8 @@ pub(super) struct Impls {
     pub(super) traits: BTreeSet<(ItemId, String)>,
     /// The identifiers passed to macros, which may implement any trait.
     pub(super) macro_words: BTreeSet<String>,
+    /// Whether an alias, or a file that a macro brings in, may hide an implementation.
+    pub(super) is_incomplete: bool,
 }
 
 impl<'a> Types<'a> {
@@ -345,6 +347,7 @@ impl<'a> Types<'a> {
             example: None,
             ruled: false,
             missing_derives: Vec::new(),
+            skipped_rc: None,
             garde: super::garde::options(attrs),
             validates: derives(attrs).any(|name| name == "Validate"),
             kind,

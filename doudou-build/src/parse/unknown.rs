@@ -74,6 +74,11 @@ impl Types<'_> {
             "std::num::NonZero" => ("`NonZero` needs an integer type", "write `NonZero<u32>`"),
             "str" => ("`str` has no fixed size", "write `String`"),
             _ if !name.contains("::") => return self.unknown(module, path),
+            _ if name.split("::").next() == self.modules.library.as_deref() => (
+                "this type is in the package's library, which is another crate: its schema is unknown",
+                "move the service to the library (`pub mod svc;` in lib.rs, not in main.rs), and \
+                 start the type's path with `crate::`",
+            ),
             _ => {
                 let message =
                     format!("`{name}` is declared in another crate: its schema is unknown");

@@ -56,6 +56,7 @@ impl Locator<'_> {
         if !is_crate && let Some((mut tree, module)) = self.find(self.manifest, false, searched) {
             let Some(path) = explicit.as_deref().filter(|path| path[0] == "crate") else {
                 let library = self.library_for_program(&mut tree, module, searched);
+                tree.compiled = library.as_ref().map(|_| true);
                 return Ok(found(tree, module, library.as_deref()));
             };
             if tree.undeclared(&path[1..]).is_none() {
@@ -148,6 +149,9 @@ impl Locator<'_> {
         let options = constant.chain(self.cfg.options.clone()).collect();
         tree.cfg = Some(Cfg { options, foreign });
         tree.runtime = package.runtime_alias();
+        tree.library =
+            package.library_at(&package.library()).filter(|_| package.library().is_file());
+        tree.output = (self.output.0.map(str::to_owned), self.output.1.clone());
         tree.extern_types.clone_from(&self.extern_types);
         tree
     }

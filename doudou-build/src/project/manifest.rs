@@ -89,7 +89,8 @@ impl Manifest {
         super::script::constant_cfgs(&std::fs::read_to_string(file).unwrap_or_default())
     }
 
-    fn library(&self) -> PathBuf {
+    /// Returns the root file of the library, which may not exist.
+    pub(crate) fn library(&self) -> PathBuf {
         self.dir.join(self.values(&["lib", "path"]).next().unwrap_or("src/lib.rs"))
     }
 

@@ -6,6 +6,7 @@ mod imports;
 mod layouts;
 mod mistakes;
 mod pages;
+mod uncompilable;
 
 use std::collections::BTreeSet;
 use std::fs::File;

@@ -1,6 +1,6 @@
 //! Searches of the crate: for the module of a file, and for the inclusion of generated code.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::Path;
 
 use proc_macro2::{TokenStream, TokenTree};
@@ -55,6 +55,13 @@ impl Modules {
             tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
         };
         self.search(|_, _, _| true, has_inclusion).is_some()
+    }
+
+    /// Whether the generated code is compiled. A crate may use only the document.
+    pub(crate) fn compiles_output(&mut self) -> bool {
+        let ([name, alias], output) = self.output.clone();
+        let compiled = self.compiled.unwrap_or_else(|| self.includes(&[&name, &alias], &output));
+        *self.compiled.insert(compiled)
     }
 
     /// Whether an identifier occurs in the crate's code. Comments and strings don't count.
@@ -114,6 +121,40 @@ impl Modules {
             }
         }
         None
+    }
+
+    /// Returns the module in which a function's path ends, if the function is certainly not there.
+    pub(crate) fn lacks_function(&mut self, path: &[String]) -> Option<ModuleId> {
+        let ((name, outer), root) = (path.split_last()?, self.root());
+        let Target::Module(home) = self.resolve_path(root, outer, Namespace::Types, 0)? else {
+            return None;
+        };
+        // The lookup also resolves the glob imports.
+        if self.resolve_path(root, path, Namespace::Values, 0).is_some() {
+            return None;
+        }
+        let may_supply = |item: &Item| match item {
+            Item::Static(item) => ident_text(&item.ident) == *name,
+            Item::Macro(item) => has_ident(item.mac.tokens.clone(), name),
+            // An attribute macro may derive another function from this one.
+            Item::Fn(item) => {
+                name.contains(&ident_text(&item.sig.ident))
+                    && item.attrs.iter().any(|it| !it.path().is_ident("doc"))
+            }
+            _ => matches!(item, Item::ForeignMod(_)),
+        };
+        let (mut seen, mut pending) = (BTreeSet::from([home]), vec![home]);
+        while let Some(id) = pending.pop() {
+            let module = &self.modules[id.0];
+            if module.file.is_none()
+                || self.may_declare(id, name)
+                || module.items.iter().any(|item| may_supply(item))
+            {
+                return None;
+            }
+            pending.extend(module.globs.keys().filter(|source| seen.insert(**source)));
+        }
+        Some(home)
     }
 
     fn may_declare(&self, module: ModuleId, name: &str) -> bool {

@@ -83,7 +83,7 @@ pub(super) struct Module {
     pub(super) globs: BTreeMap<ModuleId, Visibility>,
     /// Types that implement serde's traits without the derives.
     pub(super) by_hand: BTreeSet<String>,
-    /// Names of the children that a `cfg` disables.
+    /// Names of the children and functions that a `cfg` disables.
     pub(super) disabled: BTreeSet<String>,
     /// The parse error of the file. Reported only if the module turns out to be needed.
     pub(super) error: Option<Diagnostic>,
@@ -108,6 +108,12 @@ pub struct Modules {
     pub(crate) extern_types: Vec<String>,
     /// The name by which generated code refers to this crate, if it isn't `crate`.
     pub(crate) crate_name: Option<String>,
+    /// The name of the package's library in Rust code.
+    pub(crate) library: Option<String>,
+    /// The names by which the crate can include the generated file, and the file's path.
+    pub(crate) output: ([String; 2], PathBuf),
+    /// Whether the generated code is compiled, once that is known.
+    pub(crate) compiled: Option<bool>,
     /// Lints that the crate root forbids.
     pub(crate) forbidden: Vec<String>,
     /// Files of undeclared modules that were looked for and don't exist.

@@ -5,7 +5,7 @@ use std::mem;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use foca::{Header, Member, Message, State, Timer};
+use foca::{Member, Message, State, Timer};
 use rand::Rng;
 
 use super::swim::{self, Action, Outbox, Swim};
@@ -64,15 +64,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if let Some(Message::Ping(number)) = message {
                     self.notify_suspect(&to);
                     self.probes.begin(to.clone(), number, packet.clone(), &mut self.counters);
-                    if self.probes.is_udp_blocked()
-                        && let Some(times) = self.throttle.allow("udp", self.clock.now())
-                    {
-                        tracing::warn!(
-                            target: TARGET,
-                            times,
-                            "probes succeed only over TCP; allow UDP traffic to GDD_MEM_PORT"
-                        );
-                    }
+                    self.diagnose_probes();
                 }
                 match &mut self.capture {
                     Some((id, captured @ None))
@@ -163,17 +155,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Notifies a member that it was declared dead, so that it rejoins.
     pub(super) fn notify_dead(&mut self, id: Id) {
-        let addr = id.addr;
-        let header = Header {
-            src: self.id.clone(),
-            src_incarnation: self.incarnation(),
-            dst: id,
-            message: Message::TurnUndead,
-        };
-        let mut packet = Vec::new();
-        if wire::encode_header(&header, &mut packet).is_ok() {
-            self.send(addr, &packet);
-        }
+        self.send_message(id, Message::TurnUndead);
+    }
+
+    pub(super) fn send_message(&mut self, to: Id, message: Message<Id>) {
+        let addr = to.addr;
+        self.send(addr, &wire::message(self.id.clone(), self.incarnation(), to, message));
     }
 
     pub(super) fn incarnation(&self) -> u16 {

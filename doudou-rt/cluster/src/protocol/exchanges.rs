@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use foca::{Member, State};
 use rand::Rng;
 
 use super::{Clock, Core, ExchangeError, ExchangeId, Transport};
@@ -12,9 +11,6 @@ use crate::protocol::wire::{Answer, Id, Kind, Rejected, Request, nonce_of};
 
 /// Maximum concurrent exchanges.
 const MAX_PENDING: usize = 64;
-
-/// Maximum concurrent checks of reported deaths.
-const MAX_DEATH_CHECKS: usize = 8;
 
 /// Pending exchanges by id.
 #[derive(Debug, Default)]
@@ -41,7 +37,9 @@ pub(super) enum RequestKind {
     Push,
     /// Fetch the records of these members.
     Pull(Vec<u64>),
-    Ping,
+    Ping(Id),
+    /// Identify a probed member that responded without an ack.
+    Identify(Id),
     /// Check whether the holder of a contested name is alive.
     Holder(Id),
     /// Claim this node's name from a rival. `is_accepted` is whether peers accept the rival.
@@ -74,11 +72,6 @@ impl Exchanges {
                 && exchange.asked == RequestKind::Join
                 && now.saturating_sub(exchange.began) < span
         })
-    }
-
-    /// Returns whether an identical exchange is pending.
-    pub(super) fn runs(&self, asked: &RequestKind, to: SocketAddr) -> bool {
-        self.running.values().any(|exchange| exchange.to == to && exchange.asked == *asked)
     }
 
     /// Abandons all pending exchanges.
@@ -155,10 +148,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.synced(&exchange, &from, verdict, seen, members, &digests, records);
             }
             (RequestKind::Pull(keys), Answer::Records { records }) => self.pulled(keys, records),
-            (RequestKind::Ping, Answer::Pong { packet }) => {
-                if !packet.is_empty()
-                    && let Err(why) = self.handle_packet(&packet, true)
-                {
+            // A live member withholds the ack if it has a new generation or lists this node as dead.
+            (RequestKind::Ping(id), Answer::Pong { packet }) if packet.is_empty() => {
+                self.start_exchange(id.addr, &Request::Who, RequestKind::Identify(id.clone()));
+            }
+            (RequestKind::Ping(_), Answer::Pong { packet }) => {
+                if let Err(why) = self.handle_packet(&packet, true) {
                     self.reject(why, exchange.to);
                 }
             }
@@ -169,10 +164,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             (RequestKind::Claim { rival, is_accepted }, answer) => {
                 self.claim_answered(rival, *is_accepted, &answer);
             }
-            (RequestKind::VerifyDeath(id), Answer::Who { from }) => {
-                if from.id.key != id.key {
-                    self.declare_dead(id.clone());
-                }
+            (RequestKind::VerifyDeath(id) | RequestKind::Identify(id), Answer::Who { from }) => {
+                self.identified(id, from);
             }
             (RequestKind::Leave, _) => {}
             _ => self.on_exchange_failed(exchange, ExchangeError::Broken),
@@ -186,8 +179,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             RequestKind::Pull(keys) => self.pull_failed(&keys),
             RequestKind::Holder(holder) => self.holder_silent(&holder),
             RequestKind::Claim { rival, is_accepted } => self.claim_failed(&rival, is_accepted),
-            RequestKind::VerifyDeath(id) => self.declare_dead(id),
-            RequestKind::Ping | RequestKind::Leave => {}
+            RequestKind::VerifyDeath(_)
+            | RequestKind::Identify(_)
+            | RequestKind::Ping(_)
+            | RequestKind::Leave => {}
         }
     }
 
@@ -205,33 +200,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Checks a member that a peer reports as dead. This node may have missed the gossip, and its
-    /// own probes could take a full round to notice.
-    pub(super) fn verify_death(&mut self, id: Id) {
-        let (now, span) = (self.clock.now(), self.settings.timing.tcp_timeout);
-        let asked = RequestKind::VerifyDeath(id);
-        let running = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));
-        if let RequestKind::VerifyDeath(Id { addr, .. }) = asked
-            && !self.exchanges.runs(&asked, addr)
-            && self.exchanges.count(now, span, running) < MAX_DEATH_CHECKS
-        {
-            self.start_exchange(addr, &Request::Who, asked);
-        }
-    }
-
-    /// Declares a member dead after the check failed.
-    fn declare_dead(&mut self, id: Id) {
-        let known = self.roster.get(id.key).filter(|known| known.id == id);
-        if let Some(incarnation) = known.map(|known| known.incarnation) {
-            self.apply([Member::new(id, incarnation, State::Down)]);
-        }
-    }
-
     /// Retries an unanswered probe over TCP, in case UDP is blocked or lossy.
     pub(super) fn ping_by_stream(&mut self, id: &Id) {
         if let Some(packet) = self.probes.unanswered(id) {
             let request = Request::Ping { packet: packet.to_vec() };
-            self.start_exchange(id.addr, &request, RequestKind::Ping);
+            self.start_exchange(id.addr, &request, RequestKind::Ping(id.clone()));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The I/O and clock interfaces that a driver of the protocol implements.
 
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ pub(crate) struct LookupId(pub(crate) u64);
 pub(crate) enum ExchangeError {
     /// The connection was refused.
     Refused,
+    /// Connecting failed for another reason, with the operating system's error code.
+    Connect(ErrorKind, Option<i32>),
     /// The exchange timed out.
     TimedOut,
     /// The connection broke or the response was invalid.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
+use super::diagnose::join_problem;
 use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
 use crate::MemberState;
@@ -257,15 +258,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     pub(super) fn join_failed(&mut self, addr: SocketAddr, error: ExchangeError) {
         self.counters.syncs_failed += 1;
+        let (cause, advice) = join_problem(error, addr.port());
+        // Throttle each cause separately, so that one seed does not hide the problem of another.
         if self.roster.active_len() == 0
-            && let Some(times) = self.throttle.allow("join", self.clock.now())
+            && let Some(times) = self.throttle.allow(advice, self.clock.now())
         {
-            let why = match error {
-                ExchangeError::Refused => "connection refused",
-                ExchangeError::TimedOut => "timed out",
-                ExchangeError::Broken => "the peer is not a node of this cluster",
-            };
-            tracing::warn!(target: TARGET, %addr, times, "couldn't join: {why}; retrying");
+            tracing::warn!(target: TARGET, %addr, times, "couldn't join: {cause}; {advice}; retrying");
         }
         self.contact();
     }

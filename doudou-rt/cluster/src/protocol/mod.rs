@@ -2,11 +2,12 @@
 //! `wake` at the requested time. The same inputs and seed produce the same output.
 //!
 //! foca provides SWIM failure detection and gossip. This module adds joining (`join`), push/pull
-//! (`sync`), node metadata (`records`, `disseminate`), name conflicts (`names`) and leaving
-//! (`leave`).
+//! (`sync`), node metadata (`records`, `disseminate`), name conflicts (`names`), verification of
+//! deaths (`verify`) and leaving (`leave`).
 
 mod counters;
 mod detect;
+mod diagnose;
 mod disseminate;
 mod exchanges;
 mod io;
@@ -26,6 +27,7 @@ mod sync;
 mod tests;
 mod throttle;
 mod timers;
+mod verify;
 pub(crate) mod wire;
 
 use std::collections::VecDeque;
@@ -38,6 +40,7 @@ use foca::Timer;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
+use self::diagnose::Inbound;
 use self::exchanges::Exchanges;
 use self::join::Joining;
 use self::leave::Leaving;
@@ -50,6 +53,7 @@ use self::settings::Settings;
 use self::swim::{Outbox, Swim, Tapped};
 use self::throttle::LogThrottle;
 use self::timers::Timers;
+use self::verify::Reports;
 use self::wire::{Envelope, Id, Rejected};
 use crate::{Event, MemberState, Members, Record};
 
@@ -109,6 +113,8 @@ pub(crate) struct Core<T, C, R> {
     roster: Roster,
     records: Records,
     probes: Probes,
+    reports: Reports,
+    inbound: Inbound,
     joining: Joining,
     names: Names,
     exchanges: Exchanges,
@@ -164,6 +170,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             roster: Roster::default(),
             records: Records::default(),
             probes: Probes::default(),
+            reports: Reports::default(),
+            inbound: Inbound::default(),
             joining: Joining::new(now),
             names: Names::default(),
             exchanges: Exchanges::default(),
@@ -209,7 +217,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         let own = [Some(self.tick_at), Some(self.joining.at), self.sync_at, self.names.renew_at];
         let pull = self.next_pull();
-        own.into_iter().chain([pull, self.timers.next()]).flatten().min()
+        own.into_iter().chain([pull, self.timers.next(), self.reports.check_at]).flatten().min()
     }
 
     /// Runs due timers. Deliver pending datagrams first.
@@ -230,6 +238,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         while let Some(timer) = self.timers.pop(now) {
             self.run_timer(timer);
+        }
+        if self.reports.check_at.is_some_and(|at| at <= now) {
+            self.check_reports();
         }
         if self.names.renew_at.is_some_and(|at| at <= now) {
             self.names.renew_at = None;
@@ -258,6 +269,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 "the address of this node has changed"
             );
             self.renew_now(addr);
+            self.attempt_in(Duration::ZERO);
             self.refresh();
         }
     }

@@ -338,11 +338,26 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
+    /// Returns whether [`renew`](Self::renew) would back off.
+    fn is_renewing_often(&self) -> bool {
+        self.roster.active_len() > 0 && self.names.renewals.len() >= MAX_RENEWALS
+    }
+
+    /// Handles a report of this node's death while renewals back off, and returns whether it did.
+    /// foca would stop responding until the renewal, so all other peers would confirm the death.
+    pub(super) fn defers_own_death(&mut self) -> bool {
+        let defers = self.is_renewing_often();
+        if defers {
+            self.renew();
+        }
+        defers
+    }
+
     /// Starts a new generation after being declared dead or superseded. Backs off if this repeats.
     pub(super) fn renew(&mut self) {
         let now = self.clock.now();
         self.names.renewals.retain(|at| now.saturating_sub(*at) < MINUTE);
-        if self.roster.active_len() == 0 || self.names.renewals.len() < MAX_RENEWALS {
+        if !self.is_renewing_often() {
             if self.names.renewals.is_empty() {
                 self.names.waits = 0;
             }
@@ -352,11 +367,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             let pause = Duration::from_secs(1 << self.names.waits);
             self.names.renew_at = Some(now + pause);
             if let Some(times) = self.throttle.allow("lives", now) {
+                let advice = match self.counters.name_conflicts {
+                    0 => "check that all peers reach it at GDD_MEM_HOST and GDD_MEM_PORT",
+                    _ => "check for a duplicate GDD_MEM_NAME",
+                };
                 tracing::warn!(
                     target: TARGET,
-                    name = %self.id.name, times, ?pause,
-                    "this node is repeatedly declared dead; check for a duplicate name or blocked \
-                     traffic"
+                    name = %self.id.name, advertised = %self.id.addr, times, ?pause,
+                    "this node is repeatedly declared dead; {advice}"
                 );
             }
         }

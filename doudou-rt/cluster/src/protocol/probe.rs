@@ -91,6 +91,11 @@ impl Probes {
         probe.answer.is_none().then_some(&*probe.packet)
     }
 
+    /// Returns the number of the current probe if its target is `id`.
+    pub(super) fn number(&self, id: &Id) -> Option<u8> {
+        self.current.as_ref().filter(|probe| probe.id == *id).map(|probe| probe.number)
+    }
+
     /// Returns whether UDP appears to be blocked.
     pub(super) fn is_udp_blocked(&self) -> bool {
         self.streamed >= 5

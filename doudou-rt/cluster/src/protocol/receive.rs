@@ -40,6 +40,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.handle_packet(&packet, false)
     }
 
+    /// Returns whether a request frame comes from a node of this cluster.
+    pub(crate) fn is_authentic(&self, frame: &[u8]) -> bool {
+        self.envelope.open(Kind::Request, &[], frame).is_ok()
+    }
+
     /// Handles a request frame. Returns the response, or `None` to close the connection.
     pub(crate) fn requested(&mut self, from: SocketAddr, frame: &[u8]) -> Option<Vec<u8>> {
         if !self.is_listening() {
@@ -72,6 +77,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         let content = self.envelope.open(Kind::Request, &[], frame)?;
         let request = Request::decode(&content).map_err(|_| Rejected::Decode)?;
+        if let Request::Sync { from: sender, .. } = &request {
+            self.diagnose_sender(&sender.id, from);
+        }
         match request {
             Request::Sync { from, purpose, known, members, digests, records } => {
                 if !self.allows(from.id.addr.ip()) {
@@ -86,6 +94,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             Request::Pull { keys } => Ok(Answer::Records { records: self.bodies(&keys) }),
             Request::Ping { packet } => {
                 let header = decode_header(&*packet).map_err(|_| Rejected::Decode)?;
+                if header.dst.key == self.id.key {
+                    self.inbound.tcp_ping = Some(self.clock.now());
+                }
+                self.diagnose_sender(&header.src, from);
                 self.capture = Some((header.src, None));
                 let result = self.handle_packet(&packet, true);
                 let captured = self.capture.take().and_then(|(_, packet)| packet);
@@ -150,6 +162,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if !self.accepts(&header.src) {
             return Ok(());
         }
+        if !is_stream {
+            self.inbound.datagram = Some(self.clock.now());
+        }
+        match header.message {
+            // Other messages do not show that the sender can be reached.
+            Message::Ack(_) => self.reports.refute(&header.src),
+            Message::TurnUndead if self.defers_own_death() => return Ok(()),
+            _ => {}
+        }
 
         let head = packet.len() - rest.len();
         let (mut kept, mut count, mut is_complete) = (Vec::new(), 0_u16, true);
@@ -158,7 +179,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 let before = rest;
                 let member = decode_member(&mut rest).map_err(|_| Rejected::Decode)?;
                 let bytes = before.get(..before.len() - rest.len()).unwrap_or_default();
-                if self.admits(&member) {
+                if self.admits(&member) && !self.defers_death(&member) {
                     kept.put_slice(bytes);
                     count += 1;
                 } else {
@@ -203,7 +224,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     self.on_duplicate_name(id);
                 }
             }
-            return *id == self.id;
+            return *id == self.id && !(is_down && self.defers_own_death());
         }
         if !self.allows(id.addr.ip()) {
             self.reject(Rejected::Cidr, id.addr);
@@ -234,6 +255,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 continue;
             }
             let id = update.id();
+            if self.defers_death(&update) {
+                // The peer accepts a live member again only with a new generation.
+                self.notify_dead(id.clone());
+                continue;
+            }
             let known = self.roster.get(id.key);
             match known.filter(|known| known.id == *id) {
                 Some(known) if !known.state.is_active() => {
@@ -246,13 +272,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 Some(known) => {
                     let is_later = update.incarnation() > known.incarnation;
                     match update.state() {
-                        State::Down if update.incarnation() == LEFT => taken.push(update),
-                        // The peer may only have been partitioned from the member, so verify the
-                        // death. A live member rejoins with a new generation.
-                        State::Down => {
-                            self.notify_dead(update.id().clone());
-                            self.verify_death(update.id().clone());
-                        }
+                        State::Down => taken.push(update),
                         State::Alive if is_later => taken.push(update),
                         State::Suspect if update.incarnation() >= known.incarnation => {
                             taken.push(update);

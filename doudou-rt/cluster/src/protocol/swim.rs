@@ -75,7 +75,7 @@ fn transmissions(timing: &Timing, members: usize) -> NonZeroU8 {
 }
 
 /// Returns the suspicion timeout, less the interval that the failed probe already took.
-fn suspicion(timing: &Timing, members: usize) -> Duration {
+pub(super) fn suspicion(timing: &Timing, members: usize) -> Duration {
     let scale = (members as f64).log10().max(1.0);
     let whole = timing.probe_interval.mul_f64(scale) * timing.suspicion_mult;
     whole.saturating_sub(timing.probe_interval).max(Duration::from_millis(1))

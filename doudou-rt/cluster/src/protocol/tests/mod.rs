@@ -9,6 +9,7 @@ mod partitions;
 mod records;
 mod released;
 mod rules;
+mod unreachable;
 
 use std::time::Duration;
 

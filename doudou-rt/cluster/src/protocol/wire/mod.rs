@@ -16,5 +16,5 @@ pub(crate) use exchange::{Answer, Body, Hello, Purpose, Request, Update, UpdateS
 pub(crate) use fields::{Fields, FieldsWriter, number};
 pub(crate) use identity::{Id, NAME_MAX};
 pub(crate) use packet::{
-    Malformed, decode_header, decode_member, encode_header, encode_member, gossip,
+    Malformed, decode_header, decode_member, encode_header, encode_member, gossip, message,
 };

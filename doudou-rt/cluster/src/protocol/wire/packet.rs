@@ -124,6 +124,14 @@ pub(crate) fn decode_member(buf: impl Buf) -> Result<Member<Id>, Malformed> {
     Ok(Member::new(id, incarnation, state))
 }
 
+/// Builds a foca packet without updates.
+pub(crate) fn message(src: Id, src_incarnation: u16, dst: Id, message: Message<Id>) -> Vec<u8> {
+    let mut packet = Vec::new();
+    // Cannot fail: every header fits `SPACE`.
+    let _ = encode_header(&Header { src, src_incarnation, dst, message }, &mut packet);
+    packet
+}
+
 /// Builds a foca gossip packet with a single update.
 pub(crate) fn gossip(src: &Id, src_incarnation: u16, dst: &Id, about: &Member<Id>) -> Vec<u8> {
     let header =

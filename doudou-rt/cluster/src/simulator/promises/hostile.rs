@@ -24,10 +24,10 @@ fn id(cluster: &mut Cluster, machine: usize) -> Id {
     Id::new(&member.name, member.address, member.generation).unwrap()
 }
 
-/// Builds a packet for node `to` that declares node `of` dead.
-fn death_notice(cluster: &mut Cluster, to: usize, of: usize, envelope: &Envelope) -> Vec<u8> {
+/// Builds a packet for node `to` that says node `of` has left. A leave is not verified.
+fn leave_notice(cluster: &mut Cluster, to: usize, of: usize, envelope: &Envelope) -> Vec<u8> {
     let (source, to, of) = (id(cluster, (of + 1) % 3), id(cluster, to), id(cluster, of));
-    let packet = gossip(&source, 0, &to, &Member::new(of, 100, State::Down));
+    let packet = gossip(&source, 0, &to, &Member::new(of, u16::MAX, State::Down));
     envelope.seal(Kind::Datagram, &[], &packet, cluster.world.rng())
 }
 
@@ -72,21 +72,21 @@ fn assert_ignored(mut attack: impl FnMut(&mut Cluster, usize) -> Vec<Vec<u8>>) {
 #[ignore = "needs an optimised build"]
 fn who_has_another_key_is_not_believed() {
     let envelope = Envelope::new(&[[8; 32]], LABEL);
-    assert_ignored(|cluster, to| vec![death_notice(cluster, to, (to + 2) % 3, &envelope)]);
+    assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
 fn who_has_no_key_is_not_believed() {
     let envelope = Envelope::new(&[], LABEL);
-    assert_ignored(|cluster, to| vec![death_notice(cluster, to, (to + 2) % 3, &envelope)]);
+    assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
 fn who_is_of_another_cluster_with_the_same_key_is_not_believed() {
     let envelope = Envelope::new(&[KEY], "another");
-    assert_ignored(|cluster, to| vec![death_notice(cluster, to, (to + 2) % 3, &envelope)]);
+    assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn who_is_of_another_cluster_with_the_same_key_is_not_believed() {
 fn a_packet_that_was_changed_under_way_is_not_believed() {
     let envelope = Envelope::new(&[KEY], LABEL);
     assert_ignored(|cluster, to| {
-        let packet = death_notice(cluster, to, (to + 2) % 3, &envelope);
+        let packet = leave_notice(cluster, to, (to + 2) % 3, &envelope);
         let changed = (0..packet.len()).map(|at| {
             let mut packet = packet.clone();
             packet[at] ^= 1 << (at % 8);
@@ -125,11 +125,11 @@ fn junk_is_not_believed() {
 fn who_has_the_key_is_believed() {
     let envelope = Envelope::new(&[KEY], LABEL);
     let mut cluster = Cluster::sealed(1, 3);
-    let packet = death_notice(&mut cluster, 0, 1, &envelope);
+    let packet = leave_notice(&mut cluster, 0, 1, &envelope);
     cluster.world.inject(stranger(), 0, &packet);
     cluster.world.run(SECOND);
-    let died = cluster.noticed(EventKind::Died);
-    assert!(died.iter().any(|(_, at, of)| (*at, of) == (0, &name(1))), "{died:?}");
+    let left = cluster.noticed(EventKind::Left);
+    assert!(left.iter().any(|(_, at, of)| (*at, of) == (0, &name(1))), "{left:?}");
     // The node then rejoins.
     assert!(cluster.all_see_all(SECOND / 10, 30 * SECOND).is_some());
 }

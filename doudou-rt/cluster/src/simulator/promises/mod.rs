@@ -15,6 +15,7 @@ mod restart;
 mod soak;
 mod theory;
 mod thousand;
+mod unreachable;
 
 use std::time::Duration;
 

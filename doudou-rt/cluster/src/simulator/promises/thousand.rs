@@ -1,7 +1,7 @@
 //! Guarantees at the largest supported cluster size.
 
 use super::super::report;
-use super::{Cluster, SECOND, check, cost, crash, join, leave, size};
+use super::{Cluster, SECOND, check, cost, crash, join, leave, size, unreachable};
 
 const NODES: usize = 1000;
 
@@ -40,4 +40,10 @@ fn among_a_thousand_a_newcomer_a_death_and_a_leave_are_known_in_time_and_silence
         assert!(suspected.is_some_and(|took| took <= 10 * SECOND));
         assert!(dead.is_some_and(|took| took <= 20 * SECOND));
     }
+}
+
+#[test]
+#[ignore = "needs an optimised build"]
+fn soak_no_healthy_node_is_declared_dead_while_a_tenth_of_a_thousand_are_unreachable() {
+    unreachable::check_unreachable(&mut Cluster::quiet(1, NODES), NODES / 10, 40 * SECOND);
 }

@@ -79,7 +79,7 @@ pub use doudou_cluster::discover::{
     Combined, Discover, Dns, ListError, NameError, first_of, union,
 };
 #[cfg(feature = "etcd")]
-pub use doudou_cluster::discover::{EtcdError, Registration};
+pub use doudou_cluster::discover::{EtcdError, EtcdFormat, Registration};
 pub use doudou_cluster::{Endpoint, EndpointState, Endpoints};
 #[cfg(doc)]
 use tokio::sync::watch;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use doudou_cluster::discover::{self, EtcdError, Registration};
+use doudou_cluster::discover::{self, EtcdError, EtcdFormat, Registration};
 use doudou_cluster::{Discover, Endpoint, Endpoints};
 use tokio::sync::watch;
 
@@ -25,6 +25,8 @@ use crate::config::{Config, Secret};
 /// `host` and `port` are required. `weight` defaults to 1 and the other fields to `false`, empty or
 /// 0. An IPv6 address may be in brackets. Unknown fields are ignored. Invalid values are skipped,
 /// logged and counted in `gdd_discover_failures_total`.
+///
+/// Requests go to the first etcd member that responds, and move to another when it fails.
 ///
 /// The provider connects lazily and retries forever, with delays of up to 5 seconds. It keeps the
 /// last endpoints during an outage. A node that is missing afterwards stays as a suspect for two
@@ -106,14 +108,20 @@ impl Etcd {
         Self(self.0.with_identity(certificate, key.into().expose()))
     }
 
-    /// Sets the key prefix. Default: `/doudou`.
+    /// Sets the layout of keys and values. Default: [`EtcdFormat::Doudou`].
+    #[must_use]
+    pub fn with_format(self, format: EtcdFormat) -> Self {
+        Self(self.0.with_format(format))
+    }
+
+    /// Sets the key prefix. Default: `/doudou`, or none with [`EtcdFormat::GoDoudou`].
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
         Self(self.0.with_prefix(prefix))
     }
 
-    /// Sets the lease duration, in whole seconds and at least one. etcd may grant more. Default:
-    /// 5 s.
+    /// Sets the lease duration, in whole seconds, from 1 s to a year. etcd may grant more.
+    /// Default: 5 s.
     #[must_use]
     pub fn with_lease(self, lease: Duration) -> Self {
         Self(self.0.with_lease(lease))

@@ -4,15 +4,15 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use doudou_cluster::node::{self, Node, NodeConfig, RunningNode};
-use doudou_cluster::{Discover, Endpoints, Event, Member, Members, Record};
+use doudou_cluster::{Discover, Endpoints, Event, Members, Record};
 use tokio::sync::{broadcast, watch};
 
 use super::{About, JoinError, describe, node_config};
-use crate::config::Config;
 use crate::config::process::USES_CLUSTER;
+use crate::config::{Config, Mode};
 
 /// A node's view of its cluster. Clones share the same state.
 ///
@@ -49,7 +49,8 @@ impl Registry {
     /// Fails if the settings are invalid or the gossip port cannot be bound.
     pub async fn join(config: &Config) -> Result<Membership, JoinError> {
         USES_CLUSTER.store(true, Relaxed);
-        let node = node_config(config, config.host.parse().ok())?;
+        let node =
+            node_config(&Config { mode: Mode::Micro, ..config.clone() }, config.host.parse().ok())?;
         let record = describe(config, &node, &[], 0, None, About::default());
         Ok(Membership::start(Node::bind(node, record).await?, Self::new()))
     }
@@ -77,12 +78,10 @@ impl Registry {
 
     /// Publishes a standalone node as the only member, so that clients find its services.
     pub(crate) fn stand_alone(&self, node: &NodeConfig, record: Record) {
-        let this = node.settings.name.clone();
-        let address = SocketAddr::new(node.fallback, record.port);
-        let all = vec![Member::new(&this, address, SystemTime::now(), record)];
-        self.publish(Arc::new(Members { all, this }), []);
+        self.0.stand_alone(node.clone(), record);
     }
 
+    #[cfg(test)]
     pub(crate) fn publish(&self, members: Arc<Members>, events: impl IntoIterator<Item = Event>) {
         self.0.publish(members, events);
     }

@@ -19,7 +19,7 @@ pub use discover::{
     Discover, Dns, Endpoint, EndpointState, Endpoints, ListError, NameError, StaticList,
 };
 #[cfg(feature = "etcd")]
-pub use discover::{Etcd, EtcdError, Registration};
+pub use discover::{Etcd, EtcdError, EtcdFormat, Registration};
 pub(crate) use doudou_cluster::node::{ClusterMetrics, Node};
 pub use doudou_cluster::{
     Event, EventKind, Member, MemberState, Members, OnConflict, Record, ServedService,

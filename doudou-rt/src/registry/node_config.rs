@@ -1,13 +1,13 @@
 //! Converts the `GDD_MEM_*` settings into a node configuration.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use doudou_cluster::node::{Advertised, NodeConfig, TARGET};
+use doudou_cluster::node::{Advertised, NodeConfig, TARGET, initial_ip};
 use doudou_cluster::syntax::is_host_name;
 use doudou_cluster::{AddressFilter, Seed, Settings, Timing};
 
 use crate::Config;
-use crate::config::{ConfigError, MemProfile, WrongValue, host_name, secret_keys};
+use crate::config::{ConfigError, MemProfile, Mode, WrongValue, host_name, secret_keys};
 
 /// The longest name of a node, in bytes.
 const NAME: usize = 63;
@@ -18,9 +18,10 @@ pub(crate) fn node_config(
     service: Option<IpAddr>,
 ) -> Result<NodeConfig, ConfigError> {
     config.check_cluster()?;
+    let allows_ipv6 = service.is_none_or(|ip| ip.is_ipv6());
     let service = service.filter(|ip| !ip.is_unspecified());
     let advertised = match (&*config.mem_host, config.mem_host.parse()) {
-        ("", _) => Advertised::Address(service.unwrap_or_else(default_route_ip)),
+        ("", _) => service.map_or(Advertised::Automatic, Advertised::Address),
         (_, Ok(ip)) => Advertised::Address(ip),
         (name, Err(_)) => {
             let name = if name.starts_with('.') {
@@ -34,19 +35,21 @@ pub(crate) fn node_config(
             Advertised::Name(name)
         }
     };
+    let settings = settings(config);
+    let fallback = match (&advertised, service) {
+        (&Advertised::Address(ip), _) | (_, Some(ip)) => ip,
+        _ => initial_ip(&settings, allows_ipv6).unwrap_or(Ipv4Addr::LOCALHOST.into()),
+    };
+    // Without a network, the IP version is not known yet. Windows has no dual stack by default.
+    let needs_ipv6 = fallback.is_ipv6() || (fallback.is_loopback() && allows_ipv6 && cfg!(unix));
     let ip = match (&advertised, service) {
+        (Advertised::Automatic, _) if !needs_ipv6 => Ipv4Addr::UNSPECIFIED.into(),
         (Advertised::Address(ip), _) if ip.is_loopback() => *ip,
         (Advertised::Name(_), Some(service)) => service,
         (_, Some(service)) if config.mem_host.is_empty() => service,
         (Advertised::Address(IpAddr::V4(_)), _) => Ipv4Addr::UNSPECIFIED.into(),
         // A dual-stack socket also accepts IPv4.
-        (Advertised::Address(IpAddr::V6(_)) | Advertised::Name(_), _) => {
-            Ipv6Addr::UNSPECIFIED.into()
-        }
-    };
-    let fallback = match advertised {
-        Advertised::Address(ip) => ip,
-        Advertised::Name(_) => service.unwrap_or_else(default_route_ip),
+        _ => Ipv6Addr::UNSPECIFIED.into(),
     };
     let has_interval = !config.mem_weight_interval.is_zero();
     let computes_weight = weight(config) == 0 && has_interval;
@@ -57,7 +60,7 @@ pub(crate) fn node_config(
         );
     }
     Ok(NodeConfig {
-        settings: settings(config),
+        settings,
         advertised,
         fallback,
         ip,
@@ -80,7 +83,6 @@ fn settings(config: &Config) -> Settings {
         name => name.to_owned(),
     };
     let networks = config.mem_cidrs_allowed.clone();
-    let seeds = config.mem_seed.iter().filter_map(|seed| seed.parse::<Seed>().ok());
     Settings {
         name: name.into(),
         cluster: config.mem_cluster.clone(),
@@ -88,12 +90,19 @@ fn settings(config: &Config) -> Settings {
         allowed: AddressFilter::new(move |ip| {
             networks.is_empty() || networks.iter().any(|network| network.contains(ip))
         }),
-        seeds: seeds.collect(),
+        seeds: seeds(config),
         on_conflict: config.mem_on_conflict,
         timing: timing(config),
         datagram: usize::try_from(config.mem_udp_buffer).unwrap_or(usize::MAX),
         max_members: config.mem_max_members as usize,
     }
+}
+
+/// Returns the hosts that the advertised address should lead to: etcd's for a standalone node.
+fn seeds(config: &Config) -> Vec<Seed> {
+    let hosts = if config.mode == Mode::Mono { &config.etcd_endpoints } else { &config.mem_seed };
+    let seed = |text: &String| text.trim_end_matches('/').rsplit('/').next()?.parse().ok();
+    hosts.iter().filter_map(seed).collect()
 }
 
 fn timing(config: &Config) -> Timing {
@@ -125,21 +134,6 @@ fn timing(config: &Config) -> Timing {
         tcp_timeout: config.mem_tcp_timeout.unwrap_or(of_profile.tcp_timeout),
         drain: config.mem_drain,
     }
-}
-
-/// Returns the local address of the default route, or loopback if there is none. Sends no packets.
-fn default_route_ip() -> IpAddr {
-    // Documentation addresses are unassigned, so they select the default route.
-    let routes: [(IpAddr, IpAddr); 2] = [
-        (Ipv4Addr::UNSPECIFIED.into(), Ipv4Addr::new(192, 0, 2, 1).into()),
-        (Ipv6Addr::UNSPECIFIED.into(), Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1).into()),
-    ];
-    let own = |(from, to): (IpAddr, IpAddr)| {
-        let socket = UdpSocket::bind(SocketAddr::new(from, 0)).ok()?;
-        socket.connect(SocketAddr::new(to, 9)).ok()?;
-        Some(socket.local_addr().ok()?.ip())
-    };
-    routes.into_iter().find_map(own).unwrap_or(Ipv4Addr::LOCALHOST.into())
 }
 
 /// Truncates `text` to at most `length` bytes at a character boundary.
@@ -176,9 +170,7 @@ mod tests {
         ] {
             assert_eq!(node(mem_host, service), (advertised, listens), "{mem_host} {service:?}");
         }
-        let (advertised, listens) = node("", Some("0.0.0.0"));
-        assert_eq!(advertised, Advertised::Address(default_route_ip()));
-        assert!(listens.is_unspecified() || default_route_ip().is_loopback());
+        assert_eq!(node("", Some("0.0.0.0")), (Advertised::Automatic, ip("0.0.0.0")));
     }
 
     #[test]

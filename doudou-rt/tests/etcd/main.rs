@@ -3,6 +3,8 @@
 //! The certificates and keys in this folder are for tests only.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod failover;
+mod go_doudou;
 mod process;
 
 use std::collections::BTreeSet;

@@ -23,6 +23,8 @@ pub(crate) struct Process {
     peers: SocketAddr,
     /// Whether etcd requires HTTPS and the test client certificate.
     https: bool,
+    /// Peer addresses of all members of its cluster.
+    cluster: Vec<SocketAddr>,
 }
 
 impl Process {
@@ -33,6 +35,16 @@ impl Process {
         process
     }
 
+    /// Starts a cluster of three members.
+    pub(crate) async fn three() -> [Self; 3] {
+        let mut members = [(); 3].map(|()| Self::prepare());
+        let cluster: Vec<_> = members.iter().map(|member| member.peers).collect();
+        members.iter_mut().for_each(|member| member.cluster.clone_from(&cluster));
+        let [a, b, c] = &mut members;
+        tokio::join!(a.run(), b.run(), c.run());
+        members
+    }
+
     /// Allocates addresses and a directory without starting etcd.
     pub(crate) fn prepare() -> Self {
         let directory = tempfile::tempdir().unwrap();
@@ -41,7 +53,7 @@ impl Process {
         let [.., run] = std::process::id().to_be_bytes();
         let ip = [127, 98, run, NEXT.fetch_add(1, Ordering::Relaxed)];
         let (address, peers) = ((ip, 23_790).into(), (ip, 23_800).into());
-        Self { directory, child: None, address, peers, https: false }
+        Self { directory, child: None, address, peers, https: false, cluster: vec![peers] }
     }
 
     /// Starts etcd with mutual TLS.
@@ -65,13 +77,15 @@ impl Process {
             ("--key-file", "tls/first.key.pem"),
             ("--trusted-ca-file", "etcd/client.cert.pem"),
         ];
+        let cluster: Vec<_> =
+            self.cluster.iter().map(|it| format!("{}=http://{it}", it.ip())).collect();
         let log = File::create(self.directory.path().join("log")).unwrap();
         let command = Command::new("etcd")
-            .args(["--name", "one", "--data-dir"])
+            .args(["--name", &self.peers.ip().to_string(), "--data-dir"])
             .arg(self.directory.path().join("data"))
             .args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients])
             .args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers])
-            .args(["--initial-cluster", &format!("one={peers}")])
+            .args(["--initial-cluster", &cluster.join(",")])
             // etcd's minimum lease is 1.5 election timeouts.
             .args(["--heartbeat-interval", "50", "--election-timeout", "500"])
             .args(["--logger", "zap", "--log-outputs", "stderr"])
@@ -148,6 +162,8 @@ struct Rules {
     held: bool,
     /// Start holding traffic once etcd has sent these bytes.
     until_said: Option<&'static [u8]>,
+    /// Cut all connections instead of passing these bytes to etcd.
+    cut_at: Option<&'static [u8]>,
     /// Number of connections accepted.
     connections: usize,
     /// The first `silenced` connections hang without an error.
@@ -179,6 +195,15 @@ impl Proxy {
         self.rules.send_modify(|rules| rules.cut = true);
     }
 
+    /// Cuts all connections at the first request that contains `bytes`, and waits for `reconnects`
+    /// further connections.
+    pub(crate) async fn cut_at(&self, bytes: &'static [u8], reconnects: usize) {
+        self.rules.send_modify(|rules| rules.cut_at = Some(bytes));
+        let mut rules = self.rules.subscribe();
+        let before = rules.wait_for(|rules| rules.cut).await.unwrap().connections;
+        rules.wait_for(|rules| rules.connections >= before + reconnects).await.unwrap();
+    }
+
     /// Makes all existing connections hang. New ones work.
     pub(crate) fn silence(&self) {
         self.rules.send_modify(|rules| rules.silenced = rules.connections);
@@ -207,8 +232,15 @@ async fn carry(near: TcpStream, target: SocketAddr, number: usize, rules: watch:
     let (near_read, near_write) = near.into_split();
     let (far_read, far_write) = far.into_split();
     let there = async {
-        let moves = |rules: &Rules| !rules.held && rules.silenced <= number;
-        pump(near_read, far_write, rules.subscribe(), moves, |_| {}).await;
+        let moves = |rules: &Rules| !rules.held && !rules.cut && rules.silenced <= number;
+        let notice = |bytes: &[u8]| {
+            rules.send_if_modified(|rules| {
+                let is_found = rules.cut_at.take_if(|part| contains(bytes, part)).is_some();
+                rules.cut |= is_found;
+                is_found
+            });
+        };
+        pump(near_read, far_write, rules.subscribe(), moves, notice).await;
     };
     let back = async {
         let notice = |bytes: &[u8]| {

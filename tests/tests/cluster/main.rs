@@ -2,6 +2,8 @@
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod machine;
+mod networks;
 mod process;
 mod signals;
 mod startup;

@@ -68,7 +68,7 @@ impl fmt::Debug for Combined {
     }
 }
 
-async fn combine(
+pub(super) async fn combine(
     rule: Rule,
     mut first: watch::Receiver<Endpoints>,
     mut second: watch::Receiver<Endpoints>,
@@ -103,7 +103,7 @@ fn take_first(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
     if first.is_empty() { second } else { first }.to_vec()
 }
 
-fn take_both(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
+pub(super) fn take_both(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
     let is_new = |it: &&Endpoint| !first.iter().any(|known| known.base_url == it.base_url);
     first.iter().chain(second.iter().filter(is_new)).cloned().collect()
 }

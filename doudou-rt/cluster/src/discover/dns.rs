@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use super::base_url::{self, BaseUrl};
 use super::poll::{Found, Polled, Source};
 use super::{Discover, Endpoint, Endpoints};
+use crate::node::is_unknown_name;
 use crate::syntax::redact_url;
 
 /// Placeholder for the lower-case service name.
@@ -21,6 +22,8 @@ const SERVICE: &str = "{service}";
 /// Queries the system resolver when a client starts watching, then every 30 seconds. Failures are
 /// retried with backoff, starting within a second, and the last endpoints are kept. An outage is
 /// logged once; `gdd_discover_failures_total` counts every failure.
+///
+/// A name that does not exist or has no address means no endpoints, and is queried every 5 seconds.
 ///
 /// With HTTPS, the nodes need certificates for their IP addresses.
 ///
@@ -48,7 +51,7 @@ impl Dns {
         Ok(Self(Polled::new(Addresses { base_url })))
     }
 
-    /// Sets the refresh interval. Default: 30 s. Minimum: 1 s.
+    /// Sets the refresh interval. Default: 30 s. Range: 1 s to a year.
     #[must_use]
     pub fn every(self, interval: Duration) -> Self {
         Self(self.0.every(interval))
@@ -132,8 +135,11 @@ impl Source for Addresses {
         let name = host.trim_start_matches('[').trim_end_matches(']');
         let base_url = &self.base_url.base_url;
         let port = base_url.port.unwrap_or_else(|| base_url.default_port());
-        let found = lookup_host((name, port)).await;
-        let found = found.map_err(|error| format!("`{name}` does not resolve: {error}"))?;
+        let found = match lookup_host((name, port)).await {
+            Ok(found) => found,
+            Err(error) if is_unknown_name(&error) => return Ok(Found::NONE),
+            Err(error) => return Err(format!("the lookup of `{name}` failed: {error}")),
+        };
         // The resolver may repeat an address for each socket type.
         let addresses: BTreeSet<IpAddr> = found.map(|it| it.ip().to_canonical()).collect();
         let endpoint = |address| {

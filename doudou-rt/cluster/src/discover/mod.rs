@@ -15,6 +15,7 @@ mod watched;
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::watch;
 
@@ -22,11 +23,14 @@ use crate::{Endpoint, Endpoints, Registry};
 pub use combine::{Combined, first_of, union};
 pub use dns::{Dns, NameError};
 #[cfg(feature = "etcd")]
-pub use etcd::{Etcd, EtcdError, Registration};
+pub use etcd::{Etcd, EtcdError, EtcdFormat, Registration};
 pub use failures::failure_counter;
 pub use list::{ListError, StaticList};
 #[cfg(feature = "srv")]
 pub use srv::Srv;
+
+/// Upper limit of intervals and leases, so that deadlines cannot overflow.
+const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 /// A source of service endpoints, such as a cluster, a list, DNS or etcd.
 ///

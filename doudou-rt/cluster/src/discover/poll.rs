@@ -41,6 +41,11 @@ pub(super) struct Found {
     pub(super) valid: Option<Duration>,
 }
 
+impl Found {
+    /// No endpoints. Calls fail meanwhile, so the next query is made as early as possible.
+    pub(super) const NONE: Self = Self { endpoints: Vec::new(), valid: Some(SHORTEST) };
+}
+
 /// Polls a source for each watched service.
 pub(super) struct Polled<S> {
     source: Arc<S>,
@@ -57,9 +62,9 @@ impl<S: Source> Polled<S> {
         &self.source
     }
 
-    /// Sets the polling interval, to at least one second.
+    /// Sets the polling interval, from one second to a year.
     pub(super) fn every(self, interval: Duration) -> Self {
-        Self { interval: interval.max(Duration::from_secs(1)), ..self }
+        Self { interval: interval.clamp(Duration::from_secs(1), super::YEAR), ..self }
     }
 
     /// Implements [`Discover::watch`](super::Discover::watch).
@@ -77,6 +82,7 @@ async fn poll<S: Source>(
 ) {
     let provider = S::PROVIDER;
     let mut backoff = Backoff::new(FIRST_RETRY, interval);
+    let mut was_empty = false;
     loop {
         let answer = timeout(TIMEOUT, source.find(&service)).await;
         let wait = match answer.unwrap_or_else(|_| Err("the query timed out".to_owned())) {
@@ -87,6 +93,13 @@ async fn poll<S: Source>(
                         "service discovery recovered"
                     );
                 }
+                if found.endpoints.is_empty() && !was_empty {
+                    tracing::warn!(
+                        target: TARGET, provider, service,
+                        "DNS lists no nodes of the service; check its name and that a node is ready"
+                    );
+                }
+                was_empty = found.endpoints.is_empty();
                 publisher.publish(found.endpoints);
                 let shortest = SHORTEST.min(interval);
                 let wait = found.valid.map_or(interval, |valid| valid.clamp(shortest, interval));
@@ -176,6 +189,15 @@ mod tests {
 
     fn seconds(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_longest_interval_is_a_year() {
+        let source = Scripted::new();
+        source.answer(&["http://a"]);
+        let _receiver = Polled::new(source.clone()).every(Duration::MAX).watch("users");
+        sleep(super::super::YEAR * 3 / 2).await;
+        assert_eq!(source.waits().len(), 1);
     }
 
     #[tokio::test(start_paused = true)]

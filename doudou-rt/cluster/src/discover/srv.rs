@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -11,13 +11,17 @@ use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfi
 use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::net::{DnsError, NetError};
 use hickory_resolver::proto::rr::rdata::SRV;
-use hickory_resolver::proto::rr::{RData, RecordType};
+use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 use super::base_url;
 use super::dns::{NameError, Template};
 use super::poll::{Found, Polled, Source};
 use super::{Discover, Endpoint, Endpoints};
+
+/// Maximum concurrent queries for the addresses of targets.
+const PARALLEL: usize = 16;
 
 /// Finds endpoints, ports and weights in SRV records, as served by Kubernetes or Consul.
 ///
@@ -52,6 +56,9 @@ impl Srv {
 
     /// Like [`new`](Self::new), with explicit name servers. An empty list selects the system's.
     ///
+    /// The system may not know the targets, such as Consul's `*.node.consul`. So HTTP endpoints use
+    /// the addresses from these servers. HTTPS endpoints keep the names, to match certificates.
+    ///
     /// # Errors
     ///
     /// See [`new`](Self::new).
@@ -62,7 +69,7 @@ impl Srv {
         Ok(Self(Polled::new(Records::new(base_url, servers.into_iter().collect())?)))
     }
 
-    /// Sets the refresh interval. Default: 30 s. Minimum: 1 s.
+    /// Sets the refresh interval. Default: 30 s. Range: 1 s to a year.
     #[must_use]
     pub fn every(self, interval: Duration) -> Self {
         Self(self.0.every(interval))
@@ -130,22 +137,59 @@ impl Records {
         self.resolver.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Converts a record to an endpoint. Returns `None` for an unusable target or port.
-    fn endpoint(&self, record: &SRV) -> Option<Endpoint> {
-        let target = record.target.to_ascii();
-        let host = target.trim_end_matches('.');
-        if record.port == 0 || !base_url::is_host(host) {
-            return None;
+    /// Returns the addresses of the targets, from the additional section or by further queries.
+    async fn addresses(
+        &self,
+        records: &[&SRV],
+        additional: &[Record],
+    ) -> Result<BTreeMap<Name, Vec<IpAddr>>, NetError> {
+        let mut found: BTreeMap<Name, Vec<IpAddr>> = BTreeMap::new();
+        if self.servers.is_empty() || self.template.base_url.https {
+            return Ok(found);
         }
-        let base_url = base_url::BaseUrl {
-            host: host.to_ascii_lowercase(),
-            port: Some(record.port),
-            ..self.template.base_url.clone()
+        found.extend(records.iter().map(|record| (record.target.clone(), Vec::new())));
+        for record in additional {
+            if let Some(addresses) = found.get_mut(&record.name) {
+                addresses.extend(record.data.ip_addr());
+            }
+        }
+        let missing = found.iter().filter(|(_, addresses)| addresses.is_empty());
+        let missing: Vec<Name> = missing.map(|(name, _)| name.clone()).collect();
+        for names in missing.chunks(PARALLEL) {
+            let mut queries = JoinSet::new();
+            for name in names {
+                let (resolver, name) = (self.resolver()?, name.clone());
+                queries.spawn(async move { (resolver.lookup_ip(name.clone()).await, name) });
+            }
+            for (response, name) in queries.join_all().await {
+                match response {
+                    Ok(addresses) => found.entry(name).or_default().extend(addresses.iter()),
+                    // The target may be in another zone, which the system can resolve.
+                    Err(NetError::Dns(_)) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Converts a record to an endpoint at one of the addresses, preferably IPv4, or at its target.
+    fn endpoint(&self, record: &SRV, addresses: Option<&Vec<IpAddr>>) -> Endpoint {
+        let host = match addresses.and_then(|addresses| addresses.iter().min()) {
+            Some(IpAddr::V4(ip)) => ip.to_string(),
+            Some(IpAddr::V6(ip)) => format!("[{ip}]"),
+            None => target(record),
         };
+        let base_url =
+            base_url::BaseUrl { host, port: Some(record.port), ..self.template.base_url.clone() };
         let mut endpoint = Endpoint::new(&base_url.text());
         endpoint.weight = record.weight.into();
-        Some(endpoint)
+        endpoint
     }
+}
+
+fn target(record: &SRV) -> String {
+    record.target.to_ascii().trim_end_matches('.').to_ascii_lowercase()
 }
 
 impl Source for Records {
@@ -159,26 +203,30 @@ impl Source for Records {
         };
         let answer = match answer {
             Ok(answer) => answer,
-            Err(NetError::Dns(DnsError::NoRecordsFound(none))) => {
-                let valid = none.negative_ttl.map(|ttl| Duration::from_secs(ttl.into()));
-                return Ok(Found { endpoints: Vec::new(), valid });
-            }
+            Err(NetError::Dns(DnsError::NoRecordsFound(_))) => return Ok(Found::NONE),
             Err(error) => {
                 *self.lock() = None;
                 return Err(format!("the SRV query for `{host}` failed: {error}"));
             }
         };
-        let mut by_priority: BTreeMap<u16, Vec<Endpoint>> = BTreeMap::new();
+        let mut by_priority: BTreeMap<u16, Vec<&SRV>> = BTreeMap::new();
         let mut valid = u32::MAX;
         for record in answer.answers() {
             valid = valid.min(record.ttl);
             if let RData::SRV(record) = &record.data
-                && let Some(endpoint) = self.endpoint(record)
+                && record.port != 0
+                && base_url::is_host(&target(record))
             {
-                by_priority.entry(record.priority).or_default().push(endpoint);
+                by_priority.entry(record.priority).or_default().push(record);
             }
         }
-        let endpoints = by_priority.into_values().next().unwrap_or_default();
+        let records = by_priority.into_values().next().unwrap_or_default();
+        let addresses = self.addresses(&records, answer.additionals()).await;
+        let addresses = addresses.map_err(|error| {
+            format!("the address query for a target of `{host}` failed: {error}")
+        })?;
+        let endpoints =
+            records.iter().map(|it| self.endpoint(it, addresses.get(&it.target))).collect();
         Ok(Found { endpoints, valid: Some(Duration::from_secs(valid.into())) })
     }
 }
@@ -188,7 +236,6 @@ mod tests {
     use std::sync::Arc;
 
     use hickory_resolver::proto::op::{Message, MessageType, OpCode, ResponseCode};
-    use hickory_resolver::proto::rr::{Name, Record};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, UdpSocket};
     use tokio::task::JoinHandle;
@@ -278,11 +325,37 @@ mod tests {
                 let data = SRV::new(priority, weight, port, Name::from_ascii(to).unwrap());
                 Record::from_rdata(asked.name().clone(), ttl, RData::SRV(data))
             }));
+            for (name, ip) in [("a.node.consul.", "10.0.0.1"), ("b.node.consul.", "fd00::2")] {
+                reply.add_additional(address(name, ip));
+            }
+        } else if name == "c.node.consul." {
+            reply.add_answers(
+                (asked.query_type() == RecordType::A).then(|| address(&name, "10.0.0.3")),
+            );
         } else {
             reply.metadata.response_code = ResponseCode::NXDomain;
         }
         reply.add_query(asked);
         reply
+    }
+
+    fn address(name: &str, ip: &str) -> Record {
+        Record::from_rdata(Name::from_ascii(name).unwrap(), 0, ip.parse::<IpAddr>().unwrap().into())
+    }
+
+    #[tokio::test]
+    async fn consul_targets_are_resolved_by_the_given_name_server() {
+        let server = NameServer::start().await;
+        let targets = ["A.node.consul.", "b.node.consul.", "c.node.consul.", "other.zone."];
+        server.answers(0, &targets.map(|target| (1, 1, 6060, target)));
+        for (scheme, hosts) in [
+            ("http", ["10.0.0.1", "[fd00::2]", "10.0.0.3", "other.zone"]),
+            ("https", ["a.node.consul", "b.node.consul", "c.node.consul", "other.zone"]),
+        ] {
+            let source = Records::new(&format!("{scheme}://{NAME}"), vec![server.address]).unwrap();
+            let expected = hosts.map(|host| Endpoint::new(&format!("{scheme}://{host}:6060")));
+            assert_eq!(source.find("users").await.unwrap().endpoints, expected);
+        }
     }
 
     const NAME: &str = "_http._tcp.users.default.svc";

@@ -11,7 +11,7 @@ use super::{Endpoint, Endpoints};
 
 const TARGET: &str = "doudou_rt::registry::discover::watched";
 
-/// Publishers by lower-case service name. Clones share the same state.
+/// Publishers by service name. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Watched(Arc<Mutex<HashMap<String, Publisher>>>);
 
@@ -26,7 +26,18 @@ impl Watched {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let service = service.to_ascii_lowercase();
+        self.watch_exact(service.to_ascii_lowercase(), work)
+    }
+
+    /// Like [`watch`](Self::watch), with a case-sensitive name.
+    pub(super) fn watch_exact<F>(
+        &self,
+        service: String,
+        work: impl FnOnce(String, Publisher) -> F,
+    ) -> watch::Receiver<Endpoints>
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
         let mut watched = self.lock();
         if let Some(publisher) = watched.get(&service) {
             return publisher.0.subscribe();

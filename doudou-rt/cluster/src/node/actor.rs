@@ -11,8 +11,8 @@ use tokio::sync::mpsc;
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::{Instant, sleep};
 
-use super::Advertised;
 use super::acceptor::Request;
+use super::address::Advertiser;
 use super::load::{self, Load};
 use super::outbox::{Outbox, Outcome, Spawner};
 use super::sockets::{Sockets, to_canonical};
@@ -95,15 +95,16 @@ pub(super) async fn run<S: Sockets>(
     registry: &Registry,
     commands: &mut mpsc::Receiver<Command>,
 ) -> Result<(), StartError> {
-    let (address, is_found) =
-        address::first(&node.sockets, &node.config, node.local.port(), node.is_ipv6).await;
-    let mut actor = Actor::new(node, registry, core(node, node.record.clone(), address)?, address);
-    if let Advertised::Name(_) = node.config.advertised {
-        actor.look_up_name(if is_found { address::REFRESH } else { address::FIRST_RETRY });
-    }
+    let advertiser = Advertiser::start(node.sockets.clone(), &node.config, node.is_ipv6).await;
+    let address = SocketAddr::new(advertiser.ip(), node.local.port());
+    log::address(node, advertiser.host(), address);
+    let core = core(node, node.record.clone(), address)?;
+    let mut actor = Actor::new(node, registry, core, advertiser);
+    actor.look_up_name();
     if let Some(file) = node.config.snapshot.clone() {
         actor.remember(file).await;
     }
+    actor.advertise();
     actor.core.start();
     let (requests, incoming) = mpsc::channel(BATCH);
     let acceptor = node.acceptor.clone();
@@ -131,9 +132,9 @@ struct Actor<'a, S: Sockets> {
     publish_at: Instant,
     /// A member list without peers is not published before this time.
     alone_until: Option<Instant>,
-    address: SocketAddr,
-    /// Delay before retrying a failed lookup of the advertised name.
-    retry_delay: Duration,
+    advertiser: Advertiser<S>,
+    /// Time of the next check of the routes.
+    review_at: Instant,
     load: Load,
     weigh_at: Option<Instant>,
     leave_until: Option<Instant>,
@@ -148,7 +149,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         node: &'a Node<S>,
         registry: &'a Registry,
         core: Core<Outbox<S>, Time<S>, StdRng>,
-        address: SocketAddr,
+        advertiser: Advertiser<S>,
     ) -> Self {
         let now = Instant::now();
         let settings = &node.config.settings;
@@ -165,8 +166,8 @@ impl<'a, S: Sockets> Actor<'a, S> {
             has_worked: true,
             publish_at: now,
             alone_until: (!settings.seeds.is_empty()).then(|| now + ALONE),
-            address,
-            retry_delay: address::FIRST_RETRY,
+            advertiser,
+            review_at: now + address::REVIEW,
             load: Load::default(),
             weigh_at: node.config.weight_interval.map(|_| now),
             leave_until: None,
@@ -255,17 +256,30 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     fn serve(&mut self, Request { from, frame, answer }: Request) {
+        // Update the address first, because the response carries it.
+        self.advertiser.add_peer(from.ip(), || self.core.is_authentic(&frame));
+        self.advertise();
         // The peer may have disconnected.
         let _ = answer.send(self.core.requested(from, &frame));
     }
 
     fn take(&mut self, end: Result<Outcome, tokio::task::JoinError>) {
         match end {
-            Ok(Outcome::Answered(id, answer)) => {
+            Ok(Outcome::Answered(id, peer, answer)) => {
                 self.core.answered(id, answer.as_deref().map_err(|error| *error));
+                self.advertiser.add_peer(peer.ip(), || answer.is_ok());
+                self.advertise();
             }
-            Ok(Outcome::LookedUp(id, found)) => self.core.looked_up(id, found),
-            Ok(Outcome::Address(found)) => self.follow_name(found),
+            Ok(Outcome::LookedUp(id, found)) => {
+                self.advertiser.add_seeds(found.as_deref().unwrap_or_default());
+                self.advertise();
+                self.core.looked_up(id, found);
+            }
+            Ok(Outcome::Name(found)) => {
+                self.advertiser.follow_name(found);
+                self.advertise();
+                self.look_up_name();
+            }
             Ok(Outcome::Saved(end)) => self.note_saved(end.as_ref().err()),
             Err(error) => tracing::error!(target: TARGET, %error, "a cluster task failed"),
         }
@@ -289,6 +303,12 @@ impl<'a, S: Sockets> Actor<'a, S> {
     fn wake(&mut self) {
         let now = self.core_now();
         if self.core.next_wake().is_some_and(|due| due <= now) {
+            // A join must not carry a loopback address once the network is up.
+            if self.review_at <= Instant::now() || self.advertiser.ip().is_loopback() {
+                self.review_at = Instant::now() + address::REVIEW;
+                self.advertiser.review();
+                self.advertise();
+            }
             self.core.wake();
         }
         if self.weigh_at.is_some_and(|at| at <= Instant::now()) {
@@ -367,6 +387,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
                 if !addresses.is_empty() {
                     self.alone_until.get_or_insert_with(|| Instant::now() + ALONE);
                 }
+                self.advertiser.add_seeds(&addresses);
                 self.core.remember(addresses);
             }
             Err(error) => tracing::warn!(
@@ -404,32 +425,17 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     /// Schedules a lookup of the advertised name.
-    fn look_up_name(&mut self, after: Duration) {
-        let Advertised::Name(name) = &self.node.config.advertised else { return };
-        let (name, sockets) = (name.clone(), self.node.sockets.clone());
-        let (before, is_ipv6) = (self.address, self.node.is_ipv6);
-        self.spawner.tasks.spawn(async move {
-            sleep(after).await;
-            let ip = Some(before.ip());
-            Outcome::Address(address::look_up(&sockets, &name, before.port(), ip, is_ipv6).await)
-        });
+    fn look_up_name(&mut self) {
+        let look_up = self.advertiser.next_look_up();
+        self.spawner.tasks.spawn(async move { Outcome::Name(look_up.await) });
     }
 
-    fn follow_name(&mut self, found: Result<SocketAddr, String>) {
-        match found {
-            Ok(address) => {
-                if address != self.address {
-                    self.address = address;
-                    self.core.set_address(address);
-                }
-                self.retry_delay = address::FIRST_RETRY;
-                self.look_up_name(address::REFRESH);
-            }
-            Err(error) => {
-                tracing::debug!(target: TARGET, error, "GDD_MEM_HOST does not resolve");
-                self.look_up_name(self.retry_delay);
-                self.retry_delay = (self.retry_delay * 2).min(address::REFRESH);
-            }
+    /// Announces the advertised address and host name if they have changed.
+    fn advertise(&mut self) {
+        self.core.set_address(SocketAddr::new(self.advertiser.ip(), self.node.local.port()));
+        if self.record.host.as_deref() != self.advertiser.host() {
+            self.record.host = self.advertiser.host().map(str::to_owned);
+            self.announce_record();
         }
     }
 

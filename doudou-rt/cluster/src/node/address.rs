@@ -1,90 +1,219 @@
-//! Resolves the advertised address of a node.
+//! Keeps the advertised address and host name of a node current.
 
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
-use super::Advertised;
-use super::NodeConfig;
-use super::sockets::Sockets;
+use super::routes::Chooser;
+use super::sockets::{Sockets, is_unknown_name};
+use super::{Advertised, NodeConfig, TARGET};
+
+/// Interval between checks of the routes.
+pub(super) const REVIEW: Duration = Duration::from_secs(1);
 
 /// Interval between lookups of the advertised name.
 pub(super) const REFRESH: Duration = Duration::from_secs(60);
 
-/// Delay after the first failed lookup. It doubles with each failure.
-pub(super) const FIRST_RETRY: Duration = Duration::from_secs(1);
+/// Replaces [`REFRESH`] while the name does not resolve to this machine. The name of a new pod is
+/// missing at first, or still points to its predecessor.
+const RETRY: Duration = Duration::from_secs(3);
 
-/// Timeout of the first lookup. After it, the node starts with the fallback address.
+/// Timeout of the first lookup of the advertised name.
 const FIRST: Duration = Duration::from_secs(3);
+
+/// Maximum delay of the start for resolving the seeds.
+const SEEDS: Duration = Duration::from_millis(500);
 
 /// Timeout of later lookups.
 pub(super) const LOOK_UP: Duration = Duration::from_secs(10);
 
-/// Returns the initial address, and `false` if the advertised name did not resolve.
-pub(super) async fn first<S: Sockets>(
-    sockets: &S,
-    config: &NodeConfig,
-    port: u16,
+/// The result of a lookup.
+pub(super) type Resolved = io::Result<Vec<SocketAddr>>;
+
+/// Decides what a node advertises.
+pub(super) struct Advertiser<S> {
+    sockets: S,
     is_ipv6: bool,
-) -> (SocketAddr, bool) {
-    let fallback = SocketAddr::new(config.fallback, port);
-    let Advertised::Name(name) = &config.advertised else { return (fallback, true) };
-    let found = match timeout(FIRST, look_up(sockets, name, port, None, is_ipv6)).await {
-        Ok(found) => found,
-        Err(_) => Err(format!("no answer within {FIRST:?}")),
-    };
-    match found {
-        Ok(address) => (address, true),
-        Err(error) => {
+    /// `None` if the settings fix the local address.
+    chooser: Option<Chooser>,
+    local: IpAddr,
+    name: Option<String>,
+    name_exists: bool,
+    /// The last usable address of the name.
+    resolved: Option<IpAddr>,
+}
+
+impl<S: Sockets> Advertiser<S> {
+    /// Makes the first choice, and warns if other machines cannot use it.
+    pub(super) async fn start(sockets: S, config: &NodeConfig, is_ipv6: bool) -> Self {
+        let chooses =
+            config.ip.is_unspecified() && !matches!(config.advertised, Advertised::Address(_));
+        let mut this = Self {
+            sockets,
+            is_ipv6,
+            chooser: chooses.then(|| Chooser::new(&config.settings, is_ipv6)),
+            local: config.fallback,
+            name: config.host().map(str::to_owned),
+            name_exists: false,
+            resolved: None,
+        };
+        if chooses {
+            // Slow lookups are repeated later.
+            let _ = timeout(SEEDS, this.resolve_seeds(config)).await;
+            this.review();
+        }
+        if let Some(name) = config.host() {
+            let found = look_up(&this.sockets, name, 0, FIRST).await;
+            let error = found.as_ref().err().map(ToString::to_string);
+            let first = found.iter().flatten().next().map(SocketAddr::ip);
+            this.follow_name(found);
+            let ip = this.ip();
+            match first {
+                None => tracing::warn!(
+                    target: TARGET, name, error,
+                    "GDD_MEM_HOST does not resolve yet; advertising {ip} until it does"
+                ),
+                Some(first) if this.resolved.is_none() => tracing::warn!(
+                    target: TARGET, name,
+                    "GDD_MEM_HOST resolves to {first}, where other machines cannot reach this \
+                     node; advertising {ip}"
+                ),
+                Some(_) => {}
+            }
+        }
+        if chooses && this.resolved.is_none() && this.local.is_loopback() {
             tracing::warn!(
-                target: super::TARGET,
-                name,
-                error,
-                "GDD_MEM_HOST does not resolve yet; advertising {fallback} until it does"
+                target: TARGET,
+                "this machine has no network address yet, so only local nodes reach this one; \
+                 waiting for an address, or set GDD_MEM_HOST"
             );
-            (fallback, false)
+        }
+        this
+    }
+
+    pub(super) fn ip(&self) -> IpAddr {
+        self.resolved.unwrap_or(self.local)
+    }
+
+    /// Returns the name for clients to call, or `None` if they must use the address.
+    pub(super) fn host(&self) -> Option<&str> {
+        self.name.as_deref().filter(|_| self.name_exists)
+    }
+
+    /// Chooses the local address again. Without a network, the last one stays.
+    pub(super) fn review(&mut self) {
+        if let Some(chooser) = &mut self.chooser {
+            self.local = chooser.choose(&self.sockets, Some(self.local)).unwrap_or(self.local);
+        }
+    }
+
+    pub(super) async fn resolve_seeds(&mut self, config: &NodeConfig) {
+        for seed in &config.settings.seeds {
+            let found = look_up(&self.sockets, &seed.host, seed.port, LOOK_UP).await;
+            self.add_seeds(&found.unwrap_or_default());
+        }
+    }
+
+    pub(super) fn add_seeds(&mut self, seeds: &[SocketAddr]) {
+        if let Some(chooser) = &mut self.chooser {
+            seeds.iter().for_each(|seed| chooser.add_seed(seed.ip().to_canonical()));
+            self.review();
+        }
+    }
+
+    /// Records a connection with a peer. `is_authentic` is called only if it affects the choice.
+    pub(super) fn add_peer(&mut self, peer: IpAddr, is_authentic: impl FnOnce() -> bool) {
+        if self.chooser.as_mut().is_some_and(|it| it.add_peer(&self.sockets, peer, is_authentic)) {
+            self.review();
+        }
+    }
+
+    /// Resolves the name when that is due. Never completes without a name.
+    pub(super) fn next_look_up(&self) -> impl Future<Output = Resolved> + Send + use<S> {
+        let (name, sockets, ip) = (self.name.clone(), self.sockets.clone(), self.ip());
+        let is_settled = self.name_exists && sockets.source(ip) == Some(ip);
+        async move {
+            let Some(name) = name else { return std::future::pending().await };
+            sleep(if is_settled { REFRESH } else { RETRY }).await;
+            look_up(&sockets, &name, 0, LOOK_UP).await
+        }
+    }
+
+    /// Applies a lookup of the name. A resolver outage changes nothing.
+    pub(super) fn follow_name(&mut self, found: Resolved) {
+        match found {
+            Ok(found) => {
+                // Debian and Vagrant map a machine's own name to a loopback address.
+                let name = self.name.as_deref().unwrap_or_default().to_ascii_lowercase();
+                let is_local = name.trim_end_matches('.').ends_with("localhost")
+                    || (self.chooser.is_none() && self.local.is_loopback());
+                let usable = found
+                    .iter()
+                    .map(SocketAddr::ip)
+                    .filter(|ip| (self.is_ipv6 || ip.is_ipv4()) && (is_local || !ip.is_loopback()));
+                self.resolved = pick(usable, self.ip());
+                self.name_exists = true;
+            }
+            Err(error) => {
+                tracing::debug!(target: TARGET, %error, "GDD_MEM_HOST does not resolve");
+                if is_unknown_name(&error) {
+                    (self.name_exists, self.resolved) = (false, None);
+                }
+            }
         }
     }
 }
 
-/// Resolves a name, preferring the previous address.
-pub(super) async fn look_up<S: Sockets>(
-    sockets: &S,
+/// Resolves a name within `limit`.
+pub(super) async fn look_up(
+    sockets: &impl Sockets,
     name: &str,
     port: u16,
-    before: Option<IpAddr>,
-    is_ipv6: bool,
-) -> Result<SocketAddr, String> {
-    let found = match timeout(LOOK_UP, sockets.look_up(name, port)).await {
-        Ok(found) => found.map_err(|error| error.to_string())?,
-        Err(_) => return Err(format!("no answer within {LOOK_UP:?}")),
-    };
-    choose(&found, before, is_ipv6)
-        .ok_or_else(|| "no address matches the socket's IP version".to_owned())
+    limit: Duration,
+) -> Resolved {
+    let found = timeout(limit, sockets.look_up(name, port)).await;
+    found.unwrap_or_else(|_| Err(io::Error::other(format!("no response within {limit:?}"))))
 }
 
-/// Picks the previous address, else IPv4, which most peers can reach. IPv6 needs an IPv6 socket.
-fn choose(found: &[SocketAddr], before: Option<IpAddr>, is_ipv6: bool) -> Option<SocketAddr> {
-    let fit = || found.iter().filter(|address| is_ipv6 || address.is_ipv4());
-    let same = fit().find(|address| Some(address.ip()) == before);
-    same.or_else(|| fit().find(|address| address.is_ipv4())).or_else(|| fit().next()).copied()
+/// Picks the current address, else IPv4, which most peers can reach.
+fn pick(found: impl Iterator<Item = IpAddr>, current: IpAddr) -> Option<IpAddr> {
+    found.min_by_key(|ip| (*ip != current, ip.is_ipv6()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::System;
 
     #[test]
-    fn a_name_with_several_addresses_keeps_the_one_it_had() {
-        let [a, b, c] =
-            ["[2001:db8::1]:1", "10.0.0.1:1", "10.0.0.2:1"].map(|it| it.parse().unwrap());
-        assert_eq!(choose(&[a, b, c], None, true), Some(b));
-        assert_eq!(choose(&[a], None, true), Some(a));
-        assert_eq!(choose(&[a, b, c], Some(a.ip()), true), Some(a));
-        assert_eq!(choose(&[a, b, c], None, false), Some(b));
-        assert_eq!(choose(&[a, b, c], Some(c.ip()), false), Some(c));
-        assert_eq!(choose(&[a, b], Some(c.ip()), false), Some(b));
-        assert_eq!(choose(&[a], None, false), None);
+    fn a_name_is_advertised_with_its_best_usable_address() {
+        for (name, is_ipv6, found, expected) in [
+            ("a", true, "fd00::1 10.0.0.1 10.0.0.2", "10.0.0.1"),
+            ("a", true, "10.0.0.1 10.0.0.9", "10.0.0.9"),
+            ("a", true, "fd00::1", "fd00::1"),
+            ("a", false, "fd00::1", "10.0.0.9"),
+            ("a", true, "127.0.1.1", "10.0.0.9"),
+            ("a", true, "127.0.1.1 10.0.0.1", "10.0.0.1"),
+            ("localhost", true, "::1 127.0.0.1", "127.0.0.1"),
+        ] {
+            let local = [10, 0, 0, 9].into();
+            let mut it = Advertiser {
+                sockets: System::default(),
+                is_ipv6,
+                chooser: None,
+                local,
+                name: Some(name.to_owned()),
+                name_exists: false,
+                resolved: None,
+            };
+            let addresses = found.split(' ').map(|ip| SocketAddr::new(ip.parse().unwrap(), 0));
+            it.follow_name(Ok(addresses.collect()));
+            it.follow_name(Err(io::Error::other("Temporary failure in name resolution")));
+            assert_eq!((&*it.ip().to_string(), it.host()), (expected, Some(name)), "{found}");
+            it.follow_name(Err(io::Error::other("Name or service not known")));
+            assert_eq!((it.ip(), it.host()), (local, None));
+        }
     }
 }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::Settings;
+use crate::{Seed, Settings};
 
 /// The addresses and settings that a node starts with.
 #[derive(Debug, Clone)]
@@ -13,11 +13,12 @@ pub struct NodeConfig {
     pub settings: Settings,
     /// The address or name that peers use to reach this node.
     pub advertised: Advertised,
-    /// Address advertised while the advertised name does not resolve.
+    /// Address advertised unless the routes or the advertised name give a better one.
     pub fallback: IpAddr,
     /// Address to listen on.
     pub ip: IpAddr,
-    /// Port to listen on, for UDP and TCP. 0 picks a free port.
+    /// Port to listen on, for UDP and TCP. 0 picks the default seed port where peers may expect it,
+    /// or else a free port.
     pub port: u16,
     /// Interval for recomputing the weight from the load. `None` keeps the weight fixed.
     pub weight_interval: Option<Duration>,
@@ -28,12 +29,19 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
+    /// Returns whether to try the default seed port before a free one.
+    pub(super) fn prefers_seed_port(&self) -> bool {
+        let seeds = &self.settings.seeds;
+        let is_first = seeds.is_empty() && !self.ip.is_loopback();
+        self.port == 0 && (is_first || seeds.iter().any(|seed| seed.port == Seed::PORT))
+    }
+
     /// Returns the advertised host name, if there is one.
     #[must_use]
     pub fn host(&self) -> Option<&str> {
         match &self.advertised {
             Advertised::Name(name) => Some(name),
-            Advertised::Address(_) => None,
+            Advertised::Address(_) | Advertised::Automatic => None,
         }
     }
 }
@@ -41,6 +49,8 @@ impl NodeConfig {
 /// The host that a node advertises to its peers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Advertised {
+    /// The local address that leads to the peers and seeds, checked every second.
+    Automatic,
     /// A fixed IP address.
     Address(IpAddr),
     /// A host name, resolved again every minute.

@@ -2,12 +2,11 @@
 
 use std::net::SocketAddr;
 
-use super::Advertised;
 use super::sockets::Sockets;
 use super::{Node, TARGET};
 use crate::{Event, EventKind};
 
-/// Logs the advertised address, and warns if gossip is exposed without encryption.
+/// Warns if gossip is exposed without encryption.
 pub(super) fn start<S: Sockets>(node: &Node<S>) {
     let settings = &node.config.settings;
     if settings.keys.is_empty() && !node.local.ip().is_loopback() {
@@ -18,21 +17,18 @@ pub(super) fn start<S: Sockets>(node: &Node<S>) {
             node.local
         );
     }
+}
+
+/// Logs the advertised host name or address.
+pub(super) fn address<S: Sockets>(node: &Node<S>, host: Option<&str>, address: SocketAddr) {
     if node.config.is_quiet {
         return;
     }
+    let settings = &node.config.settings;
     let (name, cluster) = (&*settings.name, &*settings.cluster);
     let seeds = settings.seeds.len();
-    match &node.config.advertised {
-        Advertised::Address(ip) => {
-            let address = SocketAddr::new(*ip, node.local.port());
-            tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {address}");
-        }
-        Advertised::Name(host) => {
-            let port = node.local.port();
-            tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {host}:{port}");
-        }
-    }
+    let address = host.map_or_else(|| address.to_string(), |it| format!("{it}:{}", address.port()));
+    tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {address}");
 }
 
 /// Logs an event, unless it concerns the local node `own`.

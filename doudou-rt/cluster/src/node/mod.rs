@@ -11,8 +11,10 @@ mod metrics;
 mod metrics_snapshot;
 mod outbox;
 mod registry;
+mod routes;
 mod snapshot;
 mod sockets;
+mod standalone;
 #[cfg(test)]
 #[cfg(feature = "test-util")]
 mod tests;
@@ -29,12 +31,14 @@ pub use config::{Advertised, NodeConfig};
 pub use metrics::ClusterMetrics;
 use metrics_snapshot::MetricsSnapshot;
 pub use registry::Registry;
+pub use routes::{Routes, initial_ip};
+pub(crate) use sockets::is_unknown_name;
 pub use sockets::{Sockets, System};
 use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::Record;
+use crate::{Record, Seed};
 
 /// Log target for node-level messages.
 pub const TARGET: &str = "doudou_rt::registry";
@@ -104,7 +108,12 @@ impl<S: Sockets> Node<S> {
     async fn bind_to(config: NodeConfig, record: Record, sockets: S) -> Result<Self, StartError> {
         let address = SocketAddr::new(config.ip, config.port);
         let failed = |source| StartError::Bind { address, source };
-        let (udp, listener) = sockets.bind(config.ip, config.port).await.map_err(failed)?;
+        let preferred = if config.prefers_seed_port() { Seed::PORT } else { config.port };
+        let (udp, listener) = match sockets.bind(config.ip, preferred).await {
+            Err(_) if preferred != config.port => sockets.bind(config.ip, config.port).await,
+            bound => bound,
+        }
+        .map_err(failed)?;
         let local = S::local_addr(&udp).map_err(failed)?;
         let timing = &config.settings.timing;
         let acceptor = Arc::new(Acceptor::new(config.settings.allowed.clone(), timing.tcp_timeout));

@@ -27,12 +27,12 @@ enum Operation {
 
 /// The result of a background task.
 pub(super) enum Outcome {
-    Answered(ExchangeId, Result<Vec<u8>, ExchangeError>),
+    Answered(ExchangeId, SocketAddr, Result<Vec<u8>, ExchangeError>),
     LookedUp(LookupId, Result<Vec<SocketAddr>, String>),
     /// Result of writing the snapshot file.
     Saved(std::io::Result<()>),
     /// Result of resolving the advertised name.
-    Address(Result<SocketAddr, String>),
+    Name(address::Resolved),
 }
 
 /// The protocol's transport. Queues operations until they are spawned.
@@ -98,9 +98,9 @@ impl<S: Sockets> Spawner<S> {
         for operation in outbox.queue.drain(..) {
             let is_full = self.tasks.len() >= TASKS;
             match operation {
-                Operation::Exchange(id, ..) if is_full => {
+                Operation::Exchange(id, to, _) if is_full => {
                     let error = Err(ExchangeError::TimedOut);
-                    self.tasks.spawn(async move { Outcome::Answered(id, error) });
+                    self.tasks.spawn(async move { Outcome::Answered(id, to, error) });
                 }
                 Operation::LookUp(id, ..) if is_full => {
                     let error = Err("too many pending tasks".to_owned());
@@ -120,18 +120,14 @@ impl<S: Sockets> Spawner<S> {
                             answer
                         };
                         let answer = timeout(limit, exchange).await;
-                        Outcome::Answered(id, answer.unwrap_or(Err(ExchangeError::TimedOut)))
+                        Outcome::Answered(id, to, answer.unwrap_or(Err(ExchangeError::TimedOut)))
                     });
                 }
                 Operation::LookUp(id, host, port) => {
                     let sockets = self.sockets.clone();
                     self.tasks.spawn(async move {
-                        let look_up = timeout(address::LOOK_UP, sockets.look_up(&host, port));
-                        let found = match look_up.await {
-                            Ok(found) => found.map_err(|error| error.to_string()),
-                            Err(_) => Err(format!("no answer within {:?}", address::LOOK_UP)),
-                        };
-                        Outcome::LookedUp(id, found)
+                        let found = address::look_up(&sockets, &host, port, address::LOOK_UP).await;
+                        Outcome::LookedUp(id, found.map_err(|error| error.to_string()))
                     });
                 }
             }
@@ -149,7 +145,7 @@ async fn exchange<S: Sockets>(
     let mut stream = sockets.connect(ip, to).await.map_err(|error| match error.kind() {
         std::io::ErrorKind::ConnectionRefused => ExchangeError::Refused,
         std::io::ErrorKind::TimedOut => ExchangeError::TimedOut,
-        _ => ExchangeError::Broken,
+        kind => ExchangeError::Connect(kind, error.raw_os_error()),
     })?;
     frame::write(&mut stream, frame).await.map_err(|_| ExchangeError::Broken)?;
     frame::read(&mut stream).await.map_err(|_| ExchangeError::Broken)

@@ -35,6 +35,12 @@ impl Registry {
         }))
     }
 
+    /// Returns a function that yields the registry for as long as it has another owner.
+    pub(super) fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + use<> {
+        let shared = Arc::downgrade(&self.0);
+        move || shared.upgrade().map(Self)
+    }
+
     /// Returns the current members.
     pub fn members(&self) -> Arc<Members> {
         self.0.members.borrow().clone()

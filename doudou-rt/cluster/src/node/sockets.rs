@@ -12,6 +12,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use tokio::sync::{Semaphore, oneshot};
 
+use super::Routes;
+
 /// Number of ephemeral ports to try. A free TCP port may be taken for UDP.
 const ATTEMPTS: usize = 32;
 
@@ -19,7 +21,7 @@ const ATTEMPTS: usize = 32;
 const LOOK_UPS: usize = 4;
 
 /// Provides sockets, name resolution, wall-clock time and randomness.
-pub trait Sockets: Clone + Send + Sync + 'static {
+pub trait Sockets: Routes + Clone + Send + Sync + 'static {
     /// A UDP socket.
     type Udp: Send + Sync + 'static;
     /// A TCP listener.
@@ -172,6 +174,22 @@ async fn bind_both(ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)
     let listener = TcpListener::bind((ip, port)).await?;
     let udp = UdpSocket::bind(listener.local_addr()?).await?;
     Ok((udp, listener))
+}
+
+/// Returns whether a lookup showed that the name has no address, as opposed to getting no response.
+pub(crate) fn is_unknown_name(error: &io::Error) -> bool {
+    // On Unix, std exposes only the text of `EAI_NONAME` and `EAI_NODATA`: glibc, musl, BSD.
+    const TEXTS: [&str; 5] = [
+        "Name or service not known",
+        "No address associated with",
+        "Name does not resolve",
+        "Name has no usable address",
+        "nor servname provided",
+    ];
+    let text = error.to_string();
+    // `WSAHOST_NOT_FOUND` and `WSANO_DATA`.
+    matches!(error.raw_os_error(), Some(11_001 | 11_004))
+        || TEXTS.iter().any(|it| text.contains(it))
 }
 
 fn is_taken(error: &io::Error) -> bool {

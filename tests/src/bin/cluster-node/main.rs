@@ -1,10 +1,12 @@
-//! A cluster node for process tests. It responds with `pong` or with its member list.
+//! A cluster node for process tests. It responds with `pong` or with its member list, and
+//! prints the endpoints that it finds by gossip, or by DNS if `NODE_DNS` is a base URL.
 
 use std::fmt::Write;
 use std::iter::once;
+use std::time::Duration;
 
 use doudou_rt::http::{Method, Request};
-use doudou_rt::registry::Registry;
+use doudou_rt::registry::{Discover, Dns, Endpoints, Registry};
 use doudou_rt::{Body, Description, Response, Route, ServeError, Server, Service};
 
 const ROUTES: &[Route] =
@@ -51,8 +53,26 @@ impl Node {
     }
 }
 
+async fn print_endpoints(provider: impl Discover) {
+    let mut endpoints = provider.watch("Node");
+    loop {
+        if let Endpoints::Known(known) = &*endpoints.borrow_and_update() {
+            let urls: Vec<&str> = known.iter().map(|endpoint| &*endpoint.base_url).collect();
+            let line = format!("endpoints: {}\n", urls.join(" "));
+            let _ = std::io::Write::write_all(&mut std::io::stdout(), line.as_bytes());
+        }
+        if endpoints.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
 #[tokio::main]
 async fn main() -> Result<(), ServeError> {
     let registry = Registry::new();
+    match std::env::var("NODE_DNS").ok().and_then(|url| Dns::new(&url).ok()) {
+        Some(dns) => tokio::spawn(print_endpoints(dns.every(Duration::from_secs(1)))),
+        None => tokio::spawn(print_endpoints(registry.clone())),
+    };
     Server::new(Node(registry.clone())).registry(registry).run().await
 }

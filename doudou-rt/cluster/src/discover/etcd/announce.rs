@@ -5,7 +5,7 @@ use std::pin::pin;
 
 use tokio::task::JoinSet;
 
-use super::{Etcd, EtcdError, Registration};
+use super::{Etcd, EtcdError, EtcdFormat, Registration};
 use crate::{Endpoint, EndpointState, Members, Registry};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::announce";
@@ -26,7 +26,7 @@ pub(super) async fn announce(
     let mut registrations = Vec::new();
     let mut replaced = Vec::new();
     loop {
-        let announcement = Announcement::of(&members.borrow_and_update());
+        let announcement = Announcement::of(&members.borrow_and_update(), etcd.settings.format);
         if announcement != announced {
             replaced = std::mem::take(&mut registrations);
             registrations = announcement.as_ref().map_or_else(Vec::new, |it| it.register(&etcd));
@@ -56,7 +56,7 @@ pub(super) async fn announce(
 /// The data registered for a node.
 #[derive(Debug, PartialEq)]
 struct Announcement {
-    /// In lower case.
+    /// In lower case, and as written if the keys are case-sensitive.
     services: BTreeSet<String>,
     node: String,
     endpoint: Endpoint,
@@ -65,7 +65,7 @@ struct Announcement {
 
 impl Announcement {
     /// Returns `None` if the node has not started, is draining or has no services.
-    fn of(members: &Members) -> Option<Self> {
+    fn of(members: &Members, format: EtcdFormat) -> Option<Self> {
         let node = members.get(&members.this)?;
         let record = node.record.as_ref().filter(|record| !record.draining)?;
         let names = record.services.iter().map(|service| service.name.as_str());
@@ -76,7 +76,10 @@ impl Announcement {
         endpoint.zone = record.zone.as_str().into();
         endpoint.state = EndpointState::Alive;
         Some(Self {
-            services: names.chain(own).map(str::to_ascii_lowercase).collect(),
+            services: names
+                .chain(own)
+                .flat_map(|name| [name.to_ascii_lowercase(), format.spelling(name)])
+                .collect(),
             // Several processes on a host may use the host name.
             node: format!("{}-{}", node.name, record.port),
             endpoint,
@@ -142,19 +145,27 @@ mod tests {
 
     #[test]
     fn a_node_is_announced_under_the_names_of_its_services_and_its_own() {
-        let announcement = Announcement::of(&members(|_| {})).unwrap();
+        let announcement = Announcement::of(&members(|_| {}), EtcdFormat::Doudou).unwrap();
         let names = |it: &Announcement| it.services.iter().cloned().collect::<Vec<_>>();
         assert_eq!(names(&announcement), ["ordersvc", "usersvc"]);
         assert_eq!(announcement.node, "host-6060");
         assert_eq!(&*announcement.endpoint.base_url, "http://10.0.0.7:6060/api");
         assert_eq!((announcement.endpoint.weight, &*announcement.endpoint.zone), (3, "eu-1"));
         let named = members(|record| record.service = "Shop".to_owned());
-        assert_eq!(names(&Announcement::of(&named).unwrap()), ["ordersvc", "shop", "usersvc"]);
+        assert_eq!(
+            names(&Announcement::of(&named, EtcdFormat::Doudou).unwrap()),
+            ["ordersvc", "shop", "usersvc"]
+        );
+        let both = names(&Announcement::of(&named, EtcdFormat::GoDoudou).unwrap());
+        assert_eq!(both, ["Ordersvc", "Shop", "Usersvc", "ordersvc", "shop", "usersvc"]);
     }
 
     #[test]
     fn nothing_is_announced_of_a_node_that_drains_or_is_not_there() {
-        assert_eq!(Announcement::of(&members(|record| record.draining = true)), None);
-        assert_eq!(Announcement::of(&Members::default()), None);
+        assert_eq!(
+            Announcement::of(&members(|record| record.draining = true), EtcdFormat::Doudou),
+            None
+        );
+        assert_eq!(Announcement::of(&Members::default(), EtcdFormat::Doudou), None);
     }
 }

@@ -1,17 +1,26 @@
-//! The shared connection to etcd.
+//! The shared connection to one responding member of etcd.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use etcd_client::{Client, ConnectOptions};
+use etcd_client::{Client, ConnectOptions, Error};
 use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 
 use super::Settings;
 
 /// Timeout of an etcd request.
 const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Timeout of the first attempt if etcd has other members. It doubles with each timeout.
+const FIRST_ATTEMPT: Duration = Duration::from_secs(1);
+
+/// Delay between attempts after the second, such as during a leader election.
+const PAUSE: Duration = Duration::from_millis(200);
+
+const TIMED_OUT: &str = "etcd didn't answer in time";
 
 /// Keep-alive interval and timeout. etcd disconnects clients that ping more often than every 5 s.
 const PING: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(4));
@@ -55,11 +64,46 @@ impl Connection {
         if self.settings.endpoints.iter().any(|url| url.starts_with("https:")) {
             options = options.with_tls(self.tls()?);
         }
-        let client = within(Client::connect(&self.settings.endpoints, Some(options))).await?;
+        let client = match &*self.settings.endpoints {
+            [only] => within(Client::connect([only], Some(options))).await?,
+            members => first_responding(members, &options).await?,
+        };
         let number = self.count.fetch_add(1, Ordering::Relaxed);
         let connected = Connected { client, number };
         *current = Some(connected.clone());
         Ok(connected)
+    }
+
+    /// Sends a request that is safe to repeat, and retries it on other members within [`TIMEOUT`].
+    pub(super) async fn call<T, F>(&self, request: impl Fn(Client) -> F) -> Result<T, String>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let has_others = self.settings.endpoints.len() > 1;
+        let mut last_error = TIMED_OUT.to_owned();
+        let attempts = async {
+            let mut limit = if has_others { FIRST_ATTEMPT } else { TIMEOUT };
+            let mut pause = Duration::ZERO;
+            loop {
+                match self.client().await {
+                    Ok(connected) => {
+                        match timeout(limit, request(connected.client.clone())).await {
+                            Ok(Err(error)) if is_outage(&error) => last_error = error.to_string(),
+                            Ok(response) => return response.map_err(|error| error.to_string()),
+                            Err(_) => limit *= 2,
+                        }
+                        self.forget(&connected).await;
+                    }
+                    Err(error) => last_error = error,
+                }
+                if !has_others && !pause.is_zero() {
+                    return Err(last_error.clone());
+                }
+                sleep(pause).await;
+                pause = PAUSE;
+            }
+        };
+        timeout(TIMEOUT, attempts).await.unwrap_or(Err(last_error))
     }
 
     #[cfg(feature = "etcd-tls")]
@@ -85,12 +129,51 @@ impl Connection {
     }
 }
 
+/// Connects to the first member that completes a read, which needs a quorum. A client with several
+/// addresses would keep sending a share of its requests to a member that is down.
+async fn first_responding(members: &[String], options: &ConnectOptions) -> Result<Client, String> {
+    let mut attempts = JoinSet::new();
+    for member in members {
+        let (member, options) = (member.clone(), options.clone());
+        attempts.spawn(async move {
+            let probe = async {
+                let mut client = Client::connect([&member], Some(options)).await?;
+                match client.get("health", None).await {
+                    Err(error) if is_outage(&error) => Err(error),
+                    // A denied read also shows that the member responds.
+                    _ => Ok(client),
+                }
+            };
+            within(probe).await.map_err(|error| format!("{member}: {error}"))
+        });
+    }
+    let mut errors = Vec::new();
+    // Once a majority has failed, retrying them is faster than waiting for a silent member.
+    while let Ok(Some(attempt)) = {
+        let limit = if errors.len() * 2 > members.len() { FIRST_ATTEMPT * 2 } else { TIMEOUT * 2 };
+        timeout(limit, attempts.join_next()).await
+    } {
+        match attempt.unwrap_or_else(|error| Err(error.to_string())) {
+            Ok(client) => return Ok(client),
+            Err(error) => errors.push(error),
+        }
+    }
+    Err(errors.join("; "))
+}
+
+/// Returns whether another member might succeed.
+fn is_outage(error: &Error) -> bool {
+    match error {
+        // `CANCELLED`, `UNKNOWN`, `DEADLINE_EXCEEDED`, `INTERNAL` and `UNAVAILABLE`.
+        Error::GRpcStatus(status) => matches!(i32::from(status.code()), 1 | 2 | 4 | 13 | 14),
+        _ => true,
+    }
+}
+
 /// Applies [`TIMEOUT`] to an etcd request.
-pub(super) async fn within<T>(
-    answer: impl Future<Output = Result<T, etcd_client::Error>>,
-) -> Result<T, String> {
+pub(super) async fn within<T>(answer: impl Future<Output = Result<T, Error>>) -> Result<T, String> {
     match timeout(TIMEOUT, answer).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
-        Err(_) => Err("etcd didn't answer in time".to_owned()),
+        Err(_) => Err(TIMED_OUT.to_owned()),
     }
 }

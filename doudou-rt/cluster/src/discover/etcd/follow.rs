@@ -12,7 +12,7 @@ use super::super::backoff::Backoff;
 use super::super::failures;
 use super::super::watched::Publisher;
 use super::connection::{Connected, Connection, within};
-use super::value;
+use super::{EtcdFormat, Settings, value};
 use crate::{Endpoint, EndpointState};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::follow";
@@ -26,19 +26,19 @@ const PAGE: i64 = 500;
 /// Maximum size of an etcd response, in bytes.
 const LARGEST_ANSWER: usize = 64 << 20;
 
-/// Publishes the nodes under the key prefix `keys`. `lease` is their expected lease duration.
+/// Publishes the nodes of a service.
 pub(super) async fn follow(
     connection: Arc<Connection>,
-    lease: Duration,
+    settings: Arc<Settings>,
     service: String,
-    keys: String,
     publisher: Publisher,
 ) {
     let mut follower = Follower {
+        keys: settings.keys_of(&service),
+        format: settings.format,
         service,
-        keys,
         publisher,
-        view: View::new(lease),
+        view: View::new(settings.lease),
         backoff: Backoff::new(RETRY.0, RETRY.1),
     };
     loop {
@@ -64,6 +64,7 @@ pub(super) async fn follow(
 }
 
 struct Follower {
+    format: EtcdFormat,
     service: String,
     keys: String,
     publisher: Publisher,
@@ -167,7 +168,7 @@ impl Follower {
         let name = self.name(kv).ok_or_else(|| "the key has no node name".to_owned());
         let read = name.and_then(|name| {
             value::check_name(&name).map_err(|reason| format!("the name of the node {reason}"))?;
-            let endpoint = value::read(&name, kv.value())?;
+            let endpoint = value::read(self.format, &name, kv.value())?;
             Ok((name, endpoint))
         });
         match read {

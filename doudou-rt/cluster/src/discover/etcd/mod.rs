@@ -3,6 +3,7 @@
 mod announce;
 mod connection;
 mod follow;
+mod go_doudou;
 mod register;
 mod value;
 
@@ -16,6 +17,7 @@ use tokio::task::JoinHandle;
 
 pub use register::Registration;
 
+use super::combine::{combine, take_both};
 use super::watched::Watched;
 use super::{Discover, Endpoint, Endpoints, base_url};
 use crate::Registry;
@@ -31,6 +33,31 @@ pub struct Etcd {
     settings: Arc<Settings>,
     connection: Arc<Connection>,
     watched: Watched,
+    /// Unions of the two spellings of a case-sensitive name.
+    merged: Watched,
+}
+
+/// The layout of keys and values in etcd.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum EtcdFormat {
+    /// The key `/doudou/<lower-case service>/<node name>` with `{"host":…,"port":…}`.
+    #[default]
+    Doudou,
+    /// The key `<service>_rest/<host:port>` with `{"Op":0,"Addr":…,"Metadata":…}`, as in
+    /// go-doudou 2. Keys are case-sensitive, so a service is watched and announced both as written
+    /// and in lower case.
+    GoDoudou,
+}
+
+impl EtcdFormat {
+    /// Returns a service's name as it appears in keys.
+    fn spelling(self, service: &str) -> String {
+        match self {
+            Self::Doudou => service.to_ascii_lowercase(),
+            Self::GoDoudou => service.to_owned(),
+        }
+    }
 }
 
 /// Connection settings. Does not implement `Debug`, because it holds secrets.
@@ -41,8 +68,9 @@ struct Settings {
     user: Option<(String, String)>,
     #[cfg(feature = "etcd-tls")]
     tls: Tls,
-    /// Begins and ends with a slash.
-    prefix: String,
+    /// Begins and ends with a slash. `None` selects the format's default.
+    prefix: Option<String>,
+    format: EtcdFormat,
     lease: Duration,
 }
 
@@ -78,7 +106,8 @@ impl Etcd {
             user: None,
             #[cfg(feature = "etcd-tls")]
             tls: Tls::default(),
-            prefix: "/doudou/".to_owned(),
+            prefix: None,
+            format: EtcdFormat::default(),
             lease: Duration::from_secs(5),
         }))
     }
@@ -131,6 +160,12 @@ impl Etcd {
         Self::with(settings)
     }
 
+    /// Sets the layout of keys and values.
+    #[must_use]
+    pub fn with_format(self, format: EtcdFormat) -> Self {
+        Self::with(Settings { format, ..Arc::unwrap_or_clone(self.settings) })
+    }
+
     /// Sets the key prefix.
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
@@ -138,20 +173,20 @@ impl Etcd {
             "" => "/".to_owned(),
             prefix => format!("/{prefix}/"),
         };
-        Self::with(Settings { prefix, ..Arc::unwrap_or_clone(self.settings) })
+        Self::with(Settings { prefix: Some(prefix), ..Arc::unwrap_or_clone(self.settings) })
     }
 
-    /// Sets the lease duration, in whole seconds and at least one.
+    /// Sets the lease duration, in whole seconds, from 1 s to a year.
     #[must_use]
     pub fn with_lease(self, lease: Duration) -> Self {
-        let lease = Duration::from_secs(lease.as_secs().max(1));
+        let lease = Duration::from_secs(lease.min(super::YEAR).as_secs().max(1));
         Self::with(Settings { lease, ..Arc::unwrap_or_clone(self.settings) })
     }
 
     fn with(settings: Settings) -> Self {
         let settings = Arc::new(settings);
         let connection = Arc::new(Connection::new(settings.clone()));
-        Self { settings, connection, watched: Watched::default() }
+        Self { settings, connection, watched: Watched::default(), merged: Watched::default() }
     }
 
     /// Registers the local node of `registry` once `ready` returns `true`, and withdraws it when
@@ -190,9 +225,13 @@ impl Etcd {
             value::check_name(name)
                 .map_err(|reason| EtcdError(format!("the name `{name}` {reason}")))?;
         }
-        let value = value::write(endpoint, registered_at).map_err(|reason| {
-            EtcdError(format!("the node `{name}` can't be registered: {reason}"))
-        })?;
+        let invalid =
+            |reason| EtcdError(format!("the node `{name}` can't be registered: {reason}"));
+        let value = value::write(self.settings.format, endpoint, registered_at).map_err(invalid)?;
+        let name = match self.settings.format {
+            EtcdFormat::Doudou => name.to_owned(),
+            EtcdFormat::GoDoudou => go_doudou::node_name(endpoint).map_err(invalid)?,
+        };
         let key = format!("{}{name}", self.settings.keys_of(service));
         let (connection, lease) = (self.connection.clone(), self.settings.lease);
         Ok(Registration::begin(&runtime()?, connection, lease, key, value))
@@ -202,25 +241,43 @@ impl Etcd {
 impl Settings {
     /// Returns the key prefix of a service.
     fn keys_of(&self, service: &str) -> String {
-        format!("{}{}/", self.prefix, service.to_ascii_lowercase())
+        let needs_suffix = self.format == EtcdFormat::GoDoudou && !service.ends_with("_rest");
+        let suffix = if needs_suffix { "_rest" } else { "" };
+        format!("{}{}{suffix}/", self.prefix(), self.format.spelling(service))
+    }
+
+    fn prefix(&self) -> &str {
+        self.prefix.as_deref().unwrap_or(match self.format {
+            EtcdFormat::Doudou => "/doudou/",
+            EtcdFormat::GoDoudou => "",
+        })
     }
 }
 
 /// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        let connection = self.connection.clone();
-        let (lease, keys) = (self.settings.lease, self.settings.keys_of(service));
-        self.watched.watch(service, |service, publisher| {
-            follow::follow(connection, lease, service, keys, publisher)
+        let follow = |name| {
+            self.watched.watch_exact(name, |name, publisher| {
+                follow::follow(self.connection.clone(), self.settings.clone(), name, publisher)
+            })
+        };
+        let (written, lower) =
+            (self.settings.format.spelling(service), service.to_ascii_lowercase());
+        if written == lower {
+            return follow(lower);
+        }
+        self.merged.watch_exact(written, |written, publisher| {
+            combine(take_both, follow(written), follow(lower), publisher)
         })
     }
 }
 
 impl fmt::Debug for Etcd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Settings { endpoints, prefix, .. } = &*self.settings;
-        write!(f, "Etcd({prefix} at {})", endpoints.join(", "))
+        let (endpoints, prefix) = (&self.settings.endpoints, self.settings.prefix());
+        let keys = if self.settings.format == EtcdFormat::GoDoudou { "*_rest/" } else { "" };
+        write!(f, "Etcd({prefix}{keys} at {})", endpoints.join(", "))
     }
 }
 
@@ -299,6 +356,11 @@ mod tests {
             let error = address("https://etcd").unwrap_err().to_string();
             assert!(error.ends_with("https needs the feature `etcd-tls` of doudou-rt"), "{error}");
         }
+    }
+
+    #[test]
+    fn the_longest_lease_is_a_year() {
+        assert_eq!(Etcd::new(["a"]).unwrap().with_lease(Duration::MAX).lease(), super::super::YEAR);
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use etcd_client::{Compare, CompareOp, Error, PutOptions, Txn, TxnOp};
+use etcd_client::{Client, Compare, CompareOp, Error, PutOptions, Txn, TxnOp};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -46,7 +46,15 @@ impl Registration {
     ) -> Self {
         let (stop, stopped) = oneshot::channel();
         let (status, registered) = watch::channel(false);
-        let registrar = Registrar { connection, duration: lease, key, value, lease: None, status };
+        let registrar = Registrar {
+            connection,
+            duration: lease,
+            key,
+            value,
+            lease: None,
+            is_written: false,
+            status,
+        };
         let task = runtime.spawn(registrar.work(stopped));
         Self { stop, task, registered }
     }
@@ -101,6 +109,8 @@ struct Registrar {
     value: String,
     /// Id of the current lease.
     lease: Option<i64>,
+    /// Whether the key was written under that lease. Until then it may hold a predecessor's value.
+    is_written: bool,
     status: watch::Sender<bool>,
 }
 
@@ -156,17 +166,19 @@ impl Registrar {
             None => None,
         };
         let (mut keeper, mut answers) = if let Some(kept) = kept {
-            self.ensure_key(connected).await?;
+            self.ensure_key().await?;
             kept
         } else {
             self.lease = None;
             self.status.send_replace(false);
             let seconds = i64::try_from(self.duration.as_secs()).unwrap_or(i64::MAX);
-            let lease = within(client.lease_grant(seconds, None)).await?.id();
-            self.lease = Some(lease);
-            let options = PutOptions::new().with_lease(lease);
-            within(client.put(self.key.as_str(), self.value.as_str(), Some(options))).await?;
-            within(client.lease_keep_alive(lease)).await?
+            let grant = |mut client: Client| async move { client.lease_grant(seconds, None).await };
+            let lease = self.connection.call(grant).await?.id();
+            (self.lease, self.is_written) = (Some(lease), false);
+            self.ensure_key().await?;
+            // The requests may have moved to another member.
+            *connected = self.connection.client().await?;
+            within(connected.client.lease_keep_alive(lease)).await?
         };
         self.status.send_replace(true);
         if backoff.succeeded() {
@@ -192,28 +204,30 @@ impl Registrar {
                 return Err("the lease expired".to_owned());
             }
             if checked.elapsed() >= KEY_CHECK {
-                self.ensure_key(connected).await?;
+                self.ensure_key().await?;
                 checked = Instant::now();
             }
         }
     }
 
-    /// Recreates the key if it was deleted.
-    async fn ensure_key(&self, connected: &mut Connected) -> Result<(), String> {
+    /// Writes the key once per lease. After that, only recreates it, so a successor's value stays.
+    async fn ensure_key(&mut self) -> Result<(), String> {
         let Some(lease) = self.lease else { return Ok(()) };
         let options = PutOptions::new().with_lease(lease);
         let write = TxnOp::put(self.key.as_str(), self.value.as_str(), Some(options));
         let is_missing = Compare::create_revision(self.key.as_str(), CompareOp::Equal, 0);
-        let write_if_missing = Txn::new().when([is_missing]).and_then([write]);
-        within(connected.client.txn(write_if_missing)).await.map(drop)
+        let conditions = if self.is_written { vec![is_missing] } else { Vec::new() };
+        let txn = &Txn::new().when(conditions).and_then([write]);
+        self.connection.call(|mut client| async move { client.txn(txn.clone()).await }).await?;
+        self.is_written = true;
+        Ok(())
     }
 
     /// Revokes the lease, which deletes the key.
     async fn withdraw(&mut self) -> Result<(), String> {
         let Some(lease) = self.lease else { return Ok(()) };
-        let mut connected = self.connection.client().await?;
-        let revoked = within(async {
-            match connected.client.lease_revoke(lease).await {
+        let revoked = self.connection.call(|mut client| async move {
+            match client.lease_revoke(lease).await {
                 // The lease has already expired.
                 Err(Error::GRpcStatus(status)) if i32::from(status.code()) == NOT_FOUND => Ok(()),
                 revoked => revoked.map(drop),

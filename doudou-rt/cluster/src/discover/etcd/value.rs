@@ -5,6 +5,7 @@ use std::net::Ipv6Addr;
 use serde::{Deserialize, Serialize};
 
 use super::super::base_url::{self, BaseUrl};
+use super::{EtcdFormat, go_doudou};
 use crate::syntax::is_root_path;
 use crate::{Endpoint, EndpointState};
 
@@ -16,22 +17,22 @@ const LONGEST: usize = 255;
 
 /// The stored fields, named as in [`Record`](crate::Record).
 #[derive(Debug, Serialize, Deserialize)]
-struct Value {
-    host: String,
-    port: u16,
+pub(super) struct Value {
+    pub(super) host: String,
+    pub(super) port: u16,
     #[serde(default)]
-    https: bool,
+    pub(super) https: bool,
     #[serde(default)]
-    root_path: String,
+    pub(super) root_path: String,
     #[serde(default = "one")]
-    weight: u32,
+    pub(super) weight: u32,
     #[serde(default)]
-    zone: String,
+    pub(super) zone: String,
     #[serde(default)]
-    draining: bool,
+    pub(super) draining: bool,
     /// In milliseconds since 1970.
     #[serde(default)]
-    registered_at: u64,
+    pub(super) registered_at: u64,
 }
 
 fn one() -> u32 {
@@ -51,7 +52,11 @@ pub(super) fn check_name(name: &str) -> Result<(), &'static str> {
 }
 
 /// Encodes an endpoint and its start time, in Unix milliseconds.
-pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, String> {
+pub(super) fn write(
+    format: EtcdFormat,
+    endpoint: &Endpoint,
+    registered_at: u64,
+) -> Result<String, String> {
     let url = base_url::parse(&endpoint.base_url)?;
     if url.user.is_some() {
         return Err("its base URL must not contain a user or password".to_owned());
@@ -66,9 +71,12 @@ pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, S
         draining: endpoint.state == EndpointState::Draining,
         registered_at,
     };
-    let text = serde_json::to_string(&value).map_err(|error| error.to_string())?;
+    let text = match format {
+        EtcdFormat::Doudou => serde_json::to_string(&value).map_err(|error| error.to_string())?,
+        EtcdFormat::GoDoudou => go_doudou::encode(&value),
+    };
     // Reject values that readers would skip.
-    read("", text.as_bytes())?;
+    read(format, "", text.as_bytes())?;
     Ok(text)
 }
 
@@ -77,11 +85,14 @@ pub(super) fn write(endpoint: &Endpoint, registered_at: u64) -> Result<String, S
 /// # Errors
 ///
 /// Fails if the value is too large, is not JSON or has an invalid field.
-pub(super) fn read(name: &str, value: &[u8]) -> Result<Endpoint, String> {
+pub(super) fn read(format: EtcdFormat, name: &str, value: &[u8]) -> Result<Endpoint, String> {
     if value.len() > LARGEST {
         return Err(format!("the value has {} bytes, but the limit is {LARGEST}", value.len()));
     }
-    let value: Value = serde_json::from_slice(value).map_err(|error| error.to_string())?;
+    let value = match format {
+        EtcdFormat::Doudou => serde_json::from_slice(value).map_err(|error| error.to_string())?,
+        EtcdFormat::GoDoudou => go_doudou::decode(value)?,
+    };
     let host = match value.host.parse::<Ipv6Addr>() {
         Ok(address) => format!("[{address}]"),
         Err(_) => value.host,
@@ -118,6 +129,7 @@ pub(super) fn read(name: &str, value: &[u8]) -> Result<Endpoint, String> {
 
 #[cfg(test)]
 mod tests {
+    use super::EtcdFormat::Doudou;
     use super::*;
 
     #[test]
@@ -133,8 +145,8 @@ mod tests {
             state: EndpointState::Draining,
             ..Endpoint::new("https://10.0.0.7:6060/api")
         };
-        assert_eq!(write(&endpoint, 17).unwrap(), released);
-        assert_eq!(read("a", released.as_bytes()).unwrap(), endpoint);
+        assert_eq!(write(Doudou, &endpoint, 17).unwrap(), released);
+        assert_eq!(read(Doudou, "a", released.as_bytes()).unwrap(), endpoint);
     }
 
     #[test]
@@ -145,8 +157,8 @@ mod tests {
             state: EndpointState::Draining,
             ..Endpoint::new("https://[::1]:6060/api")
         };
-        let text = write(&endpoint, 17).unwrap();
-        let read = read("a", text.as_bytes()).unwrap();
+        let text = write(Doudou, &endpoint, 17).unwrap();
+        let read = read(Doudou, "a", text.as_bytes()).unwrap();
         assert_eq!(&*read.id, "a#17");
         assert_eq!(Endpoint { id: endpoint.id.clone(), ..read }, endpoint);
     }
@@ -159,7 +171,7 @@ mod tests {
             (r#"{"host":"[::1]","port":1}"#, "http://[::1]:1"),
             (r#"{"host":"10.0.0.7","port":6060,"root_path":"/api/"}"#, "http://10.0.0.7:6060/api"),
         ] {
-            let endpoint = read("a", text.as_bytes()).unwrap();
+            let endpoint = read(Doudou, "a", text.as_bytes()).unwrap();
             assert_eq!(endpoint, Endpoint { id: "a#0".into(), ..Endpoint::new(base_url) });
         }
     }
@@ -192,17 +204,17 @@ mod tests {
             r#"{"host":"a","port":1,"weight":4294967296}"#,
             r#"{"host":"a","port":1,"https":"yes"}"#,
         ] {
-            assert!(read("a", junk.as_bytes()).is_err(), "{junk}");
+            assert!(read(Doudou, "a", junk.as_bytes()).is_err(), "{junk}");
         }
         let long = |name: &str, bytes| {
             let text = "z".repeat(bytes);
             format!(r#"{{"host":"a","port":1,"{name}":"/{text}"}}"#)
         };
         for junk in [long("zone", 255), long("root_path", 255), long("more", LARGEST)] {
-            assert!(read("a", junk.as_bytes()).is_err());
+            assert!(read(Doudou, "a", junk.as_bytes()).is_err());
         }
-        assert!(read("a", long("zone", 254).as_bytes()).is_ok());
-        assert!(read("a", &[0xff, 0xfe]).is_err());
-        assert!(read("a", b"[".repeat(LARGEST).as_slice()).is_err());
+        assert!(read(Doudou, "a", long("zone", 254).as_bytes()).is_ok());
+        assert!(read(Doudou, "a", &[0xff, 0xfe]).is_err());
+        assert!(read(Doudou, "a", b"[".repeat(LARGEST).as_slice()).is_err());
     }
 }

@@ -10,7 +10,7 @@ use rand::SeedableRng;
 use rand::rngs::{StdRng, SysError};
 use turmoil::net::{TcpListener, TcpStream, UdpSocket};
 
-use super::super::sockets::Sockets;
+use super::super::{Routes, Sockets};
 
 /// DNS entries and random seeds shared by all hosts.
 #[derive(Debug, Default)]
@@ -32,6 +32,16 @@ impl World {
 
 #[derive(Debug, Clone)]
 pub(super) struct Simulated(pub(super) Arc<World>);
+
+impl Routes for Simulated {
+    fn source(&self, _: IpAddr) -> Option<IpAddr> {
+        None
+    }
+
+    fn interfaces(&self) -> Vec<IpAddr> {
+        Vec::new()
+    }
+}
 
 impl Sockets for Simulated {
     type Udp = UdpSocket;

@@ -102,12 +102,16 @@ fn a_node_whose_name_leads_nowhere_at_first_is_reached_by_it_later() {
     // The name does not resolve yet, like that of a pod that is not ready.
     network.host("c", "c", &["a"]);
     network.run(SECOND * 5);
+    let host =
+        |members: &crate::Members| members.get("c")?.record.as_ref().map(|it| it.host.clone());
+    network.until(&["c"], SECOND, |members| host(members) == Some(None));
     network.name("c", Some("c"));
+    network.until(&["a"], SECOND * 30, |members| host(members) == Some(Some("c".to_owned())));
     let (all, ip) = (["a", "b", "c"], network.ip("c"));
     network.until(&all, SECOND * 30, |members| {
         are_alive(members, &all) && members.get("c").is_some_and(|c| c.address.ip() == ip)
     });
-    // The node keeps its address when the name stops resolving.
+    // The node keeps its address while lookups fail.
     network.name("c", None);
     network.run(SECOND * 90);
     network.until(&all, SECOND, |members| are_alive(members, &all));

@@ -1,0 +1,98 @@
+//! The etcd records of go-doudou 2, which uses etcd's `naming/endpoints` package.
+
+use serde_json::{Value as Json, json};
+
+use super::super::base_url;
+use super::value::Value;
+use crate::Endpoint;
+use crate::hash::hash;
+
+/// Returns the last part of an endpoint's key: `host:port`.
+pub(super) fn node_name(endpoint: &Endpoint) -> Result<String, String> {
+    let url = base_url::parse(&endpoint.base_url)?;
+    Ok(format!("{}:{}", url.host, url.port.unwrap_or_else(|| url.default_port())))
+}
+
+pub(super) fn encode(value: &Value) -> String {
+    // go-doudou's client panics without `weight` or `rootPath`, and ignores the other fields.
+    let metadata = json!({
+        "weight": value.weight,
+        "rootPath": value.root_path,
+        "https": value.https,
+        "zone": value.zone,
+        "draining": value.draining,
+        "registered_at": value.registered_at,
+    });
+    let address = format!("{}:{}", value.host, value.port);
+    json!({ "Op": 0, "Addr": address, "Metadata": metadata }).to_string()
+}
+
+/// Decodes a record. The caller validates the fields.
+pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
+    let record: Json = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+    if record.get("Op").is_some_and(|op| op != 0) {
+        return Err("`Op` isn't 0, which adds an endpoint".to_owned());
+    }
+    // go-doudou writes IPv6 addresses without brackets.
+    let address = record.get("Addr").and_then(|it| it.as_str()?.rsplit_once(':'));
+    let (host, port) = address
+        .and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)))
+        .ok_or("`Addr` isn't `host:port`")?;
+    // go-doudou turns the values that a program sets into strings.
+    let text = |name: &str| match record.get("Metadata")?.get(name)? {
+        Json::Null => None,
+        Json::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
+    };
+    let weight = text("weight").map_or(Ok(1), |weight| weight.parse());
+    // `registerAt` is a local time. Its hash is enough to tell a restart.
+    let started = || text("registerAt").map_or(0, |time| hash(time.as_bytes()));
+    Ok(Value {
+        host,
+        port,
+        https: text("https").is_some_and(|it| it == "true"),
+        root_path: text("rootPath").unwrap_or_default(),
+        weight: weight.map_err(|_| "`weight` isn't a whole number from 0 to 4294967295")?,
+        zone: text("zone").unwrap_or_default(),
+        draining: text("draining").is_some_and(|it| it == "true"),
+        registered_at: text("registered_at").and_then(|it| it.parse().ok()).unwrap_or_else(started),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::EtcdFormat::GoDoudou;
+    use super::super::value::{read, write};
+    use crate::{Endpoint, EndpointState};
+
+    #[test]
+    fn records_are_validated() {
+        for (record, expected) in [
+            (r#"{"Op":0,"Addr":"a:1","Metadata":null}"#, Some(("http://a:1", 1))),
+            (r#"{"Addr":"fd00::1:80","Metadata":{"weight":"3"}}"#, Some(("http://[fd00::1]", 3))),
+            (r#"{"Addr":"[::1]:1","Metadata":{"rootPath":"/"}}"#, Some(("http://[::1]:1", 1))),
+            (r#"{"Op":1,"Addr":"a:1"}"#, None),
+            (r#"{"Addr":"a"}"#, None),
+            (r#"{"Addr":"a/b:1"}"#, None),
+            (r#"{"Addr":"a:1","Metadata":{"weight":-1}}"#, None),
+            (r#"{"Addr":"a:1","Metadata":{"rootPath":"@b"}}"#, None),
+            ("[]", None),
+        ] {
+            let found = read(GoDoudou, "a", record.as_bytes()).ok();
+            assert_eq!(found.as_ref().map(|it| (&*it.base_url, it.weight)), expected, "{record}");
+        }
+    }
+
+    #[test]
+    fn no_field_is_lost_between_doudou_nodes() {
+        let endpoint = Endpoint {
+            id: "a#17".into(),
+            weight: 3,
+            zone: "eu-1".into(),
+            state: EndpointState::Draining,
+            ..Endpoint::new("https://[::1]:6060/api")
+        };
+        let record = write(GoDoudou, &endpoint, 17).unwrap();
+        assert_eq!(read(GoDoudou, "a", record.as_bytes()), Ok(endpoint));
+    }
+}

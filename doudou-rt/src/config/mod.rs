@@ -46,7 +46,7 @@ use doudou_cluster::OnConflict;
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
 ///
-/// `GDD_HEALTH_ENABLE` has no field. A server always reads it with [`var`].
+/// `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are always read with [`var`].
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
@@ -145,11 +145,11 @@ pub struct Config {
     /// `GDD_MEM_NAME`: unique name of this node; empty uses the host name. Default: unset.
     pub mem_name: String,
     /// `GDD_MEM_HOST`: address advertised to nodes and clients; a suffix is appended to the host
-    /// name, and names are resolved every minute; empty uses the listening address, or else that of
-    /// the outgoing interface. Default: unset.
+    /// name, and names are resolved every minute; empty uses the listening address, or else the one
+    /// that leads to the seeds. Default: unset.
     pub mem_host: String,
-    /// `GDD_MEM_PORT`: UDP and TCP port for gossip; 0 or an empty value picks a free port and logs
-    /// it. Default: `0`.
+    /// `GDD_MEM_PORT`: UDP and TCP port for gossip; 0 or an empty value picks a free port,
+    /// preferring 56199 where peers expect it. Default: `0`.
     pub mem_port: u16,
     /// `GDD_MEM_CLUSTER`: cluster name; packets from other clusters are dropped. Default: unset.
     pub mem_cluster: String,

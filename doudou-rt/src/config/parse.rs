@@ -46,6 +46,14 @@ pub(super) fn log_format(text: &str) -> Option<LogFormat> {
     }
 }
 
+pub(super) fn is_go_doudou(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "doudou" => Some(false),
+        "go-doudou" => Some(true),
+        _ => None,
+    }
+}
+
 pub(super) fn mode(text: &str) -> Option<Mode> {
     match text.to_ascii_lowercase().as_str() {
         "mono" => Some(Mode::Mono),

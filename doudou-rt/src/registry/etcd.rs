@@ -8,7 +8,7 @@ use doudou_cluster::discover::{self, EtcdError, EtcdFormat, Registration};
 use doudou_cluster::{Discover, Endpoint, Endpoints};
 use tokio::sync::watch;
 
-use crate::config::process::USES_ETCD;
+use crate::config::process::{USES_ETCD, non_empty};
 use crate::config::{Config, Secret};
 
 /// Discovers services in etcd v3, and registers [a server](Self::announce) or [any
@@ -73,15 +73,16 @@ impl Etcd {
     }
 
     /// Creates a provider from `GDD_ETCD_ENDPOINTS`, `GDD_ETCD_USER`, `GDD_ETCD_PASS` and
-    /// `GDD_ETCD_LEASE`.
+    /// `GDD_ETCD_LEASE`. `GDD_ETCD_FORMAT` is read from the environment or `.env`.
     ///
     /// # Errors
     ///
-    /// Fails if `GDD_ETCD_ENDPOINTS` is unset or invalid.
+    /// Fails if `GDD_ETCD_ENDPOINTS` is unset, or a setting is invalid.
     pub fn from_config(config: &Config) -> Result<Self, EtcdError> {
         USES_ETCD.store(true, Relaxed);
         let etcd = discover::Etcd::from_variable("GDD_ETCD_ENDPOINTS", &config.etcd_endpoints)?;
-        let etcd = Self(etcd).with_lease(config.etcd_lease);
+        let format = non_empty("GDD_ETCD_FORMAT").map(|text| text.parse()).transpose()?;
+        let etcd = Self(etcd).with_lease(config.etcd_lease).with_format(format.unwrap_or_default());
         Ok(match config.etcd_user.as_str() {
             "" => etcd,
             user => etcd.with_user(user, config.etcd_pass.clone()),

@@ -1,6 +1,9 @@
 //! Records in the format of go-doudou 2 (`framework/registry/etcd/node.go`).
 
-use doudou_rt::registry::{Discover, Endpoints, EtcdFormat};
+use std::process::Command;
+
+use doudou_rt::Config;
+use doudou_rt::registry::{Discover, Endpoints, Etcd, EtcdFormat};
 use serde_json::{Value, json};
 
 use crate::process::Process;
@@ -33,4 +36,20 @@ async fn records_of_go_doudou_are_read_and_written() {
     registration.withdraw().await.unwrap();
     client.delete("users_rest/127.0.0.1:1", None).await.unwrap();
     until(&mut receiver, &[2]).await;
+}
+
+/// Runs itself as a child process, because a test cannot change its own environment.
+#[test]
+fn the_variable_selects_the_format() {
+    if let Ok(expected) = std::env::var("EXPECTED_ETCD") {
+        let config = Config { etcd_endpoints: vec!["a".into()], ..Config::default() };
+        assert!(format!("{:?}", Etcd::from_config(&config)).contains(&expected));
+        return;
+    }
+    for (value, expected) in [("Go-Doudou", "*_rest/"), ("doudou", "/doudou/"), ("go", "must be")] {
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        child.envs([("GDD_ETCD_FORMAT", value), ("EXPECTED_ETCD", expected)]);
+        let output = child.arg("the_variable_selects_the_format").output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
+    }
 }

@@ -8,6 +8,7 @@ mod register;
 mod value;
 
 use std::fmt;
+use std::str::FromStr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -48,6 +49,19 @@ pub enum EtcdFormat {
     /// go-doudou 2. Keys are case-sensitive, so a service is watched and announced both as written
     /// and in lower case.
     GoDoudou,
+}
+
+/// Parses a value of `GDD_ETCD_FORMAT`, ignoring case.
+impl FromStr for EtcdFormat {
+    type Err = EtcdError;
+
+    fn from_str(text: &str) -> Result<Self, EtcdError> {
+        match text.to_ascii_lowercase().as_str() {
+            "doudou" => Ok(Self::Doudou),
+            "go-doudou" => Ok(Self::GoDoudou),
+            _ => Err(EtcdError("GDD_ETCD_FORMAT must be `doudou` or `go-doudou`".to_owned())),
+        }
+    }
 }
 
 impl EtcdFormat {

@@ -44,6 +44,7 @@ pub mod syntax {
     pub use crate::parse::contract::{check, strip_attributes};
     pub use crate::parse::finding::Finding;
     pub use crate::parse::modules::{ItemId, ModuleId, Modules, Resolved, encoding, segments_of};
+    pub use crate::project::dependency_names;
     pub use crate::source::{Sources, Unreadable};
     pub use crate::write::write_if_changed;
 }

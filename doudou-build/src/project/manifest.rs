@@ -13,6 +13,13 @@ pub(crate) struct Manifest {
     entries: Vec<Entry>,
 }
 
+/// Returns the names in Rust code of those `packages` that the package in `dir` depends on.
+#[must_use]
+pub fn dependency_names(dir: &Path, packages: &[&str]) -> Vec<String> {
+    let manifest = Manifest::read(dir);
+    packages.iter().filter_map(|it| Some(manifest.dependency(it)?.replace('-', "_"))).collect()
+}
+
 impl Manifest {
     /// Reads the manifest in `dir`. A missing manifest counts as empty.
     pub(crate) fn read(dir: &Path) -> Self {

@@ -8,3 +8,4 @@ mod toml;
 
 pub(crate) use locate::{Located, Locator};
 pub(crate) use manifest::Manifest;
+pub use manifest::dependency_names;

@@ -8,6 +8,8 @@ use super::run;
 fn generate(name: &str, domain: Option<&str>) -> String {
     let package = std::env::temp_dir().join(format!("doudou-dao-{}-{name}", std::process::id()));
     fs::create_dir_all(package.join("src")).unwrap();
+    let manifest = "[dependencies]\nmy-rt = { package = \"doudou-rt\" }\nother = \"1\"";
+    fs::write(package.join("Cargo.toml"), manifest).unwrap();
     if let Some(domain) = domain {
         fs::write(package.join("src/domain.rs"), domain).unwrap();
     }
@@ -44,4 +46,20 @@ fn errors_name_their_cause_and_location() {
 fn a_missing_domain_is_named() {
     let output = generate("missing", None);
     assert!(output.starts_with("cargo::error=") && output.contains("domain does not exist"));
+}
+
+#[test]
+fn a_renamed_runtime_is_recognised() {
+    let domain = "use my_rt::{Table, db::Json};
+        #[derive(Table)] pub struct A { pub a: Json<u8> }
+        #[derive(other::Table)] pub struct B { pub b: u8 }
+        pub mod globbed {
+            use my_rt::db::*;
+            #[derive(my_rt::Table)] pub struct C { pub c: Json<u8> }
+        }";
+    let output = generate("renamed", Some(domain));
+    for part in ["Column<A, ::my_rt::db::Json<u8>>", "Column<C, db::Json<u8>>"] {
+        assert!(output.contains(part), "{output}");
+    }
+    assert!(!output.contains("mod b") && !output.contains("doudou_rt"), "{output}");
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use doudou_build::Diagnostic;
-use doudou_build::syntax::{Modules, Sources, Unreadable, encoding};
+use doudou_build::syntax::{Modules, Sources, Unreadable, dependency_names, encoding};
 
 /// An error that prevents reading a domain.
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +55,12 @@ pub(super) fn read(domain: &Path) -> Result<Modules, ParseError> {
         seen = modules.ids().count();
     }
     Ok(modules)
+}
+
+/// Returns the names that the domain's package gives to the crates that export `Table`.
+pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
+    let Ok(whole) = std::path::absolute(domain) else { return Vec::new() };
+    dependency_names(&Location::of(&whole).package, &["doudou-rt", "doudou-ddl", "doudou-macros"])
 }
 
 /// Returns the root file of the domain's module tree.

@@ -112,7 +112,7 @@ pub(crate) struct Site {
 ///
 /// There is no such folder or file, or it can't be read.
 pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
-    let mut reader = reader::Reader::new(files::read(domain)?);
+    let mut reader = reader::Reader::new(files::read(domain)?, files::derive_crates(domain));
     let structs = reader.tables();
     let drafts = table::assemble(&mut reader, &structs, prefix);
     check::check(&drafts, &mut reader.problems);

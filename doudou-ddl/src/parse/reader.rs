@@ -25,6 +25,8 @@ pub(super) struct Reader {
     pub(super) named: Named,
     pub(super) problems: Vec<Problem>,
     structs: BTreeMap<ItemId, Rc<Struct>>,
+    /// The names of the dependencies that export `Table`, which may be renamed.
+    derive_crates: Vec<String>,
 }
 
 /// A parsed struct.
@@ -63,9 +65,9 @@ pub(super) struct Settings {
 }
 
 impl Reader {
-    pub(super) fn new(modules: Modules) -> Self {
+    pub(super) fn new(modules: Modules, derive_crates: Vec<String>) -> Self {
         let named = Named::new(&modules);
-        Self { modules, named, problems: Vec::new(), structs: BTreeMap::new() }
+        Self { modules, named, problems: Vec::new(), structs: BTreeMap::new(), derive_crates }
     }
 
     /// The structs that are tables, in order.
@@ -108,7 +110,10 @@ impl Reader {
     fn is_ours(&mut self, module: ModuleId, path: &[String]) -> bool {
         match self.modules.resolve(module, path) {
             Some(Resolved::Extern(full)) => {
-                full.len() == 1 || full.first().is_some_and(|name| name.starts_with("doudou"))
+                full.len() == 1
+                    || full.first().is_some_and(|name| {
+                        name.starts_with("doudou") || self.derive_crates.contains(name)
+                    })
             }
             _ => true,
         }

@@ -79,7 +79,7 @@ pub(crate) enum Source {
 
 /// Reads a domain as [`parse`](super::parse) does, with the details that code generation needs.
 pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
-    let mut reader = Reader::new(files::read(domain)?);
+    let mut reader = Reader::new(files::read(domain)?, files::derive_crates(domain));
     let structs = reader.tables();
     let drafts = table::assemble(&mut reader, &structs, "");
     check::check(&drafts, &mut reader.problems);

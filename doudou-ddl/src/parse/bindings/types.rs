@@ -161,6 +161,8 @@ fn external(path: &[String]) -> String {
         "DateTime" | "Utc" | "Local" | "NaiveDate" | "NaiveTime" | "NaiveDateTime" => {
             format!("::chrono::{name}")
         }
+        "Json" => "db::Json".to_owned(),
+        "Uuid" => "::uuid::Uuid".to_owned(),
         "Decimal" => "::rust_decimal::Decimal".to_owned(),
         _ => name.clone(),
     }

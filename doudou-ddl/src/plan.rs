@@ -174,3 +174,9 @@ pub struct Kept {
     /// The part that is left unchanged, and the reason.
     pub reason: String,
 }
+
+impl Kept {
+    pub(crate) fn undeclared_index(name: &str) -> String {
+        format!("no struct declares the index `{name}`; `doudou-ddl sync` would drop it")
+    }
+}

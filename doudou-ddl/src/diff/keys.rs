@@ -3,11 +3,17 @@
 use super::counts::{self, duplicates};
 use super::table::{Clause, Group, Pair};
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, same_name};
-use crate::plan::{Change, Risk, Sign};
+use crate::plan::{Change, Kept, Risk, Sign};
 use crate::sql::{self, identifier};
 
 /// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
-pub(super) fn indexes(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
+///
+/// With `kept`, undeclared indexes are listed there instead of being dropped.
+pub(super) fn indexes(
+    pair: &Pair<'_>,
+    recreated: &[String],
+    mut kept: Option<&mut Vec<String>>,
+) -> Vec<Clause> {
     let mut clauses = Vec::new();
     // MySQL can't rename a column that an index expression uses.
     let is_renamed = |part: &IndexPart| match &part.key {
@@ -91,6 +97,16 @@ pub(super) fn indexes(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
         }
     }
     for old in gone {
+        if let Some(kept) = &mut kept
+            && old.columns().all(|name| pair.desired.column(name).is_some())
+        {
+            kept.push(Kept::undeclared_index(&old.name));
+            clauses.extend(revalidated(pair, old, &format!("index `{}`", old.name)));
+            if remade(old) {
+                clauses.extend([drop(old), add(pair, old)]);
+            }
+            continue;
+        }
         let change = Change::safe(Sign::Remove, format!("index `{}`", old.name), parts(old));
         clauses.push(drop(old).with(change));
     }

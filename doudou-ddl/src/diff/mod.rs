@@ -33,6 +33,8 @@ pub struct Options {
     pub ignore_order: bool,
     /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
+    /// Whether to leave indexes that no struct declares. They are listed in [`Plan::kept`].
+    pub keep_indexes: bool,
 }
 
 /// A problem that prevents planning.

@@ -82,7 +82,7 @@ pub(super) fn plan(
                 plan.kept.extend(done.map(|reason| Kept { table, reason }));
                 let actual = renames::renamed(current, &renames);
                 let pair = Pair { declared, desired, actual, original, renames, server };
-                let delta = table::delta(&pair, options.ignore_order);
+                let delta = table::delta(&pair, options);
                 tables.push(TablePlan::Existing(Box::new(pair), delta));
             }
         }

@@ -3,7 +3,7 @@
 use super::columns::{self, own_check, sequence};
 use super::loss::Rows;
 use super::renames::Rename;
-use super::{computed, keys, options, partitions};
+use super::{Options, computed, keys, options, partitions};
 use crate::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
 use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};
 use crate::sql::{self, identifier};
@@ -132,7 +132,8 @@ pub(super) struct Delta {
 }
 
 /// Compares the two versions of a table, excluding foreign keys.
-pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
+pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
+    let Options { ignore_order, keep_indexes, .. } = *options;
     let mut delta = Delta::default();
     // Fast path: most tables are unchanged.
     if pair.renames.is_empty() && pair.desired == pair.actual {
@@ -167,7 +168,7 @@ pub(super) fn delta(pair: &Pair<'_>, ignore_order: bool) -> Delta {
         }
         previous = Some(desired);
     }
-    delta.clauses.extend(keys::indexes(pair, &recreated));
+    delta.clauses.extend(keys::indexes(pair, &recreated, keep_indexes.then_some(&mut delta.kept)));
     delta.clauses.extend(keys::checks(pair, &recreated));
     delta.clauses.extend(options::clauses(pair, &mut delta.kept));
     split_fulltext(pair, &mut delta);

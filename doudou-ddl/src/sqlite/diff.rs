@@ -83,7 +83,7 @@ pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Re
         match catalog.get(&table.name.to_ascii_lowercase()) {
             None => created.push(create(table)?),
             Some(actual) if actual.kind == "table" => {
-                plan.statements.extend(alter(table, actual, options)?);
+                plan.statements.extend(alter(table, actual, options, &mut plan.kept)?);
             }
             Some(_) => {
                 let message = "a view or virtual table has this name; drop it or rename the struct";
@@ -128,7 +128,12 @@ fn create(table: &Table) -> Result<Statement, Error> {
     Ok(statement(&table.name, &steps, vec![change(Sign::Add, "table", reason, Risk::Safe)]))
 }
 
-fn alter(table: &Table, actual: &Actual, options: &Options) -> Result<Option<Statement>, Error> {
+fn alter(
+    table: &Table,
+    actual: &Actual,
+    options: &Options,
+    kept: &mut Vec<Kept>,
+) -> Result<Option<Statement>, Error> {
     let new = write::clauses(table)?;
     let old = clauses(&actual.sql);
     let mut changes = Vec::new();
@@ -161,25 +166,46 @@ fn alter(table: &Table, actual: &Actual, options: &Options) -> Result<Option<Sta
     let mut steps = if rebuilds { rebuild(table, actual, &new, copied) } else { Vec::new() };
     let mut indexes = Vec::new();
     for index in write::indexes(table) {
-        indexes.push((write::create_index(table, &index)?, index));
+        let new = write::create_index(table, &index)?;
+        let is_new = !actual.indexes.iter().any(|(_, old)| tokens(&new) == tokens(old));
+        indexes.push((new, index, is_new));
     }
     for (name, old) in &actual.indexes {
-        if !indexes.iter().any(|(new, _)| tokens(new) == tokens(old)) {
-            changes.push(change(
-                Sign::Remove,
-                format!("index `{name}`"),
-                "not in the struct",
-                Risk::Safe,
-            ));
+        if indexes.iter().any(|(new, ..)| tokens(new) == tokens(old)) {
+            continue;
+        }
+        // A redefined index has the same name; a renamed one has the same content.
+        let is_replaced = indexes.iter().any(|(new, index, is_new)| {
+            let suffix = format!(".{}", index.name.to_ascii_lowercase());
+            *is_new
+                && (name.to_ascii_lowercase().ends_with(&suffix)
+                    || index_content(new) == index_content(old))
+        });
+        let loses_column = index_content(old).1.iter().any(|token| {
+            let name = token.trim_matches(['"', '`', '[', ']']);
+            actual.position(name).is_some() && table.column(name).is_none()
+        });
+        if options.keep_indexes && !is_replaced && !loses_column {
+            kept.push(Kept { table: table.name.clone(), reason: Kept::undeclared_index(name) });
+            // The line break ends a trailing comment.
+            steps.extend(rebuilds.then(|| format!("{old}\n")));
+        } else {
+            let object = format!("index `{name}`");
+            changes.push(change(Sign::Remove, object, "not in the struct", Risk::Safe));
             steps.extend((!rebuilds).then(|| format!("DROP INDEX {}", identifier(name))));
         }
     }
-    for (new, index) in indexes {
-        let is_new = !actual.indexes.iter().any(|(_, old)| tokens(&new) == tokens(old));
+    for (new, index, is_new) in indexes {
         changes.extend(is_new.then(|| new_index(actual, &index)));
         steps.extend((is_new || rebuilds).then_some(new));
     }
     Ok((!changes.is_empty()).then(|| statement(&table.name, &steps, changes)))
+}
+
+/// Returns whether a `CREATE INDEX` is unique, and its tokens after the names of index and table.
+fn index_content(create: &str) -> (bool, Vec<&str>) {
+    let content = tokens(create).into_iter().skip_while(|token| *token != "(");
+    (create.starts_with("CREATE UNIQUE"), content.collect())
 }
 
 /// Marks a change as one that discards the values of a column.

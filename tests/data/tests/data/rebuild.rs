@@ -5,11 +5,14 @@ use std::time::Duration;
 use doudou_ddl::{Allow, Options, sqlite};
 use sqlx::{AssertSqlSafe, SqliteConnection};
 
-struct Database(SqliteConnection);
+struct Database(SqliteConnection, Options);
 
 impl Database {
     async fn new(structs: &str, rows: &str) -> Self {
-        let mut db = Self(sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap());
+        let mut db = Self(
+            sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap(),
+            Options::default(),
+        );
         assert!(db.sync(structs, &[]).await, "{structs}");
         db.run(rows).await;
         db
@@ -27,7 +30,7 @@ impl Database {
         std::fs::write(&file, structs.replace("struct", "#[derive(Table)] struct")).unwrap();
         let parsed = doudou_ddl::parse(file.path(), "").unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-        let mut options = Options::default();
+        let mut options = self.1.clone();
         options.prune = true;
         let before = sqlite::definitions(&mut self.0, "").await.unwrap();
         let planned = sqlite::plan(&mut self.0, &parsed.schema, &options).await.ok();
@@ -159,4 +162,18 @@ async fn the_plan_lists_handwritten_constraints_that_it_removes() {
         plan.changes().filter(|change| change.object.ends_with("clause of `line`")).count(),
         4
     );
+}
+
+#[tokio::test]
+async fn undeclared_indexes_follow_renames_and_are_kept_only_on_request() {
+    let own = "CREATE INDEX own ON t (a + 1) WHERE a > 0; CREATE INDEX lost ON t (b)";
+    let mut db = Database::new("struct T { #[dd(unique)] a: u8, b: u8 }", own).await;
+    let renamed =
+        "#[dd(rename_from = \"t\")] struct U { #[dd(unique, rename_from = \"a\")] c: u8 }";
+    for (keep, expected) in [(true, "own u.c_idx"), (false, "u.c_idx")] {
+        db.1.keep_indexes = keep;
+        assert!(db.sync(renamed, &[Allow::Drop]).await);
+        let indexes = "SELECT name FROM sqlite_schema WHERE type = 'index' ORDER BY name";
+        assert_eq!(db.run(indexes).await, expected);
+    }
 }

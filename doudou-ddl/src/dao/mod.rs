@@ -1,6 +1,7 @@
 //! Generates the data layer of a domain from a build script.
 
 mod schema;
+mod statements;
 mod table;
 mod value;
 

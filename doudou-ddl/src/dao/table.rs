@@ -99,6 +99,12 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
     code.push("}");
 }
 
+/// Whether an insert must set the column.
+pub(super) fn is_required(column: &Column) -> bool {
+    let is_computed = column.auto_increment || column.generated.is_some();
+    !(column.nullable || column.default.is_some() || is_computed)
+}
+
 fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     let visibility = if binding.public { "pub" } else { "pub(crate)" };
     code.push("\n/// A row to insert: the columns that have no default.");
@@ -108,8 +114,7 @@ fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {
-        let is_computed = column.auto_increment || column.generated.is_some();
-        if column.nullable || column.default.is_some() || is_computed {
+        if !is_required(column) {
             continue;
         }
         let FieldBinding { ident, constant, ty, .. } = field;

@@ -75,5 +75,6 @@ macro_rules! include_tables {
 pub mod __private {
     pub use doudou_ddl::model;
 
+    pub use crate::table::{Constant, Kind, Statements};
     pub use crate::*;
 }

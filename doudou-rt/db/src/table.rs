@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 
 use doudou_ddl::model::{self, Column, Schema, same_name};
 
+use crate::sql::Backend;
 use crate::value::{Bound, Read};
 
 /// A struct that is a table row. `doudou_ddl::compile` implements it; do not implement it by hand.
@@ -59,8 +60,42 @@ pub struct Shape {
     pub(crate) deleted: Option<usize>,
     pub(crate) domain: &'static Tables,
     details: OnceLock<Details>,
-    /// The text of `get`, and the prefix that it was built for.
-    pub(crate) get: OnceLock<(String, String)>,
+    pub(crate) statements: Statements,
+}
+
+/// The SQL that the generator wrote for a table, without the table prefix.
+#[derive(Debug)]
+pub struct Statements {
+    /// The quoted names of all columns, separated by commas.
+    pub columns: &'static str,
+    /// The complete statements.
+    pub constants: &'static [Constant],
+}
+
+/// A statement whose text is known at compile time.
+#[derive(Debug)]
+pub struct Constant {
+    /// The operation.
+    pub kind: Kind,
+    /// The database that the text is for; `None` for all.
+    pub backend: Option<Backend>,
+    /// The text.
+    pub sql: &'static str,
+    /// Positions of the columns whose new values are the first arguments. The key follows.
+    pub columns: &'static [usize],
+}
+
+/// The operation of a [`Constant`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// Inserts one row. The text ends with `RETURNING` and all columns.
+    Insert,
+    /// Selects a row by its key.
+    Get,
+    /// Stores a whole row under its key.
+    Update,
+    /// Deletes or marks a row by its key.
+    Delete,
 }
 
 struct Details {
@@ -74,8 +109,9 @@ impl Shape {
         define: fn(&str) -> model::Table,
         deleted: Option<usize>,
         domain: &'static Tables,
+        statements: Statements,
     ) -> Self {
-        Self { define, deleted, domain, details: OnceLock::new(), get: OnceLock::new() }
+        Self { define, deleted, domain, details: OnceLock::new(), statements }
     }
 
     fn details(&self) -> &Details {

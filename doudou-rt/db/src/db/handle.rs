@@ -81,8 +81,10 @@ impl Db {
     }
 
     /// Returns sqlx's pool if the database is SQLite. It is outside any transaction.
+    ///
+    /// From then on, every operation returns its connection to that pool, which is slower.
     pub fn sqlite_pool(&self) -> Option<&sqlx::SqlitePool> {
-        if let Pool::Sqlite(pool) = &*self.shared.pool { Some(pool) } else { None }
+        self.shared.pool.share()
     }
 
     /// Returns a handle that keeps one connection until its last clone is dropped.
@@ -139,7 +141,7 @@ impl Db {
             (lease, *depth)
         } else {
             let start = Instant::now();
-            let connection = pool.acquire().await;
+            let connection = pool.acquire(start).await;
             METRICS.waits.observe(start.elapsed().as_secs_f64());
             (Lease::Pooled(connection?), 0)
         };
@@ -162,7 +164,7 @@ impl From<sqlx::SqlitePool> for Db {
     fn from(pool: sqlx::SqlitePool) -> Self {
         let url = format!("sqlite:{}", pool.connect_options().get_filename().display());
         let options = Options::defaults(Target::Sqlite(url), cfg!(debug_assertions));
-        Self::new(Arc::new(Pool::Sqlite(pool)), Dialect::new(Backend::Sqlite, ""), options)
+        Self::new(Arc::new(Pool::shared(pool)), Dialect::new(Backend::Sqlite, ""), options)
     }
 }
 

@@ -10,6 +10,7 @@ mod schema;
 mod session;
 mod transaction;
 mod update;
+mod upsert;
 
 pub use handle::Db;
 pub use page::{Page, Slice};

@@ -147,7 +147,7 @@ fn share_sorted_prefix(one: Bound, other: Bound) -> bool {
 }
 
 fn check_pageable(select: &Select, size: u32) -> Result<()> {
-    if select.limit.is_some() || select.offset > 0 {
+    if select.is_limited() {
         return Err(Error::Unsupported(
             "a paged or streamed query cannot have its own limit or offset".into(),
         ));

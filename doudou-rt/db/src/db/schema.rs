@@ -1,13 +1,14 @@
 //! Brings tables up to date, and makes test databases.
 
 use std::hash::{BuildHasher as _, RandomState};
+use std::time::Instant;
 
 use doudou_ddl::database::{self, ApplyOptions, ConnectOptions};
-use doudou_ddl::{Change, Plan, Schema, sqlite};
+use doudou_ddl::{Change, Kept, Plan, Schema, sqlite};
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::handle::Db;
-use crate::driver::{Pool, classify, connect_mysql};
+use crate::driver::{classify, connect_mysql};
 use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
@@ -19,8 +20,9 @@ fn failed(error: impl std::fmt::Display) -> Error {
 impl Db {
     /// Compares the tables with the structs and acts as [`Options::sync`] says.
     ///
-    /// It never drops a table or column and never cuts a value. Differences that remain are an
-    /// [`Error::Schema`] that names the command to run. The order of columns is ignored.
+    /// It never drops a table, a column or an undeclared index, and never cuts a value.
+    /// Differences that remain are an [`Error::Schema`] that names the command to run. The order of
+    /// columns is ignored, and undeclared indexes are only logged.
     pub async fn sync(&self, tables: Tables) -> Result<()> {
         if self.pinned.is_some() {
             return Err(Error::Unsupported(
@@ -38,16 +40,11 @@ impl Db {
     async fn sync_schema(&self, schema: &Schema) -> Result<()> {
         let mut options = doudou_ddl::Options::default();
         (options.prefix, options.ignore_order) = (self.dialect().prefix.clone(), true);
-        if let Pool::Sqlite(pool) = &*self.shared.pool {
-            let mut link = pool.acquire().await.map_err(|error| classify(error, None))?;
-            if self
-                .should_apply(&sqlite::plan(&mut link, schema, &options).await.map_err(failed)?)?
-            {
-                sqlite::apply(&mut link, schema, &options, &[], None).await.map_err(failed)?;
-            }
-        } else if let Target::MySql(target) = &self.shared.options.target {
+        options.keep_indexes = true;
+        if let Target::MySql(target) = &self.shared.options.target {
             let mut link = connect_mysql(target).await?;
             if self.should_apply(
+                schema,
                 &database::plan(&mut link, schema, &options).await.map_err(failed)?.plan,
             )? {
                 let report =
@@ -60,12 +57,19 @@ impl Db {
                     )));
                 }
             }
+        } else if let Some(link) = self.shared.pool.acquire(Instant::now()).await?.sqlite()
+            && self.should_apply(
+                schema,
+                &sqlite::plan(link, schema, &options).await.map_err(failed)?,
+            )?
+        {
+            sqlite::apply(link, schema, &options, &[], None).await.map_err(failed)?;
         }
         Ok(())
     }
 
     /// Returns whether a plan has anything to run, or an error if it may not run.
-    fn should_apply(&self, plan: &Plan) -> Result<bool> {
+    fn should_apply(&self, schema: &Schema, plan: &Plan) -> Result<bool> {
         let Options { sync, prefix, .. } = &self.shared.options;
         let applies = *sync == SyncMode::Apply;
         let mut lines = String::new();
@@ -83,6 +87,11 @@ impl Db {
             }
         }
         if lines.is_empty() {
+            for Kept { table, reason } in &plan.kept {
+                if schema.tables.iter().any(|declared| declared.name == *table) {
+                    tracing::info!(table, "{reason}");
+                }
+            }
             for statement in &plan.statements {
                 for Change { sign, object, reason, .. } in &statement.changes {
                     tracing::info!(table = statement.table, ?sign, "syncing {object}: {reason}");

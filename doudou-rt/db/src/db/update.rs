@@ -7,11 +7,18 @@ use super::session::{Session, warn_if_unindexed};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
 use crate::sql::tree::{Change, Changes, Rows, Select};
-use crate::table::{Keyed, Shape, Table};
+use crate::table::{Keyed, Kind, Shape, Table};
 use crate::value::{Arguments, Bound, Row};
 
 fn found(shape: &'static Shape, rows: u64) -> Result<()> {
     if rows == 0 { Err(Error::NotFound { table: shape.name() }) } else { Ok(()) }
+}
+
+/// Returns the change that marks a row as deleted, if the table has a column for it.
+fn mark(shape: &Shape) -> Option<Changes> {
+    let column = shape.deleted?;
+    let is_time = shape.columns()[column].nullable;
+    Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
 }
 
 impl Db {
@@ -34,10 +41,7 @@ impl Db {
         changes.0.retain(|(column, _)| {
             !shape.key().contains(column) && shape.columns()[*column].on_update.is_none()
         });
-        found(
-            shape,
-            self.change_rows("update", Rows::by(shape, shape.key(), key), Some(changes)).await?,
-        )
+        self.change_row("update", Kind::Update, shape, key, Some(changes)).await
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
@@ -54,15 +58,13 @@ impl Db {
     /// If the table has a `#[dd(deleted)]` column, the row is only marked.
     pub async fn delete<T: Keyed>(&self, key: T::Key) -> Result<()> {
         let shape = T::shape();
-        found(
-            shape,
-            self.delete_rows("delete", Rows::by(shape, shape.key(), T::bind_key(key))).await?,
-        )
+        self.change_row("delete", Kind::Delete, shape, T::bind_key(key), mark(shape)).await
     }
 
     /// Deletes or marks the matching rows, like [`delete`](Self::delete). Returns their number.
     pub async fn delete_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
-        self.delete_rows("delete_where", condition.0).await
+        let rows = Rows { with_deleted: false, ..condition.0 };
+        self.change_rows("delete_where", rows, mark(T::shape())).await
     }
 
     /// Removes the matching rows for good, marked or not. Returns their number.
@@ -78,12 +80,25 @@ impl Db {
         Ok(self.session("execute").await?.run(statement, false).await?.affected)
     }
 
-    async fn delete_rows(&self, operation: &'static str, rows: Rows) -> Result<u64> {
-        let mark = rows.shape.deleted.map(|column| {
-            let is_time = rows.shape.columns()[column].nullable;
-            Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })])
-        });
-        self.change_rows(operation, Rows { with_deleted: false, ..rows }, mark).await
+    /// Like [`Self::change_rows`], for the row with this key.
+    async fn change_row(
+        &self,
+        operation: &'static str,
+        kind: Kind,
+        shape: &'static Shape,
+        key: Vec<Bound>,
+        changes: Option<Changes>,
+    ) -> Result<()> {
+        let constant = self.dialect().by_key(shape, kind, changes.as_ref(), &key).transpose()?;
+        let rows = Rows::by(shape, shape.key(), key);
+        let Some(statement) = constant else {
+            return found(shape, self.change_rows(operation, rows, changes).await?);
+        };
+        let mut session = self.session(operation).await?;
+        found(
+            shape,
+            session.write(statement, false, changes.as_slice(), Some(&rows)).await?.affected,
+        )
     }
 
     /// Updates rows, or deletes them if `changes` is `None`.

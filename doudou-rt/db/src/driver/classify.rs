@@ -26,6 +26,12 @@ pub(crate) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Err
     known.unwrap_or_else(|| Error::Other(error.into()))
 }
 
+/// Recognizes MySQL's "Subquery returns more than 1 row".
+pub(super) fn is_multirow_subquery(error: &sqlx::Error) -> bool {
+    let error = error.as_database_error().and_then(<dyn DatabaseError>::try_downcast_ref);
+    error.map(MySqlDatabaseError::number) == Some(1242)
+}
+
 fn lost(message: &str) -> Error {
     Error::Connection(format!("the database connection was lost: {message}"))
 }

@@ -4,25 +4,25 @@
 //! would commit one by one. On MySQL, a cancelled `BEGIN` would return to the pool still open.
 
 use sea_query::Value;
-use sqlx::pool::PoolConnection;
-use sqlx::{AssertSqlSafe, Executor as _, MySql, Sqlite};
+use sqlx::{Arguments as _, AssertSqlSafe, Executor as _, MySql, Sqlite, SqliteConnection};
 
-use super::classify::classify;
+use super::classify::{classify, is_multirow_subquery};
+use super::reserve::{Link, Loan};
 use crate::error::{Error, Result};
 use crate::sql::Statement;
 use crate::value::Row;
-
-pub(super) enum Link {
-    Sqlite(PoolConnection<Sqlite>),
-    MySql(PoolConnection<MySql>),
-}
 
 pub(crate) struct Connection {
     /// `None` only while it is dropped.
     link: Option<Link>,
     /// 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
+    /// Whether the open transaction was begun as `SERIALIZABLE`, where reads take shared locks.
+    pub(crate) reads_lock: bool,
     state: State,
+    /// Whether the pool must test the connection before its next use.
+    needs_test: bool,
+    loan: Loan,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,22 +46,40 @@ pub(crate) struct Outcome {
 
 /// Binds the values of a statement. `$unsigned` converts a `u64` for the driver.
 macro_rules! bound {
-    ($statement:expr, $unsigned:expr) => {
-        $statement.values.into_iter().fold(sqlx::query($statement.text), |query, value| match value
-        {
-            Value::BigInt(number) => query.bind(number),
-            Value::BigUnsigned(Some(number)) => query.bind($unsigned(number)),
-            Value::Double(number) => query.bind(number),
-            Value::String(text) => query.bind(text),
-            Value::Bytes(bytes) => query.bind(bytes),
-            _ => query.bind(None::<i64>),
-        })
-    };
+    ($database:ty, $statement:expr, $unsigned:expr) => {{
+        let mut arguments = <$database as sqlx::Database>::Arguments::default();
+        arguments.reserve($statement.values.len(), $statement.values.len() * 16);
+        for value in $statement.values {
+            match value {
+                Value::BigInt(number) => arguments.add(number),
+                Value::BigUnsigned(Some(number)) => arguments.add($unsigned(number)),
+                Value::Double(number) => arguments.add(number),
+                Value::String(text) => arguments.add(text),
+                Value::Bytes(bytes) => arguments.add(bytes),
+                _ => arguments.add(None::<i64>),
+            }
+            .map_err(Error::Other)?;
+        }
+        sqlx::query_with::<$database, _>($statement.text, arguments)
+    }};
 }
 
 impl Connection {
-    pub(super) fn new(link: Link) -> Self {
-        Self { link: Some(link), depth: 0, state: State::Ready }
+    pub(super) fn new(link: Link, loan: Loan) -> Self {
+        Self {
+            link: Some(link),
+            depth: 0,
+            reads_lock: false,
+            state: State::Ready,
+            needs_test: false,
+            loan,
+        }
+    }
+
+    /// Returns the driver's connection, if the database is SQLite.
+    pub(crate) fn sqlite(&mut self) -> Option<&mut SqliteConnection> {
+        self.needs_test = true;
+        if let Some(Link::Sqlite(link)) = &mut self.link { Some(link) } else { None }
     }
 
     pub(crate) fn is_deadlocked(&self) -> bool {
@@ -77,6 +95,7 @@ impl Connection {
 
     fn finish<T>(&mut self, result: Result<T>) -> Result<T> {
         use Error::{Duplicate, ForeignKey, Invalid, Schema};
+        self.needs_test |= result.is_err();
         self.state = match &result {
             // These errors undo only their own statement.
             Ok(_) | Err(Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_)) => {
@@ -91,18 +110,18 @@ impl Connection {
 
     /// Runs a statement, and returns its rows if `fetch` is set.
     pub(crate) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
-        let shape = statement.shape;
+        let Statement { shape, conflict, .. } = statement;
         let rows = |rows| Outcome { rows, ..Outcome::default() };
         let done = |affected, id| Outcome { rows: Vec::new(), affected, id };
         let result = match self.start()? {
-            Link::Sqlite(link) => match bound!(statement, u64::cast_signed) {
+            Link::Sqlite(link) => match bound!(Sqlite, statement, u64::cast_signed) {
                 query if fetch => link
                     .fetch_all(query)
                     .await
                     .map(|all| rows(all.into_iter().map(Row::Sqlite).collect())),
                 query => link.execute(query).await.map(|result| done(result.rows_affected(), 0)),
             },
-            Link::MySql(link) => match bound!(statement, std::convert::identity) {
+            Link::MySql(link) => match bound!(MySql, statement, std::convert::identity) {
                 query if fetch => link
                     .fetch_all(query)
                     .await
@@ -113,7 +132,10 @@ impl Connection {
                     .map(|result| done(result.rows_affected(), result.last_insert_id())),
             },
         };
-        self.finish(result.map_err(|error| classify(error, shape)))
+        self.finish(result.map_err(|error| match conflict {
+            Some(index) if is_multirow_subquery(&error) => Error::Duplicate(index),
+            _ => classify(error, shape),
+        }))
     }
 
     /// Runs transaction control, which leads to `depth`.
@@ -129,6 +151,9 @@ impl Connection {
 
     /// Begins a transaction or a savepoint.
     pub(crate) async fn begin(&mut self, isolation: Option<&str>) -> Result<()> {
+        if self.depth == 0 {
+            self.reads_lock = isolation == Some("SERIALIZABLE");
+        }
         let sql = match (self.depth, &self.link, isolation) {
             // A deferred transaction fails without waiting when it upgrades its lock.
             (0, Some(Link::Sqlite(_)), _) => "BEGIN IMMEDIATE".to_owned(),
@@ -171,6 +196,9 @@ impl Drop for Connection {
     fn drop(&mut self) {
         let is_clean = self.depth == 0 && self.state == State::Ready;
         match (self.link.take(), tokio::runtime::Handle::try_current()) {
+            (Some(link), Ok(runtime)) if is_clean && !self.needs_test => {
+                self.loan.keep(link, runtime);
+            }
             (_, Ok(_)) if is_clean => {}
             // Closing would lose a database in memory.
             (Some(Link::Sqlite(mut link)), Ok(runtime)) => {

@@ -3,6 +3,7 @@
 mod classify;
 mod connection;
 mod pool;
+mod reserve;
 
 pub(crate) use classify::classify;
 pub(crate) use connection::{Connection, Outcome};

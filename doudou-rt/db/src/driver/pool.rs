@@ -1,6 +1,7 @@
 //! Opens connection pools.
 
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use doudou_ddl::database::{self, ConnectOptions};
 use sqlx::pool::PoolOptions;
@@ -8,7 +9,8 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, MySql, MySqlPool, SqlitePool};
 
 use super::classify::classify;
-use super::connection::{Connection, Link};
+use super::connection::Connection;
+use super::reserve::{Link, Loan, Reserve};
 use crate::error::{Error, Result};
 use crate::options::{Options, Target};
 use crate::sql::{Backend, Dialect, decimal};
@@ -20,7 +22,14 @@ const SESSION: &str = "SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, 
 /// A MySQL connection that was idle for this long is tested before use.
 const TEST_AFTER: Duration = Duration::from_millis(500);
 
-pub(crate) enum Pool {
+pub(crate) struct Pool {
+    driver: Driver,
+    reserve: Arc<Reserve>,
+    /// The longest wait for a connection.
+    wait: Duration,
+}
+
+enum Driver {
     Sqlite(SqlitePool),
     MySql(MySqlPool),
 }
@@ -37,6 +46,25 @@ fn limits<D: sqlx::Database>(options: &Options) -> PoolOptions<D> {
 }
 
 impl Pool {
+    fn new<D: sqlx::Database>(pool: sqlx::Pool<D>, driver: fn(sqlx::Pool<D>) -> Driver) -> Self {
+        let reserve = Reserve::new(pool.options().get_max_connections());
+        Self { reserve, wait: pool.options().get_acquire_timeout(), driver: driver(pool) }
+    }
+
+    /// Wraps a pool that other code also uses.
+    pub(crate) fn shared(pool: SqlitePool) -> Self {
+        let pool = Self::new(pool, Driver::Sqlite);
+        pool.reserve.disable();
+        pool
+    }
+
+    /// Returns sqlx's pool for use by other code, if the database is SQLite.
+    pub(crate) fn share(&self) -> Option<&SqlitePool> {
+        let Driver::Sqlite(pool) = &self.driver else { return None };
+        self.reserve.disable();
+        Some(pool)
+    }
+
     /// Opens a pool. A first connection is made outside it, since pools retry and hide the cause.
     pub(crate) async fn open(options: &Options) -> Result<(Self, Dialect)> {
         if options.pool_size == 0 || options.wait > Duration::from_hours(24) {
@@ -71,8 +99,9 @@ impl Pool {
         // A database in memory lives as long as its only connection.
         let in_memory = url.contains(":memory:") || url.contains("mode=memory");
         let limits = limits(options).idle_timeout(None).max_lifetime(None);
-        Ok(Self::Sqlite(
+        Ok(Self::new(
             if in_memory { limits.max_connections(1) } else { limits }.connect_lazy_with(driver),
+            Driver::Sqlite,
         ))
     }
 
@@ -96,30 +125,50 @@ impl Pool {
                     async move { Ok(state.idle_for < TEST_AFTER || link.ping().await.is_ok()) },
                 )
             });
-        Ok((Self::MySql(pool.connect_lazy_with(driver)), dialect))
+        Ok((Self::new(pool.connect_lazy_with(driver), Driver::MySql), dialect))
     }
 
-    pub(crate) async fn acquire(&self) -> Result<Connection> {
-        // Boxed, since these futures would make that of every operation several KiB larger.
-        let link = match self {
-            Self::Sqlite(pool) => Box::pin(pool.acquire()).await.map(Link::Sqlite),
-            Self::MySql(pool) => Box::pin(pool.acquire()).await.map(Link::MySql),
+    pub(crate) async fn acquire(&self, now: Instant) -> Result<Connection> {
+        let loan = match self.reserve.permits.try_acquire().map(|it| self.reserve.take(it, now)) {
+            Ok((loan, Some(link))) => return Ok(Connection::new(link, loan)),
+            Ok((loan, None)) => Some(loan),
+            Err(_) => None,
         };
-        link.map(Connection::new).map_err(|error| classify(error, None))
+        // Boxed, since this future would make that of every operation several KiB larger.
+        let waited = Box::pin(tokio::time::timeout(self.wait, self.wait_for(loan))).await;
+        waited.map_err(|_| Error::PoolTimeout)?.map_err(|error| classify(error, None))
+    }
+
+    async fn wait_for(&self, loan: Option<Loan>) -> sqlx::Result<Connection> {
+        let (loan, kept) = if let Some(loan) = loan {
+            (loan, None)
+        } else {
+            let permit = self.reserve.permits.acquire().await;
+            self.reserve.take(permit.map_err(|_| sqlx::Error::PoolClosed)?, Instant::now())
+        };
+        let link = match (kept, &self.driver) {
+            (Some(link), _) => link,
+            (None, Driver::Sqlite(pool)) => Link::Sqlite(pool.acquire().await?),
+            (None, Driver::MySql(pool)) => Link::MySql(pool.acquire().await?),
+        };
+        Ok(Connection::new(link, loan))
     }
 
     /// Returns the numbers of open and of idle connections.
     pub(crate) fn size(&self) -> (i64, i64) {
-        match self {
-            Self::Sqlite(pool) => (pool.size().into(), pool.num_idle() as i64),
-            Self::MySql(pool) => (pool.size().into(), pool.num_idle() as i64),
-        }
+        let (open, idle) = match &self.driver {
+            Driver::Sqlite(pool) => (pool.size(), pool.num_idle()),
+            Driver::MySql(pool) => (pool.size(), pool.num_idle()),
+        };
+        (open.into(), (idle + self.reserve.idle()) as i64)
     }
 
     pub(crate) async fn close(&self) {
-        match self {
-            Self::Sqlite(pool) => pool.close().await,
-            Self::MySql(pool) => pool.close().await,
+        self.reserve.permits.close();
+        self.reserve.disable();
+        match &self.driver {
+            Driver::Sqlite(pool) => pool.close().await,
+            Driver::MySql(pool) => pool.close().await,
         }
     }
 }

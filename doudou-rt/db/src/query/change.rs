@@ -34,7 +34,9 @@ impl<T> Insert<T> {
 
     /// Sets further columns.
     pub fn with(mut self, sets: impl IntoIterator<Item = Set<T>>) -> Self {
-        for (column, change) in sets.into_iter().filter_map(|set| set.0) {
+        let sets = sets.into_iter();
+        self.0.0.reserve(sets.size_hint().0);
+        for (column, change) in sets.filter_map(|set| set.0) {
             self.0.set(column, change);
         }
         self
@@ -49,7 +51,9 @@ pub(crate) fn changes<T>(sets: impl IntoIterator<Item = Set<T>>) -> Changes {
 pub(crate) fn whole_row<T: Table>(row: &T) -> Changes {
     let columns = T::shape().columns().iter().enumerate();
     let stored = columns.filter(|(_, column)| column.generated.is_none());
-    Changes(stored.map(|(column, _)| (column, Change::To(row.bind_column(column)))).collect())
+    let mut changes = Vec::with_capacity(T::WIDTH);
+    changes.extend(stored.map(|(column, _)| (column, Change::To(row.bind_column(column)))));
+    Changes(changes)
 }
 
 /// A row that can be inserted: a table's `New`, an [`Insert`], or a reference to a whole row.

@@ -1,8 +1,11 @@
 //! The target and the result of building a statement.
 
+use std::borrow::Cow;
+
 use sea_query::{DynIden, Value};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
+use crate::error::Index;
 use crate::table::Shape;
 use crate::value::Bound;
 
@@ -65,11 +68,22 @@ pub(crate) struct Statement {
     pub(crate) values: Vec<Value>,
     /// The main table; `None` for handwritten SQL.
     pub(crate) shape: Option<&'static Shape>,
+    /// Set by [`Dialect::insert_or_lock`]: the index to report if its subquery fails.
+    pub(crate) conflict: Option<Index>,
 }
 
 impl Statement {
-    pub(super) fn new(shape: &'static Shape, text: String, values: Vec<Value>) -> Self {
-        Self { text: AssertSqlSafe(text).into_sql_str(), values, shape: Some(shape) }
+    pub(super) fn new(
+        shape: &'static Shape,
+        text: impl Into<Cow<'static, str>>,
+        values: Vec<Value>,
+    ) -> Self {
+        Self {
+            text: AssertSqlSafe(text.into()).into_sql_str(),
+            values,
+            shape: Some(shape),
+            conflict: None,
+        }
     }
 
     pub(crate) fn into_sql(self) -> Sql {

@@ -1,9 +1,11 @@
 //! Turns untyped queries into SQL with bound values, using sea-query.
 
 mod condition;
+mod constant;
 pub(crate) mod decimal;
 mod dialect;
 mod encode;
+mod insert;
 mod statement;
 pub(crate) mod tree;
 

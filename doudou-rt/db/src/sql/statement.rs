@@ -3,8 +3,7 @@
 //! SQLite gets MySQL's backticks too: it reads an unknown name in double quotes as a text, which
 //! would hide a missing column.
 
-use doudou_ddl::model::{ColumnType, ForeignKey};
-use doudou_ddl::sql::identifier;
+use doudou_ddl::model::ForeignKey;
 use sea_query::{
     Expr, ExprTrait as _, JoinType, MysqlQueryBuilder, Order, Query, QueryStatementWriter,
     SelectStatement,
@@ -12,16 +11,17 @@ use sea_query::{
 use sqlx::SqlStr;
 
 use super::dialect::{Dialect, Statement};
-use super::encode::Purpose;
 use super::tree::{Change, Changes, Projection, Rows, Select};
 use crate::error::{Error, Result};
-use crate::table::Shape;
+use crate::table::{Kind, Shape};
 use crate::value::Bound;
 
 /// The largest limit or offset that every database accepts.
 const UNLIMITED: u64 = i64::MAX.unsigned_abs();
 
-fn build(shape: &'static Shape, query: &impl QueryStatementWriter) -> Statement {
+pub(super) const RETURNING: &str = " RETURNING ";
+
+pub(super) fn build(shape: &'static Shape, query: &impl QueryStatementWriter) -> Statement {
     let (text, values) = query.build(MysqlQueryBuilder);
     Statement::new(shape, text, values.0)
 }
@@ -29,13 +29,8 @@ fn build(shape: &'static Shape, query: &impl QueryStatementWriter) -> Statement 
 impl Statement {
     /// Makes an insert or update return the whole row.
     pub(crate) fn returning(self, shape: &'static Shape) -> Self {
-        let columns: Vec<String> =
-            shape.columns().iter().map(|column| identifier(&column.name)).collect();
-        Self::new(
-            shape,
-            format!("{} RETURNING {}", self.text.as_str(), columns.join(", ")),
-            self.values,
-        )
+        let text = [self.text.as_str(), RETURNING, shape.statements.columns].concat();
+        Self::new(shape, text, self.values)
     }
 }
 
@@ -45,35 +40,37 @@ impl Dialect {
             text: SqlStr::from_static(sql),
             values: self.arguments(sql, arguments)?,
             shape: None,
+            conflict: None,
         })
     }
 
-    /// Selects a row by its key. The text is built once per table.
+    /// Selects a row by its key.
     pub(crate) fn get(&self, shape: &'static Shape, key: Vec<Bound>) -> Result<Statement> {
-        let columns = || shape.key().iter().map(|column| &shape.columns()[*column]);
-        if let Some((_, text)) = shape.get.get().filter(|(prefix, _)| *prefix == self.prefix) {
-            let values = key.iter().zip(columns());
-            let values =
-                values.map(|(value, column)| self.encode(value, Some(column), Purpose::Compare));
-            let values = values.collect::<Result<_>>()?;
-            return Ok(Statement { text: SqlStr::from_static(text), values, shape: Some(shape) });
-        }
-        let statement = self.select(&Select::new(Rows::by(shape, shape.key(), key)))?;
-        // The text for a decimal depends on the database and on the value.
-        if !columns().any(|column| matches!(column.ty, ColumnType::Decimal { .. })) {
-            shape.get.get_or_init(|| (self.prefix.clone(), statement.text.as_str().to_owned()));
-        }
-        Ok(statement)
+        self.by_key(shape, Kind::Get, None, &key)
+            .unwrap_or_else(|| self.select(&Select::new(Rows::by(shape, shape.key(), key))))
     }
 
     pub(crate) fn select(&self, select: &Select) -> Result<Statement> {
-        Ok(build(select.rows.shape, &self.windowed(select, true)?))
+        Ok(self.build_select(select, &self.windowed(select, true)?))
     }
 
     /// Selects a page, with the total of all pages as the last column of each row.
     pub(crate) fn page(&self, select: &Select) -> Result<Statement> {
         let total = self.total(select)?;
-        Ok(build(select.rows.shape, self.windowed(select, true)?.expr(total)))
+        Ok(self.build_select(select, self.windowed(select, true)?.expr(total)))
+    }
+
+    fn build_select(&self, select: &Select, query: &SelectStatement) -> Statement {
+        const LIMIT: &str = " LIMIT ?";
+        let (mut text, values) = query.build(MysqlQueryBuilder);
+        // SQLite compiles a statement again at each run if its limit is a bare parameter.
+        if self.is_sqlite()
+            && select.is_limited()
+            && let Some(at) = text.rfind(LIMIT)
+        {
+            text.insert_str(at + LIMIT.len(), " + 0");
+        }
+        Statement::new(select.rows.shape, text, values.0)
     }
 
     pub(crate) fn count(&self, select: &Select) -> Result<Statement> {
@@ -81,7 +78,7 @@ impl Dialect {
             (None, 0) if !select.for_update => self.total(select)?,
             _ => count_of(self.windowed(select, false)?),
         };
-        Ok(build(select.rows.shape, &query))
+        Ok(self.build_select(select, &query))
     }
 
     /// Counts the result rows, ignoring limit and offset.
@@ -96,7 +93,7 @@ impl Dialect {
 
     fn windowed(&self, select: &Select, with_content: bool) -> Result<SelectStatement> {
         let mut query = self.source(select, with_content)?;
-        if select.limit.is_some() || select.offset > 0 {
+        if select.is_limited() {
             query.limit(Ord::min(select.limit.unwrap_or(UNLIMITED), UNLIMITED));
         }
         if select.offset > 0 {
@@ -145,6 +142,7 @@ impl Dialect {
         }
         match &select.projection {
             Projection::Terms(terms) => query.exprs(terms.iter().map(|term| scope.term(*term))),
+            Projection::Row => query.expr(Expr::cust(shape.statements.columns)),
             _ => query.exprs(scope.columns().chain(related)),
         };
         for sort in &select.sorts {
@@ -161,46 +159,6 @@ impl Dialect {
             query.order_by_expr(scope.ordered(sort.term), direction);
         }
         Ok(query)
-    }
-
-    /// Inserts rows that all set the same columns in the same way. `rows` must not be empty.
-    pub(crate) fn insert(&self, shape: &'static Shape, rows: &[Changes]) -> Result<Statement> {
-        let scope = self.scope(shape, None);
-        let first = &rows[0].0;
-        let name = |column: usize| shape.columns()[column].name.as_str();
-        if let Some((column, _)) = first.iter().find(|(_, change)| matches!(change, Change::By(..)))
-        {
-            let name = name(*column);
-            return Err(Error::Unsupported(format!(
-                "a new row has no `{name}` to increase or decrease; use `set`"
-            )));
-        }
-        if first.is_empty() {
-            let values = if self.is_sqlite() { "DEFAULT VALUES" } else { "VALUES ()" };
-            let table = identifier(&self.table(shape).to_string());
-            return Ok(Statement::new(shape, format!("INSERT INTO {table} {values}"), Vec::new()));
-        }
-        let exprs = first.iter().map(|(column, change)| scope.change(*column, change));
-        let (mut text, values) = Query::insert()
-            .into_table(self.table(shape))
-            .columns(first.iter().map(|(column, _)| name(*column)))
-            .values(exprs.collect::<Result<Vec<_>>>()?)
-            .map_err(|error| Error::Other(error.into()))?
-            .build(MysqlQueryBuilder);
-        // Further rows repeat the placeholders of the first, which is cheaper than building them.
-        let placeholders = text.rfind(" (").unwrap_or_default()..text.len();
-        let mut values = values.0;
-        values.reserve(values.len() * (rows.len() - 1));
-        for row in &rows[1..] {
-            text.push(',');
-            text.extend_from_within(placeholders.clone());
-            for (column, change) in &row.0 {
-                if let Expr::Value(value) = scope.change(*column, change)? {
-                    values.push(value);
-                }
-            }
-        }
-        Ok(Statement::new(shape, text, values))
     }
 
     /// Updates rows. `changes` must not be empty.

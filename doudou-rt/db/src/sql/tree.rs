@@ -164,6 +164,11 @@ impl Select {
         }
     }
 
+    /// Whether the query has a limit or an offset.
+    pub(crate) fn is_limited(&self) -> bool {
+        self.limit.is_some() || self.offset > 0
+    }
+
     /// Returns the terms to group by, or `None` if no aggregate is selected.
     pub(crate) fn groups(&self) -> Option<Vec<Term>> {
         let Projection::Terms(terms) = &self.projection else { return None };
@@ -205,6 +210,9 @@ pub(crate) struct Changes(pub(crate) Vec<(usize, Change)>);
 impl Changes {
     /// Sets a column, replacing an earlier change of it.
     pub(crate) fn set(&mut self, column: usize, change: Change) {
+        if self.0.last().is_none_or(|(last, _)| *last < column) {
+            return self.0.push((column, change));
+        }
         match self.0.binary_search_by_key(&column, |(column, _)| *column) {
             Ok(at) => self.0[at].1 = change,
             Err(at) => self.0.insert(at, (column, change)),

@@ -34,11 +34,13 @@ macro_rules! fails {
 
 mod model;
 mod operations;
+mod pool;
 mod rebuild;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod setup;
 mod transactions;
+mod upserts;
 mod values;
 
 use doudou_data_tests::dao::{self, user};
@@ -66,9 +68,11 @@ async fn start(url: &str, variables: &[(&str, &str)]) -> doudou_db::Result<Db> {
 }
 
 /// Returns the URLs of a new SQLite file and a new schema, and a guard that removes both.
+///
+/// The schema is on the last server of `DOUDOU_TEST_URLS`, or else on the private MariaDB.
 async fn urls() -> ([String; 2], impl Sized) {
     let (folder, schema) =
-        (tempfile::tempdir().unwrap(), server::servers()[0].database("data").await);
+        (tempfile::tempdir().unwrap(), server::servers().last().unwrap().database("data").await);
     (
         [format!("sqlite://{}/a.db?mode=rwc", folder.path().display()), schema.url.clone()],
         (folder, schema),

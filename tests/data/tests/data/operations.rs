@@ -5,12 +5,33 @@ use doudou_data_tests::domain::{Dept, Match, Team, User};
 use doudou_db::{Backend, Bound, Condition, Db, Error, Filter, Sortable, count, now};
 use futures_util::TryStreamExt as _;
 
-use crate::{named, names};
+use crate::{named, names, start, urls};
 
-on_each!(writes, writes_without_returning, filters, relations, bulk);
+on_each!(writes, writes_without_returning, writes_in_a_transaction, filters, relations, bulk);
 
 async fn writes_without_returning(db: Db) {
     writes(db.without_returning()).await;
+}
+
+async fn writes_in_a_transaction(db: Db) {
+    let all = db.transaction(async |db| -> doudou_db::Result<()> {
+        writes(db).await;
+        Ok(())
+    });
+    all.await.unwrap();
+}
+
+#[tokio::test]
+async fn writes_with_a_prefix() {
+    let (urls, _guard) = urls().await;
+    for url in urls {
+        let db = start(&url, &[("DB_PREFIX", "é`_")]).await.unwrap();
+        assert_eq!(
+            db.insert_many([log::New {}.with(log::LINE.set("no prefix"))]).await.unwrap(),
+            1
+        );
+        writes(db).await;
+    }
 }
 
 async fn writes(db: Db) {
@@ -67,6 +88,11 @@ async fn filters(db: Db) {
         (absent().or(ID.eq(2)), &[2]),
         (user::all().or(ID.eq(2)), &[1, 2, 3]),
         (NAME.contains_some(Some("AD")).and(absent()), &[1, 3]),
+        (ID.gt_some(Some(1)).and(ID.lt_some(Some(3))), &[2]),
+        (ID.ge_some(Some(3)).or(ID.le_some(Some(1))), &[1, 3]),
+        (ID.is_in_some(Some([1_u64, 2])).and(ID.ne_some(Some(1))), &[2]),
+        (NAME.starts_with_some(Some("A")).or(NAME.ends_with_some(Some("!"))), &[1, 2]),
+        (NAME.like_some(Some("A_a")), &[1]),
         (NAME.contains("%").into(), &[2]),
         (NAME.ends_with("AD").into(), &[3]),
         (NAME.ends_with("-ada").into(), &[]),
@@ -124,6 +150,8 @@ async fn relations(db: Db) {
 
     let key = "fk_team_id_team_id";
     fails!(db.insert(named("X").with(user::TEAM_ID.set(9))), Error::ForeignKey { .. }, key);
+    let rows = [("X", 1), ("Y", 9)].map(|(name, id)| named(name).with(user::TEAM_ID.set(id)));
+    fails!(db.insert_many(rows), Error::ForeignKey { .. }, key);
     fails!(db.patch(1, user::TEAM_ID.set(9)), Error::ForeignKey { .. }, key);
     fails!(db.delete::<Team>(1), Error::ForeignKey { .. }, key);
     assert_eq!(db.delete_where(team::PARENT_ID.has(team::NAME.eq("Core"))).await.unwrap(), 1);

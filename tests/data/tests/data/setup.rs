@@ -1,7 +1,7 @@
 //! Settings, `sync`, test databases, metrics and logs.
 
 use doudou_data_tests::dao::{self, student, user};
-use doudou_data_tests::domain::User;
+use doudou_data_tests::domain::{Dept, User};
 use doudou_db::{Db, Error};
 
 use crate::{named, names, options, server, start, urls};
@@ -10,6 +10,17 @@ use crate::{named, names, options, server, start, urls};
 fn the_generated_definitions_equal_the_parsed_ones() {
     let parsed = doudou_ddl::parse("src/domain.rs".as_ref(), "biz_").unwrap();
     assert_eq!(dao::TABLES.schema("biz_"), parsed.schema);
+}
+
+#[test]
+fn the_generator_needs_neither_tokio_nor_sqlx() {
+    let arguments = "tree -p doudou-ddl --no-default-features --edges no-dev --frozen";
+    let output = std::process::Command::new(env!("CARGO")).args(arguments.split(' ')).output();
+    let tree = String::from_utf8(output.unwrap().stdout).unwrap();
+    assert_eq!(
+        ["syn", "tokio", "sqlx"].map(|name| tree.contains(&format!(" {name} v"))),
+        [true, false, false]
+    );
 }
 
 #[tokio::test]
@@ -34,6 +45,29 @@ async fn sync_adds_in_development_checks_in_production_and_never_drops() {
 }
 
 #[tokio::test]
+async fn sync_leaves_undeclared_indexes_and_repairs_declared_ones() {
+    let (urls, _guard) = urls().await;
+    let redefine = [
+        "DROP INDEX `user.email_idx`; CREATE INDEX `user.email_idx` ON user (email)",
+        "ALTER TABLE user DROP INDEX email_idx, ADD INDEX email_idx (email)",
+    ];
+    for (url, redefine) in urls.iter().zip(redefine) {
+        let db = start(url, &[]).await.unwrap();
+        db.insert(named("a").with(user::EMAIL.set("a"))).await.unwrap();
+        db.execute("CREATE UNIQUE INDEX own ON user (dept) -- by hand", ()).await.unwrap();
+        start(url, &[("DB_SYNC", "check")]).await.unwrap();
+        // On SQLite, the second change makes the sync rebuild the table.
+        for change in [redefine, "ALTER TABLE user DROP COLUMN score"] {
+            db.execute(change, ()).await.unwrap();
+            db.sync(dao::TABLES).await.unwrap();
+            fails!(db.insert(named("b")), Error::Duplicate(_));
+            let row = named("b").with([user::EMAIL.set("a"), user::DEPT.set(Dept::Sales)]);
+            fails!(db.insert(row), Error::Duplicate(user::unique::EMAIL_IDX));
+        }
+    }
+}
+
+#[tokio::test]
 async fn bad_settings_and_unavailable_databases_are_typed_errors() {
     let ([file, server], _guard) = urls().await;
     assert!(options(&[]).unwrap_err().to_string().contains("DATABASE_URL"));
@@ -52,7 +86,8 @@ async fn bad_settings_and_unavailable_databases_are_typed_errors() {
     only.execute("SET SESSION TRANSACTION READ ONLY", ()).await.unwrap();
     fails!(only.insert(named("a")), Error::ReadOnly);
 
-    let (port, schema) = server.rsplit(':').next().unwrap().split_once('/').unwrap();
+    let private = server::servers()[0].database("parts").await;
+    let (port, schema) = private.url.rsplit(':').next().unwrap().split_once('/').unwrap();
     let parts = [
         ("DB_HOST", "127.0.0.1"),
         ("DB_PORT", port),
@@ -91,6 +126,25 @@ async fn statements_are_measured_and_logged_without_values() {
     let log = std::fs::read_to_string(&file).unwrap();
     assert!(log.contains("`school` = ?") && !log.contains("private"), "{log}");
     assert_eq!(["{\"school\"}", "{\"email\"}"].map(|set| log.matches(set).count()), [1, 0]);
+
+    db.execute("CREATE INDEX by_hand ON user (score)", ()).await.unwrap();
+    db.sync(dao::TABLES).await.unwrap();
+    db.insert(named("a")).await.unwrap();
+    db.update(&db.get::<User>(1).await.unwrap()).await.unwrap();
+    db.delete::<User>(1).await.unwrap();
+    let log = std::fs::read_to_string(&file).unwrap();
+    assert!(log.contains("no struct declares the index `by_hand`"), "{log}");
+    // These statements are literals of the generated code.
+    let generated = include_str!(concat!(env!("OUT_DIR"), "/domain.tables.rs"));
+    for operation in ["insert", "get", "update", "delete"] {
+        let labels = format!(" table=\"user\" operation={operation:?}");
+        let mut texts =
+            log.lines().filter_map(|line| line.split_once(&labels)?.0.split_once("statement: "));
+        assert!(
+            texts.any(|(_, sql)| generated.contains(&format!("{sql:?}"))),
+            "{operation}: {log}"
+        );
+    }
     db.execute("nonsense", ()).await.unwrap_err();
     let metrics = prometheus::TextEncoder::new().encode_to_string(&doudou_db::gather()).unwrap();
     for line in [

@@ -11,11 +11,7 @@ use tokio::sync::{Barrier, oneshot};
 
 use crate::{named, names, server, start, urls};
 
-on_each!(
-    concurrent_upserts_make_one_row,
-    only_success_commits,
-    cancelling_at_any_point_leaves_no_open_transaction
-);
+on_each!(only_success_commits, cancelling_at_any_point_leaves_no_open_transaction);
 
 /// Inserts a row in a transaction, and drops the future. Returns the transaction's handle.
 async fn abandon(db: &Db) -> Db {
@@ -180,7 +176,7 @@ async fn a_lock_timeout_rolls_back_and_leaves_the_connection_usable() {
         let no_wait = if url.starts_with("sqlite") {
             "PRAGMA busy_timeout = 0"
         } else {
-            "SET innodb_lock_wait_timeout = 0"
+            "SET innodb_lock_wait_timeout = 1"
         };
         waiter.execute(no_wait, ()).await.unwrap();
         let held = holder.transaction(async |db| -> Result<()> {
@@ -195,16 +191,4 @@ async fn a_lock_timeout_rolls_back_and_leaves_the_connection_usable() {
         held.await.unwrap();
         assert_eq!(names(&waiter).await, ["a"]);
     }
-}
-
-async fn concurrent_upserts_make_one_row(db: Db) {
-    let upsert = |score: i32| db.upsert(named("a").with(SCORE.set(score)), user::unique::NAME_IDX);
-    let rows = futures_util::future::try_join_all((0..32).map(upsert)).await.unwrap();
-    assert!(rows.iter().map(|row| row.score).eq((0..32).map(Some)));
-    let upsert = |score: i32| {
-        let row = named("a").with(SCORE.set(score));
-        db.transaction(async |db| db.upsert(row, user::unique::NAME_IDX).await)
-    };
-    futures_util::future::try_join_all((0..8).map(upsert)).await.unwrap();
-    assert_eq!(names(&db).await, ["a"]);
 }

@@ -1,0 +1,49 @@
+//! The reuse of connections between operations.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use doudou_db::{Db, Error};
+use futures_util::future::try_join_all;
+
+use crate::{named, names, server, start};
+
+#[tokio::test]
+async fn a_busy_connection_is_not_pinged_after_each_statement() {
+    let schema = server::servers()[0].database("pings").await;
+    let started = Instant::now();
+    let db = start(&schema.url, &[("DB_POOL_SIZE", "1"), ("DB_SYNC", "off")]).await.unwrap();
+    let ids = try_join_all((0..100).map(|_| db.query::<u64>("SELECT CONNECTION_ID()", ())));
+    assert_eq!(BTreeSet::from_iter(ids.await.unwrap()).len(), 1);
+    let pings = async || {
+        let sql = "SHOW SESSION STATUS LIKE 'Com_admin_commands'";
+        db.query::<(String, u64)>(sql, ()).await.unwrap()[0].1
+    };
+    // The number of pings follows the time, not the number of statements.
+    let before = pings().await;
+    assert!(u128::from(before) <= 1 + started.elapsed().as_millis() / 80, "{before}");
+    db.execute("nonsense", ()).await.unwrap_err();
+    assert!(pings().await > before);
+}
+
+#[tokio::test]
+async fn an_idle_connection_that_the_server_closed_is_replaced() {
+    let schema = server::servers()[0].database("closed").await;
+    let db = Db::connect(&schema.url).await.unwrap();
+    let id = db.query::<u64>("SELECT CONNECTION_ID()", ()).await.unwrap()[0];
+    schema.run(&format!("KILL {id}")).await.unwrap();
+    // Only a connection that has been idle for a while is tested.
+    tokio::time::sleep(std::time::Duration::from_millis(600)).await;
+    db.ping().await.unwrap();
+}
+
+#[tokio::test]
+async fn the_only_connection_is_shared_with_users_of_the_sqlx_pool() {
+    let db = start("sqlite::memory:", &[]).await.unwrap();
+    db.insert(named("a")).await.unwrap();
+    let pool = db.sqlite_pool().unwrap();
+    Db::from(pool.clone()).insert(named("b")).await.unwrap();
+    assert_eq!(names(&db).await, ["a", "b"]);
+    pool.close().await;
+    fails!(db.ping(), Error::Connection(_), "closed");
+}

@@ -1,0 +1,78 @@
+//! Handwritten sqlx: constant SQL, and columns by position without type checks, as in `query!`.
+
+use sqlx::pool::PoolOptions;
+use sqlx::{ConnectOptions as _, Connection, Database, Pool, QueryBuilder, Row as _};
+
+use crate::domain::Person;
+use crate::work::{Answer, MIN_AGE, Named, Result, Task, named};
+
+const GET: &str = "SELECT id, name, email, team, age, active, score FROM person WHERE id = ?";
+const PAGE: &str = "SELECT id, name, email, team, age, active, score \
+                    FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?";
+const WITH_TOTAL: &str = "SELECT id, name, email, team, age, active, score, \
+                          (SELECT count(*) FROM person WHERE team = ? AND age >= ?) \
+                          FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?";
+const INSERT: &str = "INSERT INTO person (name, email, team, age, active, score) ";
+
+/// Opens a pool without the log and the ping before each use, which are on by default.
+pub async fn pool<D: Database>(url: &str) -> Result<Pool<D>> {
+    let options: <D::Connection as Connection>::Options = url.parse()?;
+    let pool = PoolOptions::new().test_before_acquire(false);
+    Ok(pool.connect_with(options.disable_statement_logging()).await?)
+}
+
+macro_rules! backend {
+    ($name:ident, $database:ty) => {
+        pub async fn $name(url: &str) -> Result<[Named; 2]> {
+            fn read(row: &<$database as Database>::Row) -> Result<Person> {
+                Ok(Person {
+                    id: row.try_get_unchecked(0)?,
+                    name: row.try_get_unchecked(1)?,
+                    email: row.try_get_unchecked(2)?,
+                    team: row.try_get_unchecked(3)?,
+                    age: row.try_get_unchecked(4)?,
+                    active: row.try_get_unchecked(5)?,
+                    score: row.try_get_unchecked(6)?,
+                })
+            }
+
+            async fn run(
+                db: &mut <$database as Database>::Connection,
+                task: Task,
+            ) -> Result<Answer> {
+                Ok(match task {
+                    Task::Get(id) => {
+                        Answer::One(read(&sqlx::query(GET).bind(id).fetch_one(db).await?)?)
+                    }
+                    Task::Page { team, with_total } => {
+                        let query = match with_total {
+                            true => sqlx::query(WITH_TOTAL).bind(team).bind(MIN_AGE),
+                            false => sqlx::query(PAGE),
+                        };
+                        let rows = query.bind(team).bind(MIN_AGE).bind(20).fetch_all(db).await?;
+                        let total = with_total.then(|| rows[0].get_unchecked(7));
+                        Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)
+                    }
+                    Task::Insert(rows) => {
+                        let mut query = QueryBuilder::<$database>::new(INSERT);
+                        query.push_values(rows, |mut values, row| {
+                            values.push_bind(row.name).push_bind(row.email).push_bind(row.team);
+                            values.push_bind(row.age).push_bind(row.active).push_bind(row.score);
+                        });
+                        Answer::Inserted(query.build().execute(db).await?.rows_affected())
+                    }
+                })
+            }
+
+            let pool = pool::<$database>(url).await?;
+            let mut held = pool.acquire().await?.detach();
+            Ok([
+                named("sqlx", async move |task| run(&mut *pool.acquire().await?, task).await),
+                named("sqlx, no pool", async move |task| run(&mut held, task).await),
+            ])
+        }
+    };
+}
+
+backend!(sqlite, sqlx::Sqlite);
+backend!(mysql, sqlx::MySql);

@@ -41,7 +41,8 @@ fn measure(tables: u32, uses: &str) -> Result<Vec<f64>> {
     let folder = tempfile::tempdir()?;
     let (folder, program) = (folder.path(), std::env::current_exe()?);
     let repeat = |text: &str| -> String {
-        (0..tables).map(|n| text.replace("erson", &format!("erson{n}"))).collect()
+        let names = ('a'..).take(tables as usize).map(|letter| format!("erson{letter}"));
+        names.map(|name| text.replace("erson", &name)).collect()
     };
     fs::write(folder.join("domain.rs"), repeat(&include_str!("domain.rs").replace("//!", "//")))?;
     let root = "pub mod domain; doudou_db::include_tables!(pub mod dao, \"domain\");";

@@ -30,6 +30,7 @@ pub use emit::OpenApiVersion;
 pub use error::Error;
 pub use generate::Output;
 pub use model::{Case, ExternType};
+pub use parse::attribute_table::Spec;
 pub use parse::{ATTRIBUTES, AttributeSpec, RouteStyle, Target};
 pub use source::Span;
 
@@ -39,6 +40,7 @@ pub mod syntax {
     pub use crate::emit::code::Code;
     pub use crate::handover::{Inclusion, inclusion, take};
     pub use crate::model::names::{closest, ident_text};
+    pub use crate::parse::attribute_table;
     pub use crate::parse::attributes::docs;
     pub use crate::parse::cfg::hold;
     pub use crate::parse::contract::{check, strip_attributes};

@@ -1,13 +1,16 @@
 //! The table of svc.rs attributes, and parsers for route and parameter attributes.
 
+use std::fmt;
+
 use proc_macro2::Span;
 use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, LitInt, LitStr, Meta};
 
+use super::attribute_table::{Spec, misplaced, spec, suggest};
 use super::finding::Finding;
 use crate::model::names::is_token;
-use crate::model::{PathTemplate, Verb, closest};
+use crate::model::{PathTemplate, Verb};
 
 /// A kind of item that an attribute can be applied to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,41 +30,21 @@ pub enum Target {
     Field,
 }
 
-impl Target {
-    fn noun(self) -> &'static str {
-        match self {
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
             Self::Trait => "the trait",
             Self::Method => "a method",
             Self::Parameter => "a parameter",
             Self::Variant => "a variant of an error",
             Self::Type => "a type",
             Self::Field => "a field",
-        }
+        })
     }
 }
 
 /// An attribute of the service language.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct AttributeSpec {
-    /// The attribute's name.
-    pub name: &'static str,
-    /// The items it can be applied to.
-    pub targets: &'static [Target],
-    /// An example of its syntax.
-    pub form: &'static str,
-    /// A short description.
-    pub doc: &'static str,
-}
-
-const fn spec(
-    name: &'static str,
-    targets: &'static [Target],
-    form: &'static str,
-    doc: &'static str,
-) -> AttributeSpec {
-    AttributeSpec { name, targets, form, doc }
-}
+pub type AttributeSpec = Spec<Target>;
 
 /// All attributes of the service language.
 pub const ATTRIBUTES: &[AttributeSpec] = &[
@@ -214,18 +197,15 @@ fn lookup(attribute: &Attribute) -> Option<&'static AttributeSpec> {
 /// Reports a misplaced or misspelled attribute.
 pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
     if let Some(spec) = lookup(attribute) {
-        let noun = spec.targets.iter().map(|target| target.noun()).collect::<Vec<_>>().join(" or ");
-        let message = format!("`#[{}]` belongs on {noun}, not on {}", spec.name, target.noun());
-        return (!spec.targets.contains(&target))
-            .then(|| Finding::new(attribute.path().span(), message, ""));
+        let message = misplaced(spec, format_args!("#[{}]", spec.name), &target)?;
+        return Some(Finding::new(attribute.path().span(), message, ""));
     }
     let name = attribute.path().get_ident()?.to_string();
     if let Some(help) = foreign_help(attribute, &name, target) {
-        let message = format!("`#[{name}]` isn't supported on {}", target.noun());
+        let message = format!("`#[{name}]` isn't supported on {target}");
         return Some(Finding::new(attribute.path().span(), message, "").with_help(help));
     }
-    let here = ATTRIBUTES.iter().filter(|spec| spec.targets.contains(&target));
-    let suggestion = closest(&name, here.map(|spec| spec.name))?;
+    let suggestion = suggest(ATTRIBUTES, &name, &target)?;
     let finding = Finding::new(
         attribute.path().span(),
         format!("unknown attribute `#[{name}]`"),
@@ -365,13 +345,7 @@ pub(crate) fn is_deprecated(attributes: &[Attribute]) -> bool {
 /// The table of all attributes as Markdown, for the reference.
 #[cfg(test)]
 fn table() -> String {
-    let mut text = String::from("| attribute | on | description |\n|---|---|---|\n");
-    for AttributeSpec { targets, form, doc, .. } in ATTRIBUTES {
-        let on: Vec<_> = targets.iter().map(|target| target.noun()).collect();
-        let form = form.replace('|', "\\|");
-        text.push_str(&format!("| `{form}` | {} | {doc} |\n", on.join(", ")));
-    }
-    text
+    super::attribute_table::markdown(ATTRIBUTES, "| attribute | on | description |")
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Parses svc.rs into the model and collects all errors.
 
+pub mod attribute_table;
 pub(crate) mod attributes;
 pub(crate) mod cfg;
 pub(crate) mod contract;

@@ -1,7 +1,8 @@
 //! Every item that `#[dd(…)]` may hold, in one table.
 
-use std::fmt::Write as _;
+use std::fmt;
 
+use doudou_build::syntax::attribute_table::{Spec, list, markdown, misplaced, spec, suggest};
 use doudou_build::syntax::closest;
 
 use super::problem::Problem;
@@ -16,32 +17,17 @@ pub enum Target {
     Field,
 }
 
-impl Target {
-    fn noun(self) -> &'static str {
-        match self {
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
             Self::Struct => "a struct",
             Self::Field => "a field",
-        }
+        })
     }
 }
 
 /// One item of `#[dd(…)]`.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct AttributeSpec {
-    /// The attribute name.
-    pub name: &'static str,
-    /// The items on which the attribute is allowed.
-    pub targets: &'static [Target],
-    /// An example of the syntax.
-    pub form: &'static str,
-    /// The description shown in the documentation.
-    pub doc: &'static str,
-    /// The options allowed in the attribute's parentheses.
-    pub options: &'static [&'static str],
-    /// Whether the attribute may be repeated.
-    pub repeats: bool,
-}
+pub type AttributeSpec = Spec<Target>;
 
 const STRUCT: &[Target] = &[Target::Struct];
 const FIELD: &[Target] = &[Target::Field];
@@ -64,25 +50,6 @@ const INDEX: &[&str] = &[
 
 /// The options of a foreign key.
 const REFERENCE: &[&str] = &["name", "on_delete", "on_update", "database"];
-
-const fn spec(
-    name: &'static str,
-    targets: &'static [Target],
-    form: &'static str,
-    doc: &'static str,
-) -> AttributeSpec {
-    AttributeSpec { name, targets, form, doc, options: &[], repeats: false }
-}
-
-const fn list(
-    name: &'static str,
-    targets: &'static [Target],
-    form: &'static str,
-    doc: &'static str,
-    options: &'static [&'static str],
-) -> AttributeSpec {
-    AttributeSpec { name, targets, form, doc, options, repeats: true }
-}
 
 /// The items of `#[dd(…)]`.
 pub const ATTRIBUTES: &[AttributeSpec] = &[
@@ -226,13 +193,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
 /// The table of all items as Markdown, for the documentation.
 #[must_use]
 pub fn attributes_table() -> String {
-    let mut text = String::from("| `#[dd(…)]` | on | what it does |\n|---|---|---|\n");
-    for AttributeSpec { targets, form, doc, .. } in ATTRIBUTES {
-        let on: Vec<_> = targets.iter().map(|target| target.noun()).collect();
-        // Writing to a `String` can't fail.
-        let _ = writeln!(text, "| `{}` | {} | {doc} |", form.replace('|', "\\|"), on.join(", "));
-    }
-    text
+    markdown(ATTRIBUTES, "| `#[dd(…)]` | on | what it does |")
 }
 
 /// Looks up an attribute. Reports it if it is unknown or not allowed on `target`.
@@ -242,17 +203,12 @@ pub(super) fn lookup(
     problems: &mut Vec<Problem>,
 ) -> Option<&'static AttributeSpec> {
     let Some(spec) = ATTRIBUTES.iter().find(|spec| spec.name == item.name) else {
-        let here = ATTRIBUTES.iter().filter(|spec| spec.targets.contains(&target));
-        let meant = closest(&item.name, here.map(|spec| spec.name));
+        let meant = suggest(ATTRIBUTES, &item.name, &target);
         let message = format!("unknown attribute `{}`", item.name);
         problems.push(Problem::error(item.place, message).meant(meant, ""));
         return None;
     };
-    if spec.targets.contains(&target) {
-        return Some(spec);
-    }
-    let noun = spec.targets.iter().map(|target| target.noun()).collect::<Vec<_>>().join(" or ");
-    let message = format!("`{}` belongs on {noun}, not on {}", spec.name, target.noun());
+    let Some(message) = misplaced(spec, spec.name, &target) else { return Some(spec) };
     problems.push(Problem::error(item.place, message));
     None
 }

@@ -1,10 +1,9 @@
 //! Reads response bodies and converts error responses to problems.
 
-use super::ClientError;
+use super::{ClientError, redirect};
 use crate::Problem;
 use bytes::{Bytes, BytesMut};
-use doudou_cluster::syntax::redact_url;
-use http::header::{CONTENT_TYPE, LOCATION};
+use http::header::CONTENT_TYPE;
 use http::{HeaderMap, StatusCode};
 use reqwest::Response;
 use serde::Deserialize;
@@ -35,9 +34,10 @@ pub(super) async fn body(response: &mut Response) -> reqwest::Result<Bytes> {
 
 /// Converts an unsuccessful response to an error.
 pub(super) async fn refusal(mut response: Response) -> ClientError<Problem> {
+    let redirect = redirect::describe(&response);
     let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
     let body = beginning(response).await;
-    ClientError::Problem(problem(status, &headers, &body))
+    ClientError::Problem(problem(status, &headers, &body, redirect))
 }
 
 /// Reads the start of an error body. A truncated body is fine, since the status is known.
@@ -53,7 +53,12 @@ async fn beginning(mut response: Response) -> Vec<u8> {
     body
 }
 
-fn problem(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Problem {
+fn problem(
+    status: StatusCode,
+    headers: &HeaderMap,
+    body: &[u8],
+    redirect: Option<String>,
+) -> Problem {
     if media_type(headers).eq_ignore_ascii_case("application/problem+json")
         && let Ok(mut members) = serde_json::from_slice::<Map<String, Value>>(body)
     {
@@ -66,12 +71,17 @@ fn problem(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Problem {
     let text = String::from_utf8_lossy(body);
     let text = text[..text.floor_char_boundary(DETAIL_LIMIT)].trim();
     let problem = Problem::new(status.as_u16());
-    match headers.get(LOCATION).and_then(|location| location.to_str().ok()) {
-        Some(location) if status.is_redirection() => problem
-            .with_detail(format!("the redirect to `{}` was not followed", redact_url(location))),
-        _ if text.is_empty() => problem,
-        _ => problem.with_detail(text),
+    match redirect {
+        Some(redirect) => problem.with_detail(redirect),
+        None if text.is_empty() => problem,
+        None => problem.with_detail(text),
     }
+}
+
+/// Returns whether the content type is HTML.
+pub(super) fn has_html_type(headers: &HeaderMap) -> bool {
+    let found = media_type(headers);
+    ["text/html", "application/xhtml+xml"].iter().any(|html| found.eq_ignore_ascii_case(html))
 }
 
 /// Returns the content type without parameters, or an empty string.

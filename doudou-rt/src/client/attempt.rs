@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::balance::{Outcome, Pick};
+use super::connections::Connection;
 use super::failure::Failure;
 use super::metrics::AttemptResult;
 use super::spec::CallSpec;
@@ -32,11 +33,15 @@ pub(super) struct Attempt {
 
 impl CallSpec {
     /// Starts an attempt. The caller enforces the deadline.
-    pub(super) fn attempt(&self, pick: Pick, now: Instant) -> Running<'_> {
-        Running { result: Box::pin(self.exchange(pick.base_url().clone(), now)), pick, began: now }
+    pub(super) fn attempt(&self, pick: Pick, now: Instant, connection: Connection) -> Running<'_> {
+        Running {
+            result: Box::pin(self.exchange(pick.base_url().clone(), now, connection)),
+            pick,
+            began: now,
+        }
     }
 
-    async fn exchange(&self, base_url: Arc<str>, now: Instant) -> Attempt {
+    async fn exchange(&self, base_url: Arc<str>, now: Instant, connection: Connection) -> Attempt {
         // Consume the request before the first await, to keep the future small.
         let sending = match self.request.to(&base_url) {
             Ok(mut request) => {
@@ -44,14 +49,21 @@ impl CallSpec {
                     let left = exchange::timeout_header(self.deadline - now);
                     request.headers_mut().insert(X_REQUEST_TIMEOUT, left);
                 }
-                self.channel().send(request)
+                self.channel().send(request, connection)
             }
             // Treat an endpoint with an invalid URL as unreachable.
             Err(text) => return Attempt::failed(ClientError::Request(text), Failure::Unreachable),
         };
         let response = match sending.await {
             Ok(response) if response.status().is_redirection() => {
-                match Box::pin(self.channel().follow(&self.request, &base_url, response)).await {
+                let following = Box::pin(self.channel().follow(
+                    &self.request,
+                    &base_url,
+                    self.mode,
+                    connection,
+                    response,
+                ));
+                match following.await {
                     Ok(response) => response,
                     Err(error) => return Attempt::unanswered(error),
                 }

@@ -188,6 +188,9 @@ impl ClientBuilder {
     /// Uses a custom [`reqwest::Client`], with its certificates, proxies, headers and redirect
     /// policy. Disable its own retries: they go to the same node and bypass the budget.
     ///
+    /// Also set [`Policy::none`](reqwest::redirect::Policy::none). An unreachable redirect target
+    /// looks like an unreachable node, so even a POST that was processed would be retried.
+    ///
     /// Its total timeout limits each attempt, unless this builder, the method or the call sets a
     /// timeout.
     pub fn http(mut self, http: reqwest::Client) -> Self {

@@ -1,6 +1,7 @@
 //! Connection pool and proxy settings.
 
 use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use reqwest::redirect::Policy;
@@ -13,35 +14,80 @@ const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// HTTP/2 keep-alive interval and timeout.
 const PING: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(5));
 
-/// Returns the settings shared by all clients.
-///
-/// reqwest's redirect policy cannot see the method. Its retries would go to the same node and
-/// bypass the budget. The client therefore does both itself.
-fn settings(connect_timeout: Duration) -> ClientBuilder {
-    reqwest::Client::builder()
-        .connect_timeout(connect_timeout)
-        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
-        .redirect(Policy::none())
-        // With a limit of 0, reqwest does not clone the request.
-        .retry(reqwest::retry::never().max_retries_per_request(0))
+/// The connection on which a request is sent.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Connection {
+    /// An idle connection, if there is one.
+    Pooled,
+    /// A new connection. If one idle connection was stale, the others probably are too.
+    New,
 }
 
-/// Builds the HTTP client for one base URL. Proxy variables apply unless the host is local.
+/// The HTTP clients that are used unless the user provides one.
+pub(super) struct Connections {
+    settings: Settings,
+    pooled: reqwest::Client,
+    /// Built on first use, because loading CA certificates is slow.
+    unpooled: OnceLock<reqwest::Client>,
+}
+
+struct Settings {
+    connect_timeout: Duration,
+    uses_proxy: bool,
+    pings: bool,
+    http2: bool,
+}
+
+impl Connections {
+    pub(super) fn http(&self, connection: Connection) -> &reqwest::Client {
+        match connection {
+            // HTTP/2 has one connection per node, which the pool replaces when it breaks.
+            Connection::New if !self.settings.http2 => self.unpooled.get_or_init(|| {
+                let http = self.settings.builder().pool_max_idle_per_host(0).build();
+                http.unwrap_or_else(|_| self.pooled.clone())
+            }),
+            _ => &self.pooled,
+        }
+    }
+}
+
+impl Settings {
+    /// reqwest's redirect policy cannot see the method. Its retries would go to the same node and
+    /// bypass the budget. The client therefore does both itself.
+    fn builder(&self) -> ClientBuilder {
+        let builder = reqwest::Client::builder()
+            .connect_timeout(self.connect_timeout)
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+            .http2_keep_alive_interval(self.pings.then_some(PING.0))
+            .http2_keep_alive_timeout(PING.1)
+            .redirect(Policy::none())
+            // With a limit of 0, reqwest does not clone the request.
+            .retry(reqwest::retry::never().max_retries_per_request(0));
+        let builder = if self.uses_proxy { builder } else { builder.no_proxy() };
+        if self.http2 { builder.http2_prior_knowledge() } else { builder }
+    }
+
+    fn build(self) -> reqwest::Result<Arc<Connections>> {
+        let pooled = self.builder().build()?;
+        Ok(Arc::new(Connections { settings: self, pooled, unpooled: OnceLock::new() }))
+    }
+}
+
+/// Builds the HTTP clients for one base URL. Proxy variables apply unless the host is local.
 pub(super) fn to_url(
     base_url: &str,
     connect_timeout: Duration,
-) -> reqwest::Result<reqwest::Client> {
-    let settings = settings(connect_timeout);
-    if is_local(base_url) { settings.no_proxy() } else { settings }.build()
+) -> reqwest::Result<Arc<Connections>> {
+    Settings { connect_timeout, uses_proxy: !is_local(base_url), pings: false, http2: false }
+        .build()
 }
 
-/// Builds the HTTP client for load balancing. It ignores proxy variables.
-pub(super) fn to_nodes(connect_timeout: Duration, http2: bool) -> reqwest::Result<reqwest::Client> {
-    let settings = settings(connect_timeout)
-        .no_proxy()
-        .http2_keep_alive_interval(PING.0)
-        .http2_keep_alive_timeout(PING.1);
-    if http2 { settings.http2_prior_knowledge() } else { settings }.build()
+/// Builds the HTTP clients for load balancing. They ignore proxy variables.
+pub(super) fn to_nodes(
+    connect_timeout: Duration,
+    http2: bool,
+) -> reqwest::Result<Arc<Connections>> {
+    Settings { connect_timeout, uses_proxy: false, pings: true, http2 }.build()
 }
 
 fn is_local(base_url: &str) -> bool {

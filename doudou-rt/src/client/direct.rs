@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::call::Exchange;
+use super::connections::Connection;
 use super::exchange::{self, ReadMode};
 use super::failure::Failure;
 use super::request::{Prepared, Request};
@@ -53,7 +54,9 @@ pub(super) fn begin(
 
 impl DirectCall {
     async fn run(&self) -> Result<Answer, ClientError<Problem>> {
-        let sending = self.channel.send(self.request.to("").map_err(ClientError::Request)?);
+        let sending = self
+            .channel
+            .send(self.request.to("").map_err(ClientError::Request)?, Connection::Pooled);
         let response = match sending.await {
             Ok(response) if !response.status().is_redirection() => response,
             other => Box::pin(self.recover(other)).await?,
@@ -67,14 +70,31 @@ impl DirectCall {
         &self,
         mut result: reqwest::Result<reqwest::Response>,
     ) -> Result<reqwest::Response, ClientError<Problem>> {
-        for is_first in [true, false] {
-            match result.as_ref().err().and_then(Failure::of_error) {
-                Some(Failure::Unprocessed) => {}
-                Some(Failure::Broken) if self.idempotent && is_first => {}
-                _ => break,
+        let mut connection = Connection::Pooled;
+        for _ in 0..2 {
+            let error = match self.follow(result, connection).await {
+                Err(ClientError::Transport(error)) => error,
+                other => return other,
+            };
+            match (Failure::of_error(&error), connection) {
+                (Some(Failure::Unprocessed), _) => {}
+                (Some(Failure::Broken), Connection::Pooled) if self.idempotent => {
+                    connection = Connection::New;
+                }
+                _ => return Err(ClientError::Transport(error)),
             }
-            result = self.channel.send(self.request.to("").map_err(ClientError::Request)?).await;
+            let request = self.request.to("").map_err(ClientError::Request)?;
+            result = self.channel.send(request, connection).await;
         }
-        self.channel.follow(&self.request, "", result.map_err(ClientError::transport)?).await
+        self.follow(result, connection).await
+    }
+
+    async fn follow(
+        &self,
+        result: reqwest::Result<reqwest::Response>,
+        connection: Connection,
+    ) -> Result<reqwest::Response, ClientError<Problem>> {
+        let response = result.map_err(ClientError::transport)?;
+        self.channel.follow(&self.request, "", self.mode, connection, response).await
     }
 }

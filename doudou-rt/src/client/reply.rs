@@ -1,7 +1,7 @@
 //! Decodes successful responses.
 
 use super::ClientError;
-use super::answer::media_type;
+use super::answer::{has_html_type, media_type};
 use super::balance::Pick;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
@@ -91,15 +91,18 @@ impl Answer {
 
     fn is_html(&self) -> bool {
         let body = self.bytes();
-        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start();
-        let has_type = |html| media_type(&self.headers).eq_ignore_ascii_case(html);
+        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
         let begins = |tag: &str| {
             body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag.as_bytes()))
         };
-        // Some frameworks label every response as HTML, even an empty one.
-        !body.is_empty()
-            && (["text/html", "application/xhtml+xml"].into_iter().any(has_type)
-                || ["<!doctype html", "<html", "<head", "<body"].into_iter().any(begins))
+        // Flask, Express and PHP label every response as HTML by default.
+        let is_confirmation = || {
+            let phrases = ["", "OK", self.status.canonical_reason().unwrap_or_default()];
+            phrases.iter().any(|phrase| body.eq_ignore_ascii_case(phrase.as_bytes()))
+                || serde_json::from_slice::<IgnoredAny>(body).is_ok()
+        };
+        ["<!doctype html", "<html", "<head", "<body"].into_iter().any(begins)
+            || has_html_type(&self.headers) && !is_confirmation()
     }
 
     /// Replaces the parser's error if the body is not JSON at all. Damaged JSON is not quoted,

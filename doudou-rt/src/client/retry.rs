@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::attempt::{Attempt, Running};
 use super::balance::{NodeId, Pick, PickRequest};
+use super::connections::Connection;
 use super::failure::Failure;
 use super::metrics::AttemptResult;
 use super::pacing::{Refusal, backoff};
@@ -41,6 +42,8 @@ pub(super) struct Attempts<'a> {
     held: Option<ClientError<Problem>>,
     /// The pacing gap before this call's last retry.
     gap: Option<Duration>,
+    /// The connection for further attempts.
+    connection: Connection,
 }
 
 impl<'a> Attempts<'a> {
@@ -58,6 +61,7 @@ impl<'a> Attempts<'a> {
             backup_at: None,
             held: None,
             gap: None,
+            connection: Connection::Pooled,
         };
         this.add(first);
         let mut ended = ended.map(|attempt| (0, attempt));
@@ -130,6 +134,9 @@ impl<'a> Attempts<'a> {
             (self.held, self.hedge_at, self.backup_at) = (attempt.answer.err(), None, None);
             return None;
         };
+        if failure == Failure::Broken {
+            self.connection = Connection::New;
+        }
         if let Some(oldest) = self.running.first() {
             // Replace the failed attempt as soon as the remaining one is overdue.
             let wait = failure.retry_after().unwrap_or_else(|| backoff(self.count()));
@@ -178,7 +185,7 @@ impl<'a> Attempts<'a> {
             if let Some(metrics) = &nodes.metrics {
                 metrics.hedges.inc();
             }
-            self.add(self.spec.attempt(pick, now));
+            self.add(self.spec.attempt(pick, now, self.connection));
         }
     }
 
@@ -228,7 +235,7 @@ impl<'a> Attempts<'a> {
         if let Some(metrics) = &self.spec.nodes.metrics {
             metrics.retries.inc();
         }
-        self.add(self.spec.attempt(pick, Instant::now()));
+        self.add(self.spec.attempt(pick, Instant::now(), self.connection));
     }
 
     fn pick_request(&self) -> PickRequest<'_> {

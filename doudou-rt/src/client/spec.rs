@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use super::balance::PickRequest;
+use super::connections::Connection;
 use super::exchange::ReadMode;
 use super::metrics::{CallResult, InFlight};
 use super::nodes::Nodes;
@@ -94,10 +95,10 @@ impl CallSpec {
     async fn run(&self) -> Result<Answer, ClientError<Problem>> {
         let now = Some(self.start.into_std());
         let mut first = match self.nodes.try_pick(&PickRequest { now, ..self.pick_request() }) {
-            Some(pick) => self.attempt(pick, self.start),
+            Some(pick) => self.attempt(pick, self.start, Connection::Pooled),
             None => {
                 let pick = Box::pin(self.nodes.pick(self.pick_request(), self.deadline)).await?;
-                self.attempt(pick, Instant::now())
+                self.attempt(pick, Instant::now(), Connection::Pooled)
             }
         };
         let delay = self.hedge_delay().into_iter().chain(self.attempt_timeout).min();

@@ -1,5 +1,7 @@
 //! Transports that deliver requests.
 
+use super::connections::{Connection, Connections};
+use super::exchange::ReadMode;
 use super::nodes::Nodes;
 use super::request::Prepared;
 use super::{ClientError, redirect};
@@ -28,8 +30,8 @@ pub(super) enum Transport {
 /// The means of sending one request.
 #[derive(Clone)]
 pub(super) enum Channel {
-    /// An HTTP client from [`connections`](super::connections).
-    Default(reqwest::Client),
+    /// The built-in HTTP clients.
+    Default(Arc<Connections>),
     /// The user's HTTP client, with its own timeouts and redirect policy.
     Custom(reqwest::Client),
     /// A function call, as made by [`testing::client`](crate::testing::client).
@@ -37,13 +39,15 @@ pub(super) enum Channel {
 }
 
 impl Channel {
-    /// Sends a request and waits for the response head.
+    /// Sends a request and waits for the response head. A custom client chooses its own connection.
     pub(super) fn send(
         &self,
         request: reqwest::Request,
+        connection: Connection,
     ) -> impl Future<Output = reqwest::Result<reqwest::Response>> + use<> {
         match self {
-            Self::Default(http) | Self::Custom(http) => Either::Left(http.execute(request)),
+            Self::Default(own) => Either::Left(own.http(connection).execute(request)),
+            Self::Custom(http) => Either::Left(http.execute(request)),
             Self::Memory(service) => Either::Right(Box::pin(call(service.clone(), request))),
         }
     }
@@ -53,16 +57,12 @@ impl Channel {
         &self,
         request: &Prepared,
         base_url: &str,
-        mut response: reqwest::Response,
+        mode: ReadMode,
+        connection: Connection,
+        response: reqwest::Response,
     ) -> Result<reqwest::Response, ClientError<Problem>> {
-        let Self::Default(http) = self else { return Ok(response) };
-        for _ in 0..redirect::LIMIT {
-            let Some(url) = redirect::target(&request.method, &response) else { break };
-            let mut next = request.to(base_url).map_err(ClientError::Request)?;
-            *next.url_mut() = url;
-            response = http.execute(next).await.map_err(ClientError::transport)?;
-        }
-        Ok(response)
+        let Self::Default(own) = self else { return Ok(response) };
+        redirect::follow(own.http(connection), request, base_url, mode, response).await
     }
 }
 

@@ -5,6 +5,10 @@ use std::process::Command;
 use doudou_rt::Error;
 use doudou_rt::client::{Client, reqwest};
 use doudou_rt::http::Method;
+use doudou_rt::registry::Endpoint;
+use futures_util::future::join_all;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::node::{Act, Node, both_clients, get, round_robin};
 
@@ -31,6 +35,7 @@ async fn writes_follow_only_307_and_308() {
                 assert_eq!((error.status().unwrap().as_u16(), node.requests()), (status, 1));
                 let text = error.to_string();
                 assert!(text.contains("redirect to `/moved") && !text.contains("s3cret"), "{text}");
+                assert!(text.contains("only 307 and 308"), "{text}");
             }
         }
     }
@@ -40,9 +45,105 @@ async fn writes_follow_only_307_and_308() {
 async fn a_redirect_loop_ends() {
     let node = Node::start(|_| Act::Redirect(302)).await;
     for client in both_clients(node.endpoint()) {
-        assert_eq!(get(&client).await.unwrap_err().status().unwrap(), 302);
+        let error = get(&client).await.unwrap_err();
+        assert_eq!(error.status().unwrap(), 302);
+        assert!(error.to_string().contains("limit of 10 redirects"), "{error}");
     }
     assert_eq!(node.requests(), 2 * 11);
+}
+
+#[tokio::test]
+async fn no_hop_of_a_redirect_leaves_the_origin() {
+    let other = Node::answering(1).await;
+    for (start, kind) in ["http://", "//", "https://"].into_iter().flat_map(|it| [(it, 0), (it, 1)])
+    {
+        let location = format!("{start}{}/müller", other.address);
+        let expected =
+            format!("`{location}` was not followed: it has another scheme, host or port");
+        let act = move |nth| match nth {
+            0 => Act::Redirect(307),
+            _ => Act::Headers(307, vec![("location", location.clone())]),
+        };
+        let node = Node::start(act).await;
+        let error = get(&both_clients(node.endpoint())[kind]).await.unwrap_err().to_string();
+        assert!(error.contains(&expected), "{error}");
+    }
+    assert_eq!(other.requests(), 0);
+}
+
+#[tokio::test]
+async fn a_sign_in_page_is_not_a_download() {
+    const HTML: (&str, &str) = ("content-type", "text/html");
+    for (status, headers, is_page) in [
+        (302, &[HTML][..], true),
+        (307, &[HTML], true),
+        (301, &[HTML], false),
+        (302, &[HTML, ("content-disposition", "inline")], false),
+        (302, &[], false),
+    ] {
+        let act = move |nth| match nth % 2 {
+            0 => Act::Redirect(status),
+            _ => Act::Headers(200, headers.iter().map(|it| (it.0, it.1.to_owned())).collect()),
+        };
+        let node = Node::start(act).await;
+        for client in both_clients(node.endpoint()) {
+            let download = client.request(Method::GET).send_download::<Error>().await;
+            let head = client.request(Method::HEAD).send_empty::<Error>().await;
+            for error in [download.err(), head.err()] {
+                let names_page = error.map(|error| error.to_string().contains("an HTML page"));
+                assert_eq!(names_page, is_page.then_some(true), "{status} {headers:?}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_connection_that_ends_after_a_redirect_repeats_only_an_idempotent_call() {
+    for (method, expected) in [(Method::GET, (true, 4)), (Method::POST, (false, 2))] {
+        for kind in 0..2 {
+            let act = |nth| match nth {
+                0 | 2 => Act::Redirect(307),
+                1 => Act::HangUp,
+                _ => Act::Answer(200, 1),
+            };
+            let node = Node::start(act).await;
+            let request = both_clients(node.endpoint())[kind].request(method.clone());
+            assert_eq!((request.send_empty::<Error>().await.is_ok(), node.requests()), expected);
+        }
+    }
+}
+
+/// A firewall forgets all idle connections at once, and the client learns it only by using them.
+#[tokio::test]
+async fn a_call_survives_a_pool_of_stale_connections() {
+    const POOL: usize = 6;
+    async fn respond_once(mut stream: TcpStream) {
+        let mut head = Vec::new();
+        while !head.ends_with(b"\r\n\r\n") {
+            head.push(stream.read_u8().await.unwrap());
+        }
+        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n1").await.unwrap();
+        let _ = stream.read_u8().await;
+    }
+    for kind in 0..2 {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoint = Endpoint::new(&format!("http://{}", listener.local_addr().unwrap()));
+        tokio::spawn(async move {
+            let mut pool = Vec::new();
+            while pool.len() < POOL {
+                pool.push(respond_once(listener.accept().await.unwrap().0));
+            }
+            tokio::spawn(join_all(pool));
+            loop {
+                tokio::spawn(respond_once(listener.accept().await.unwrap().0));
+            }
+        });
+        let client = &both_clients(endpoint)[kind];
+        assert!(join_all((0..POOL).map(|_| get(client))).await.iter().all(Result::is_ok));
+        for _ in 0..2 {
+            get(client).await.unwrap();
+        }
+    }
 }
 
 #[tokio::test]
@@ -58,6 +159,9 @@ async fn an_unexpected_body_is_described_and_a_page_is_no_success() {
         ("application/json", "<html>", true, "but is not JSON: <html>"),
         ("text/plain", "OK", false, "it is `text/plain`, not JSON: OK"),
         ("text/html", "", false, "the body is empty, not JSON"),
+        ("text/html", "ok\n", false, "not JSON: ok"),
+        ("text/html", "true", false, "expected u32 at line 1 column 4"),
+        ("text/html", "Please sign in", true, "not JSON: Please sign in"),
         ("text/plain", "true", false, "expected u32 at line 1 column 4"),
     ] {
         let node = Node::start(move |_| Act::Text(content_type, body)).await;

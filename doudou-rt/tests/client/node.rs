@@ -36,6 +36,8 @@ pub(crate) enum Act {
     RetryAfter(u16, u32),
     /// Redirects to `/moved` with this status.
     Redirect(u16),
+    /// Responds with a status and these headers.
+    Headers(u16, Vec<(&'static str, String)>),
     /// Responds with 200, a content type unless it is empty, and a body.
     Text(&'static str, &'static str),
     /// Answers after a while.
@@ -155,6 +157,13 @@ async fn answer(
         Act::Redirect(status) => {
             let mut response = number(status, 0);
             response.headers_mut().insert("location", "/moved?token=s3cret".parse().unwrap());
+            response
+        }
+        Act::Headers(status, headers) => {
+            let mut response = number(status, 0);
+            for (name, value) in headers {
+                response.headers_mut().insert(name, value.try_into().unwrap());
+            }
             response
         }
         Act::Text(content_type, text) => {

@@ -1,6 +1,7 @@
 //! Text, binary and file bodies, and query structs.
 
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::generated::bodies::api::{BodiesClient, BodiesMock, BodiesServer};
 use crate::generated::bodies::svc::{Bodies, Filter};
@@ -22,6 +23,24 @@ fn client() -> BodiesClient {
 async fn bytes_arrive_with_the_content_type_that_the_caller_gave() {
     let seen = client().put_bytes("image/png".into(), vec![0, 255]).await.unwrap();
     assert_eq!(seen, "image/png [0, 255]");
+}
+
+#[tokio::test]
+async fn an_html_page_is_not_a_reply_with_only_optional_headers() {
+    assert_eq!(client().post_order().await.unwrap().location, None);
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let client = BodiesClient::new(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        stream.read_u8().await.unwrap();
+        let page =
+            "HTTP/1.1 200 OK\r\ncontent-type: text/html\r\ncontent-length: 10\r\n\r\n<p>Sign in";
+        stream.write_all(page.as_bytes()).await.unwrap();
+        // Closing with unread data would reset the connection.
+        stream.read_to_end(&mut Vec::new()).await
+    });
+    let error = client.post_order().await.unwrap_err().to_string();
+    assert!(error.ends_with("`text/html`, not an API response: <p>Sign in"), "{error}");
 }
 
 #[tokio::test]

@@ -5,6 +5,12 @@ pub use private::Filter;
 
 pub type Filters = EventStream<Filter>;
 
+#[derive(Debug, doudou_rt::Schema)]
+pub struct Receipt {
+    #[header]
+    pub location: Option<String>,
+}
+
 #[doudou_rt::service]
 pub trait Bodies {
     async fn put_bytes(
@@ -21,6 +27,10 @@ pub trait Bodies {
 
     async fn put_files(&self, #[garde(length(min = 1))] files: Vec<Upload>) -> Result<usize> {
         Ok(files.len())
+    }
+
+    async fn post_order(&self) -> Result<Receipt> {
+        Ok(Receipt { location: None })
     }
 
     async fn get_filters(

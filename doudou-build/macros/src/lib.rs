@@ -133,7 +133,7 @@ pub fn schema(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }
 
-/// Makes `#[dd(…)]` legal on a struct that is a table, and on its fields; generates nothing.
+/// Allows `#[dd(…)]` on a table's struct and its fields. Generates no code.
 ///
 /// `doudou-ddl` keeps the struct and the table equal.
 #[proc_macro_derive(Table, attributes(dd, sqlx))]

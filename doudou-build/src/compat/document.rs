@@ -142,7 +142,7 @@ impl<'a> Document<'a> {
         None
     }
 
-    /// The member of an object, with its reference followed.
+    /// Returns a member of an object, with its `$ref` resolved.
     pub(super) fn member(&self, node: &Node<'a>, name: &str) -> Option<Node<'a>> {
         self.resolve(node.get(name)?)
     }

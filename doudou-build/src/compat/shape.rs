@@ -97,7 +97,7 @@ pub(super) struct Shape<'a> {
     pub(super) name: Option<String>,
     pub(super) null: bool,
     pub(super) types: Types,
-    /// The values of an enum, without `null`, by their text.
+    /// Enum values except `null`, keyed by their text.
     pub(super) values: Option<BTreeMap<String, &'a Value>>,
     pub(super) limits: Limits,
     pub(super) steps: Option<Number>,
@@ -114,7 +114,7 @@ pub(super) struct Shape<'a> {
     pub(super) unions: Vec<Union<'a>>,
     pub(super) read_only: bool,
     pub(super) write_only: bool,
-    /// The number of nodes that were read for it.
+    /// Number of document nodes read to build this shape.
     pub(super) cost: usize,
     /// Keywords that are compared only for equality.
     pub(super) keywords: BTreeMap<&'static str, &'a Value>,

@@ -25,10 +25,10 @@ pub(super) struct Variant<'a> {
     /// Fields that have only one value: the name and the value.
     tags: BTreeMap<&'a str, String>,
     name: Option<String>,
-    /// The only value, or the only field.
+    /// The variant's single value or single field, used to match variants.
     outline: Option<(&'static str, &'a str)>,
     types: Types,
-    /// The number of nodes that were read for it.
+    /// Number of document nodes read for this variant.
     pub(super) cost: usize,
 }
 

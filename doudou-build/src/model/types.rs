@@ -318,7 +318,7 @@ pub struct TypeDef {
     pub deprecated: bool,
     /// The value of `#[example]`.
     pub example: Option<Value>,
-    /// Whether it derives garde's `Validate`, so that its rules can be checked.
+    /// Whether the type derives garde's `Validate`.
     pub validates: bool,
     /// Whether the type, or a type nested in it, has validation rules.
     pub ruled: bool,

@@ -26,7 +26,7 @@ pub enum Target {
     Variant,
     /// A struct or enum used in a request or response.
     Type,
-    /// A field of such a struct.
+    /// A field of a type used in a request or response.
     Field,
 }
 

@@ -28,7 +28,7 @@ impl Finding {
         Self::over(&Ident::new("here", span), message, label)
     }
 
-    /// A finding at all of these tokens.
+    /// Creates a finding that spans the given tokens.
     pub(crate) fn over(
         tokens: &impl ToTokens,
         message: impl Into<String>,

@@ -149,7 +149,7 @@ enum Encoding {
     OptionalText,
     /// A list of scalars.
     Texts,
-    /// JSON only.
+    /// A structured value, which can only be sent as JSON.
     Data,
     /// An upload, an optional upload or a list of uploads.
     File,

@@ -47,7 +47,7 @@ pub(crate) struct SerdeAttributes {
     pub(crate) implied_default: bool,
     /// Span of `#[skip_serializing_none]`.
     pub(crate) skip_none: Option<Span>,
-    /// `from` or `try_from`, and whether it is the latter.
+    /// The type named by `from` or `try_from`; the flag is true for `try_from`.
     pub(crate) from: Option<(LitStr, bool)>,
     pub(crate) into: Option<LitStr>,
 }

@@ -54,7 +54,7 @@ impl Link {
         Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0 })
     }
 
-    /// Sends statements as one packet and reads all their answers.
+    /// Sends statements as one packet and reads all their results.
     ///
     /// Not cancel-safe: a dropped future leaves unread results, which the next query skips.
     pub(super) async fn query(&mut self, statements: String) -> Answer {
@@ -99,7 +99,7 @@ impl Link {
 /// The rows or the error of each statement.
 pub(super) type Each = Vec<Result<Vec<Row>, sqlx::Error>>;
 
-/// The answers to a packet of statements.
+/// The results of statements sent in one packet.
 pub(super) struct Answer {
     /// The rows of each successful statement, in order.
     pub(super) sets: Vec<Vec<Row>>,

@@ -18,7 +18,7 @@ pub(super) enum Effect {
     Inconvertible(Rows),
 }
 
-/// Some rows of a table.
+/// A subset of a table's rows, selected by a condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rows {
     /// The SQL condition that selects the rows.

@@ -44,7 +44,7 @@ pub(super) enum Group {
 #[derive(Debug, Clone)]
 pub(super) struct Clause {
     pub(super) group: Group,
-    /// Empty when another clause does the work.
+    /// The clause's SQL. Empty if another clause makes this change.
     pub(super) sql: String,
     pub(super) changes: Vec<Change>,
     /// Whether the clause may be metadata-only.

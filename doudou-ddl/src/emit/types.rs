@@ -127,7 +127,7 @@ pub(super) fn stated(ty: &ColumnType, rust: &RustType, server: &Server) -> Optio
     }
 }
 
-/// The canonical form of a type alone.
+/// Returns the canonical form of a type, using a one-column table.
 fn canonical(ty: &ColumnType, server: &Server) -> ColumnType {
     let column = crate::model::Column::new("c", ty.clone());
     let table = Table { columns: vec![column], ..Table::default() };

@@ -145,7 +145,7 @@ fn covers(prefix: Option<u32>, ty: &ColumnType) -> bool {
     prefix.zip(length(ty)).is_some_and(|(prefix, length)| prefix >= length)
 }
 
-/// The length of a type that has one.
+/// Returns `n` for `CHAR(n)`, `VARCHAR(n)`, `BINARY(n)` and `VARBINARY(n)`.
 fn length(ty: &ColumnType) -> Option<u32> {
     match ty {
         ColumnType::Char(length)

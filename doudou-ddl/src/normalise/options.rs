@@ -28,7 +28,7 @@ pub(super) fn normalise(options: &mut TableOptions, server: &Server) {
     options.more.sort_unstable();
 }
 
-/// The engines by the names that the servers show.
+/// Storage engine names, spelled as the servers print them.
 const ENGINES: [&str; 16] = [
     "ARCHIVE",
     "Aria",

@@ -87,7 +87,7 @@ impl<'a> Lexer<'a> {
         self.text.get(start..end).unwrap_or_default()
     }
 
-    /// Goes to the next token; `false` at the end.
+    /// Advances to the next token. Returns `false` at the end of the input.
     fn skip_blanks(&mut self) -> Result<bool, SqlError> {
         while let Some(byte) = self.byte(0) {
             match (byte, self.byte(1)) {

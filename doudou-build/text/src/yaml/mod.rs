@@ -8,7 +8,7 @@ use std::fmt::{self, Write as _};
 use serde_core::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-/// Longer keys must be announced by a `?`; the limit is 1024 characters, quotes and all.
+/// Longer keys use the explicit `?` form. YAML's limit is 1024 characters, including quotes.
 const LONGEST_KEY: usize = 200;
 
 /// Words that some parser reads as a non-string, in any case.
@@ -115,11 +115,11 @@ impl<'de> Deserialize<'de> for Node {
 /// The syntax that precedes a node.
 #[derive(Clone, Copy, PartialEq)]
 enum Position {
-    /// The indentation of a line of its own.
+    /// Only indentation: the node starts its own line.
     Line,
     /// A key and its colon.
     Key,
-    /// The hyphen of an item, or the mark of a long key.
+    /// The `-` of a list item, or the indicator of an explicit key.
     Mark,
 }
 
@@ -212,7 +212,7 @@ fn is_block(text: &str) -> bool {
         && text.chars().all(|c| matches!(c, '\n' | '\t') || is_printable(c))
 }
 
-/// A text within one line, in quotes if it needs them.
+/// Formats a string as a single-line scalar, quoted if necessary.
 fn line(text: &str) -> String {
     if text.chars().all(is_printable) {
         return if is_plain(text) {

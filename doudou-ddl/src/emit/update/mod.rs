@@ -191,7 +191,7 @@ impl Run<'_> {
         Ok(edits)
     }
 
-    /// The files that hold structs of these tables and no others, with the tables.
+    /// Returns the files that declare only `known` tables, each with its tables.
     fn whole_files<'t>(&self, known: &[&'t Table]) -> BTreeMap<PathBuf, Vec<&'t Table>> {
         let mut files: BTreeMap<PathBuf, Vec<&Table>> = BTreeMap::new();
         for (name, site) in &self.parsed.sites {

@@ -18,7 +18,7 @@ use crate::model::{Column, ColumnType, Table};
 use crate::normalise::canonical;
 use crate::parse::Site;
 
-/// A struct with its table.
+/// A struct to update, with its declared and actual table.
 pub(super) struct Task<'a> {
     pub(super) site: &'a Site,
     /// The declared table, as the server renders it.
@@ -103,7 +103,7 @@ pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut NamingCont
     note_lost_columns(source, task, &declared, &actual);
 }
 
-/// The struct of a site, in inline modules too.
+/// Finds the struct declared at `site`, including in inline modules.
 fn find<'a>(items: &'a [SynItem], site: &Site) -> Option<&'a ItemStruct> {
     items.iter().find_map(|item| match item {
         SynItem::Struct(item)
@@ -362,7 +362,7 @@ fn inner(ty: &Type) -> (&Type, bool) {
     }
 }
 
-/// The last name of a type: `chrono::DateTime<Utc>` → `DateTime`.
+/// Returns a type's unqualified name: `chrono::DateTime<Utc>` → `DateTime`.
 fn base(ty: &str) -> &str {
     let path = ty.split('<').next().unwrap_or(ty).trim();
     path.rsplit("::").next().unwrap_or(path).trim()

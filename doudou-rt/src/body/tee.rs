@@ -7,7 +7,7 @@ use http::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue};
 
 use crate::context::redact::Redactor;
 
-/// The target of the log of bodies.
+/// Log target of the body log.
 pub(crate) const BODIES: &str = "doudou_rt::bodies";
 
 /// Maximum number of bytes logged per body.

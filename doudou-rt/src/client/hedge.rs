@@ -34,7 +34,7 @@ impl CallSpec {
 /// Buckets per power of two.
 const STEPS: u32 = 4;
 
-/// From below 64 µs to over 200 s.
+/// Number of latency buckets. They range from below 64 µs to over 200 s.
 const BUCKETS: usize = 88;
 
 /// Base-2 logarithm of the smallest bucket's lower bound, in nanoseconds.

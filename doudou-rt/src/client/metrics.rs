@@ -39,7 +39,7 @@ struct Families {
     services: Mutex<HashSet<String>>,
 }
 
-/// The label of a service, and the nodes of a client of it.
+/// A client's service label and node set.
 type Counted = (String, Weak<Nodes>);
 
 /// Node gauges, computed at scrape time.

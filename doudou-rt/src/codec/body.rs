@@ -24,7 +24,7 @@ const LARGEST_RESERVATION: usize = 64 * 1024;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BodyKind {
     content: Content,
-    /// In bytes.
+    /// Maximum body size in bytes.
     limit: u64,
 }
 

@@ -204,7 +204,7 @@ impl<T: Show> Show for Option<T> {
     }
 }
 
-/// A size.
+/// Shows a byte size with a binary unit.
 impl Show for u64 {
     fn show(&self) -> Option<String> {
         let (count, unit) = doudou_text::binary_unit(*self).unwrap_or((*self, ""));

@@ -85,7 +85,7 @@ struct Chain(Vec<Hop>);
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Hop {
-    /// `None` if it isn't an address.
+    /// The sender of this hop; `None` if the header gives no IP address.
     from: Option<SocketAddr>,
     forwarded: Forwarded,
 }

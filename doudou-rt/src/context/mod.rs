@@ -118,7 +118,8 @@ impl<P> Context<P> {
 }
 
 impl<P> fmt::Debug for Context<P> {
-    /// Headers and the query may hold secrets, and the principal needn't be [`fmt::Debug`].
+    /// Omits the headers and query, which may hold secrets, and the principal, which may not
+    /// implement [`fmt::Debug`].
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Context")
             .field("route", &self.route.name)

@@ -19,14 +19,14 @@ const LENGTH: usize = 36;
 /// Number of ids per allocation. A block lives as long as any of its ids.
 const IDS_PER_BLOCK: usize = 32;
 
-/// The bits of a UUID after its variant.
+/// Mask of the 62 UUID bits that follow the variant field.
 const BITS: u64 = (1 << 62) - 1;
 
 /// Generates ids in the form of a version 4 UUID (RFC 9562), without a random number per request.
 /// One half is random per server, the other a scrambled counter. Ids are unique within a server but
 /// guessable.
 pub(crate) struct RequestIds {
-    /// `xxxxxxxx-xxxx-4xxx-`.
+    /// The UUID prefix shared by this server's ids: `xxxxxxxx-xxxx-4xxx-`.
     server: [u8; 19],
     next: AtomicU64,
 }

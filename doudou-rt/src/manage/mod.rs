@@ -70,7 +70,7 @@ const ROUTES: &[Route] = &[
 /// Number of trailing routes that need several documents.
 const MULTI_DOCUMENT_ROUTES: usize = 2;
 
-/// The routes of the management of these services.
+/// Returns the management routes for these services.
 pub(crate) fn routes(services: &[Description]) -> &'static [Route] {
     let documents = services.iter().filter(|service| service.openapi.is_some()).count();
     if documents > 1 { ROUTES } else { &ROUTES[..ROUTES.len() - MULTI_DOCUMENT_ROUTES] }

@@ -1,4 +1,4 @@
-//! The routes of the services: the page, and the same as JSON.
+//! The route list, as an HTML page and as JSON.
 
 use serde_json::{Value, json};
 

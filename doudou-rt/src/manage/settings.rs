@@ -1,4 +1,4 @@
-//! The settings of the server: the page, and the same as JSON. Secrets are in neither.
+//! The server's settings, as an HTML page and as JSON. Secrets are hidden.
 
 use serde_json::{Value, json};
 

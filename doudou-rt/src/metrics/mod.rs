@@ -97,7 +97,7 @@ impl Metrics {
         }
     }
 
-    /// Counts a connection for as long as the value lives.
+    /// Counts a connection as open until the returned guard is dropped.
     pub(crate) fn connection(&self) -> OpenConnection {
         self.connections.inc();
         OpenConnection(self.connections.clone())

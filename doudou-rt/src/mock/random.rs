@@ -25,7 +25,7 @@ impl Random {
         self
     }
 
-    /// A number below `end`, or 0 when that is 0.
+    /// Returns a random number below `end`, or 0 if `end` is 0.
     pub(super) fn below(&mut self, end: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(end)) >> 64) as u64
     }

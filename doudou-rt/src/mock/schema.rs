@@ -78,7 +78,7 @@ impl<'a> Schema<'a> {
         self.all(key).find_map(Value::as_str)
     }
 
-    /// The largest of the numbers that the parts give, as for `minimum`.
+    /// Returns a keyword's largest value across the merged schemas, as `minimum` needs.
     pub(super) fn largest<N: PartialOrd>(
         &self,
         key: &str,
@@ -87,7 +87,7 @@ impl<'a> Schema<'a> {
         self.all(key).filter_map(read).reduce(|a, b| if b > a { b } else { a })
     }
 
-    /// The smallest of the numbers that the parts give, as for `maximum`.
+    /// Returns a keyword's smallest value across the merged schemas, as `maximum` needs.
     pub(super) fn smallest<N: PartialOrd>(
         &self,
         key: &str,

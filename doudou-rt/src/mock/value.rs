@@ -76,7 +76,7 @@ fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
 /// The position of a value in a response.
 #[derive(Clone, Copy)]
 struct Place<'p> {
-    /// The property, or else the operation.
+    /// The property's name, or the operation's name outside a property.
     name: &'p str,
     /// The random generator of this position.
     random: Random,
@@ -257,7 +257,7 @@ fn small_integer(schema: &Schema<'_>, index: u64) -> Value {
     Number::from_i128(number).map_or(Value::Null, Value::Number)
 }
 
-/// A small number within the bounds, positive where it may be.
+/// Returns a small integer within the bounds, positive if they allow it.
 fn integer(schema: &Schema<'_>, random: &mut Random) -> Value {
     let minimum = schema.largest("minimum", whole);
     let maximum = schema.smallest("maximum", whole);

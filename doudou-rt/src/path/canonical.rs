@@ -17,7 +17,7 @@ pub fn canonical(path: &str) -> Cow<'_, str> {
     normalised(path).map_or(Cow::Borrowed(path), Cow::Owned)
 }
 
-/// `None` when the path is canonical already.
+/// Returns the canonical path, or `None` if `path` is already canonical.
 #[inline]
 fn normalised(path: &str) -> Option<String> {
     // Nearly all paths end here.

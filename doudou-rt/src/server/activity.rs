@@ -112,11 +112,11 @@ pub(super) enum Verdict {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 enum Phase {
-    /// The first byte.
+    /// Waiting for the first byte.
     New,
-    /// The rest of a request's head.
+    /// Waiting for the rest of a request head.
     Head,
-    /// The next request.
+    /// Waiting for the next request.
     Idle,
     /// The client's close.
     Closing,

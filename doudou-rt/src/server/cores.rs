@@ -1,4 +1,4 @@
-//! A runtime per core: threads that serve, each on its own listener.
+//! Per-core mode: each thread has its own runtime and listener.
 
 use std::net::TcpListener;
 use std::num::NonZero;

@@ -43,7 +43,7 @@ pub enum ServeError {
     /// A socket passed by systemd is not a TCP listener.
     #[error("a socket passed in LISTEN_FDS is not a TCP listener")]
     Inherited(#[source] io::Error),
-    /// A listener, or a thread that was to serve it, failed.
+    /// A listener or its worker thread failed.
     #[error("couldn't serve the listener")]
     Listener(#[source] io::Error),
     /// The log file can't be written to.
@@ -107,7 +107,7 @@ pub enum TlsError {
          feature `tls` of doudou-rt"
     )]
     NotBuiltIn,
-    /// Only one of the two files is named.
+    /// Only one of `GDD_TLS_CERT` and `GDD_TLS_KEY` is set.
     #[error("{set} is set, but {missing} isn't; https needs both")]
     Incomplete {
         /// The variable that is set.
@@ -202,9 +202,9 @@ pub struct Conflict {
     pub service: &'static str,
     /// The route.
     pub route: Route,
-    /// The name of the service that comes before it.
+    /// The name of the earlier service, which hides the route.
     pub winner: &'static str,
-    /// The route that takes its requests.
+    /// The earlier service's route that matches the same requests.
     pub taken_by: Route,
 }
 
@@ -214,7 +214,8 @@ impl Conflict {
         lines.join("\n")
     }
 
-    /// Whether the paths have parameters in the same places, so that no order helps.
+    /// Whether the paths have parameters in the same places, so reordering the services can't
+    /// resolve the conflict.
     fn is_same_path(&self) -> bool {
         let shape = |route: &Route| {
             let is_parameter = |segment: &&str| segment.starts_with('{');

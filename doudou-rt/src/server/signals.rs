@@ -11,7 +11,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use super::ServeError;
 use super::tls::Tls;
 
-/// SIGINT and SIGTERM, from the moment of [`install`](Self::install).
+/// Receives SIGINT and SIGTERM once [`install`](Self::install) has been called.
 #[cfg(unix)]
 pub(super) struct Signals {
     interrupt: Signal,
@@ -79,7 +79,7 @@ impl Hangups {
     }
 }
 
-/// Ctrl-C, from the moment of [`install`](Self::install).
+/// Receives Ctrl-C once [`install`](Self::install) has been called.
 #[cfg(windows)]
 pub(super) struct Signals(tokio::signal::windows::CtrlC);
 

@@ -73,7 +73,7 @@ impl Tls {
     }
 }
 
-/// Reads a chain and its key.
+/// Loads a certificate chain and its private key.
 fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
     let chain = read(CERT, cert, |pem| CertificateDer::pem_slice_iter(pem).collect())?;
     let malformed = |variable, file: &PathBuf, problem: String| TlsError::Malformed {

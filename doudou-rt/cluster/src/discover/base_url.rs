@@ -13,7 +13,7 @@ pub(super) struct BaseUrl {
     pub(super) https: bool,
     /// `user:password`.
     pub(super) user: Option<String>,
-    /// In lower case; an IPv6 address is in brackets.
+    /// The lowercase host. An IPv6 address is in brackets.
     pub(super) host: String,
     pub(super) port: Option<u16>,
     /// Has no trailing slash.

@@ -93,11 +93,11 @@ pub(crate) struct Core<T, C, R> {
     id: Id,
     /// The node's first generation.
     origin: u64,
-    /// The highest generation that was seen under its name.
+    /// The highest generation seen for this node's name.
     seen: u64,
     /// Time of the node's last state change.
     since: SystemTime,
-    /// The version of its record.
+    /// The version of this node's record.
     version: u64,
 
     foca: Swim,

@@ -211,7 +211,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         Ok(())
     }
 
-    /// Whether foca may see an update.
+    /// Whether a membership update is passed on to foca.
     fn admits(&mut self, member: &Member<Id>) -> bool {
         let id = member.id();
         let is_down = member.state() == State::Down;

@@ -54,7 +54,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// A hash of all that two nodes should agree on.
+    /// Hashes the active members and their record versions. Nodes in sync get the same hash.
     pub(super) fn known_hash(&self) -> u64 {
         let others = self.roster.active().map(|known| (&known.id, known.incarnation));
         let all = others.chain([(&self.id, self.incarnation())]);

@@ -15,7 +15,7 @@ pub const fn now() -> Now {
     Now
 }
 
-/// A right side for a column of type `V` in the table `T`: a `V`, a reference to one, another
+/// A right-hand operand for a column of type `V` in table `T`: a `V`, a reference to one, another
 /// column of the table, or [`now`].
 #[diagnostic::on_unimplemented(
     message = "a column of `{V}` cannot be compared with `{Self}`",

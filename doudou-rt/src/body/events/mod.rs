@@ -38,7 +38,7 @@ use std::task::{Context, Poll};
 /// # tokio::runtime::Runtime::new().unwrap().block_on(show());
 /// ```
 pub struct EventStream<T> {
-    /// `None` after an error.
+    /// The remaining events; `None` after an error.
     items: Option<Items<T>>,
 }
 

@@ -96,7 +96,7 @@ pub(crate) enum NoNode {
     Busy,
 }
 
-/// Chooses among the nodes of a service; clones share everything.
+/// The load balancer of one service. Clones share their state.
 pub(crate) struct Balancer<E: Environment = System>(Arc<Shared<E>>);
 
 struct Shared<E: Environment> {

@@ -17,7 +17,7 @@ pub(super) struct Validators {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Send,
-    /// The caller has this version.
+    /// The client's cached copy is current: 304.
     NotModified,
     /// The precondition in the named header failed.
     Failed(&'static str),
@@ -90,7 +90,7 @@ fn is_same(one: &str, other: &str) -> bool {
     one == other && !one.starts_with("W/")
 }
 
-/// The weak comparison.
+/// Compares two entity tags by weak comparison.
 fn is_equivalent(one: &str, other: &str) -> bool {
     opaque(one) == opaque(other)
 }

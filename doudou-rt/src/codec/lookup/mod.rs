@@ -151,7 +151,7 @@ struct Shape {
 #[derive(Debug)]
 struct Resource {
     path: &'static str,
-    /// The seed of the path's shape; a fixed path has none.
+    /// Hash seed of the path's [`Shape`]; `None` for a path without parameters.
     shape: Option<u64>,
     /// The fixed segments of a path with parameters.
     literals: Vec<&'static str>,
@@ -361,7 +361,7 @@ fn hash(text: &str) -> u64 {
     sum
 }
 
-/// Every bit of the result depends on every bit of the number.
+/// Mixes a hash so that every output bit depends on every input bit.
 #[inline]
 fn mix(number: u64) -> u64 {
     let product = u128::from(number ^ 0x9e37_79b9_7f4a_7c15) * 0xd134_2543_de82_ef95;

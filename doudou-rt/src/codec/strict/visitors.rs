@@ -215,7 +215,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Variants<'_, V> {
     }
 }
 
-/// A variant with values: the one entry of its object.
+/// An enum variant with data, read from an object with a single entry.
 struct Variant<'a, A>(&'a mut A);
 
 impl<'de, A: MapAccess<'de>> EnumAccess<'de> for Variant<'_, A> {

@@ -51,7 +51,7 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
     T::deserialize(Values(&pairs, name))
 }
 
-/// Pairs sorted by name, then names without a value.
+/// The fields to deserialize: first `pairs`, sorted by name, then the `absent` names.
 struct Fields<'de> {
     pairs: &'de [Pair<'de>],
     absent: &'de [String],
@@ -125,7 +125,7 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     }
 }
 
-/// The values of a name, in their order, and the name.
+/// One field's values in input order, and the field's name.
 #[derive(Clone, Copy)]
 struct Values<'de>(&'de [Pair<'de>], &'de str);
 

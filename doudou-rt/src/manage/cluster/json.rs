@@ -15,7 +15,7 @@ struct Document<'a> {
     /// Name of the responding node.
     this: Option<&'a str>,
     nodes: Vec<Node<'a>>,
-    /// The newest first.
+    /// Membership events, newest first.
     events: Vec<Happened<'a>>,
 }
 

@@ -72,7 +72,7 @@ struct Seen {
 /// A snapshot of the members and events.
 struct View {
     members: Arc<Members>,
-    /// The oldest first.
+    /// Membership events, oldest first.
     events: Vec<Event>,
     now: SystemTime,
     version: String,
@@ -241,7 +241,7 @@ impl View {
         })
     }
 
-    /// `3 alive, 1 dead`
+    /// Formats the member counts per state: `3 alive, 1 dead`.
     fn counts(&self) -> String {
         let counts: Vec<String> = self
             .count()

@@ -48,7 +48,7 @@ pub(super) struct Front {
     has_secret_paths: bool,
     root: RootPath,
     route: fn(&Method, &str) -> Option<usize>,
-    /// The routes of the services, and then those of the management.
+    /// The service routes, followed by the management routes.
     routes: Box<[&'static Route]>,
     /// Number of service routes in `routes`.
     services: usize,
@@ -268,7 +268,7 @@ impl Front {
         Current { id, trace, deadline }
     }
 
-    /// Counts a connection for as long as the value lives.
+    /// Counts a connection as open until the returned guard is dropped.
     pub(super) fn connection(&self) -> Option<OpenConnection> {
         self.metrics.as_ref().map(|metrics| metrics.connection())
     }

@@ -122,7 +122,7 @@ impl Follower {
         }
     }
 
-    /// Lists the nodes, as of the revision that is returned.
+    /// Lists the nodes and returns the etcd revision of that list.
     async fn list(&mut self, connected: &Connected) -> Result<i64, String> {
         let mut client = connected.client.kv_client().max_decoding_message_size(LARGEST_ANSWER);
         let mut nodes = BTreeMap::new();

@@ -77,7 +77,7 @@ impl EtcdFormat {
 /// Connection settings. Does not implement `Debug`, because it holds secrets.
 #[derive(Clone)]
 struct Settings {
-    /// URLs.
+    /// URLs of the etcd members.
     endpoints: Vec<String>,
     user: Option<(String, String)>,
     #[cfg(feature = "etcd-tls")]

@@ -30,7 +30,7 @@ const NOT_FOUND: i32 = 5;
 /// with its lease.
 #[derive(Debug)]
 pub struct Registration {
-    /// Dropping it ends the task, too.
+    /// Stops the registration task when signalled or dropped.
     stop: oneshot::Sender<()>,
     task: JoinHandle<Result<(), String>>,
     registered: watch::Receiver<bool>,

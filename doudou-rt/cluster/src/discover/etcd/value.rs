@@ -30,7 +30,7 @@ pub(super) struct Value {
     pub(super) zone: String,
     #[serde(default)]
     pub(super) draining: bool,
-    /// In milliseconds since 1970.
+    /// Registration time in Unix milliseconds.
     #[serde(default)]
     pub(super) registered_at: u64,
 }

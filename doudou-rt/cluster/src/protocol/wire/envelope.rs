@@ -124,7 +124,7 @@ impl Envelope {
         }
     }
 
-    /// Whether there is a key.
+    /// Whether an encryption key is configured.
     pub(crate) fn seals(&self) -> bool {
         !self.keys.is_empty()
     }

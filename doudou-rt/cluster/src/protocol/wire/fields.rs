@@ -19,7 +19,7 @@ impl FieldsWriter {
         }
     }
 
-    /// Written even if empty.
+    /// Writes a tagged, length-prefixed field, even if `bytes` is empty.
     pub(crate) fn bytes(&mut self, tag: u8, bytes: &[u8]) {
         self.0.push(tag);
         let mut len = bytes.len();

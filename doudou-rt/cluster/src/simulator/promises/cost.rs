@@ -8,10 +8,10 @@ use super::{Cluster, Duration, SECOND};
 
 /// Average cost of an idle node.
 pub(super) struct Cost {
-    /// In bytes per second, with the headers of IP, UDP and TCP.
+    /// Traffic in bytes per second, including IP, UDP and TCP headers.
     pub(super) udp: f64,
     pub(super) tcp: f64,
-    /// The share of a core, in this build and on this machine.
+    /// CPU use as a fraction of one core. Depends on the build and the machine.
     pub(super) core: f64,
 }
 

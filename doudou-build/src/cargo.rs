@@ -24,7 +24,7 @@ impl BuildScript {
     }
 }
 
-/// Returns the directory in one of cargo's variables.
+/// Reads a directory path from a cargo environment variable, such as `OUT_DIR`.
 pub(crate) fn directory(name: &'static str) -> Result<PathBuf, Error> {
     std::env::var_os(name).map(PathBuf::from).ok_or(Error::Variable { name })
 }

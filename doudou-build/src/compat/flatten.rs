@@ -112,7 +112,7 @@ impl<'d, 'a> Flattening<'d, 'a> {
         Self { document, shape, queue: VecDeque::new() }
     }
 
-    /// Follows references and their wrappers to the schema's declaration.
+    /// Follows `$ref` and single-member `allOf`, `anyOf` or `oneOf` to the schema's declaration.
     fn find_declaration(&mut self, first: Node<'a>) {
         let (mut node, mut seen) = (first, HashSet::new());
         self.shape.name = node.at.schema_name();

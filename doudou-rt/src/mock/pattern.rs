@@ -16,8 +16,8 @@ pub(super) fn text(pattern: &str, random: &mut Random) -> Option<String> {
     generate(&regex_syntax::parse(pattern).ok()?, None, random)
 }
 
-/// Like [`text`]. `extra` fixes the total number of optional repetitions, which is otherwise
-/// random.
+/// Generates a string that matches a parsed pattern. `extra` fixes the total number of optional
+/// repetitions, which is otherwise random.
 pub(super) fn generate(
     expression: &Hir,
     extra: Option<u32>,

@@ -12,7 +12,7 @@ use crate::{Config, Description};
 /// Record fields that come from the program rather than from its settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct About {
-    /// JSON, or empty.
+    /// Application data that the node publishes, as JSON. Empty if there is none.
     pub(crate) data: String,
     pub(crate) build_user: String,
     pub(crate) build_time: String,

@@ -33,7 +33,7 @@ pub use error::{BoxError, Error, Problem, ProblemType, Result};
 #[cfg(feature = "garde")]
 pub use garde;
 pub use http;
-pub use server::{ServeError, Server};
+pub use server::{ServeError, Server, exit_code};
 pub use service::auth::{Authenticate, Caller, Credentials, KeyPlace, Scheme};
 pub use service::{Description, Peer, RequestBody, Response, Route, Service};
 

@@ -6,7 +6,11 @@ use example_svc::users::Users;
 use example_svc::usersvc::UsersvcServer;
 
 #[tokio::main]
-async fn main() -> doudou_rt::Result<()> {
+async fn main() -> std::process::ExitCode {
+    doudou_rt::exit_code(serve().await)
+}
+
+async fn serve() -> doudou_rt::Result<()> {
     let db = database::from_env().await?;
     Server::new(UsersvcServer::new(Users::new(db.clone())))
         .ready_check("database", db.ready())

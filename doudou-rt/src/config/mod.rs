@@ -21,7 +21,7 @@ pub use dotenv::{try_var, var};
 use doudou_text::dotenv::SYNTAX;
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
-pub(crate) use notice::{NOTICE, notice};
+pub(crate) use notice::{NOTICE, json_line, notice};
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
 pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};

@@ -17,16 +17,19 @@ pub(crate) fn notice(message: fmt::Arguments<'_>) {
     if tracing::enabled!(target: NOTICE, Level::WARN) {
         return tracing::warn!(target: NOTICE, "{message}");
     }
-    let format = dotenv::files().var("GDD_LOG_FORMAT").and_then(|it| parse::log_format(it.trim()));
-    let line = match format.unwrap_or_default() {
-        LogFormat::Text => format!("warning: {}", OneLine(message)),
-        LogFormat::Json => serde_json::json!({
-            "timestamp": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
-            "level": "WARN",
-            "fields": { "message": message.to_string() },
-            "target": NOTICE,
-        })
-        .to_string(),
-    };
+    let line = json_line(Level::WARN, &message.to_string())
+        .unwrap_or_else(|| format!("warning: {}", OneLine(message)));
     let _ = writeln!(io::stderr(), "{line}");
+}
+
+/// Formats a log event without a subscriber. Returns `None` unless `GDD_LOG_FORMAT` is `json`.
+pub(crate) fn json_line(level: Level, message: &str) -> Option<String> {
+    let format = parse::log_format(dotenv::files().var("GDD_LOG_FORMAT")?.trim())?;
+    let event = serde_json::json!({
+        "timestamp": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
+        "level": level.as_str(),
+        "fields": { "message": message },
+        "target": NOTICE,
+    });
+    (format == LogFormat::Json).then(|| event.to_string())
 }

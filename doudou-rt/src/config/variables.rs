@@ -37,9 +37,13 @@ type Field = fn(&Config) -> (&'static str, &dyn Debug);
 
 impl Variable {
     /// Removes the whitespace around a value. Free text, such as a password, loses only line ends,
-    /// which a secret made from a file often has.
+    /// which a secret made from a file often has. A blank value is empty.
     pub(super) fn trim<'a>(&self, value: &'a str) -> &'a str {
-        if self.accepts == TEXT { value.trim_matches(['\r', '\n']) } else { value.trim() }
+        if self.accepts == TEXT && !value.trim().is_empty() {
+            value.trim_matches(['\r', '\n'])
+        } else {
+            value.trim()
+        }
     }
 
     /// Whether the variable applies only in a cluster.

@@ -109,6 +109,8 @@ pub(crate) struct Manage {
     cluster: Option<Cluster>,
     metrics: Arc<Metrics>,
     health: Arc<Health>,
+    /// Whether the health endpoints are enabled.
+    serves_health: bool,
 }
 
 impl Manage {
@@ -137,6 +139,7 @@ impl Manage {
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
             metrics,
             health,
+            serves_health: config::process::health_enabled().unwrap_or(true),
         }
     }
 
@@ -182,6 +185,7 @@ impl Manage {
                     &self.health.html(&verdict),
                     &self.documents,
                     self.cluster.is_some(),
+                    self.serves_health,
                 );
                 self.frame.page("./", &Html::default(), &content)
             }

@@ -9,6 +9,7 @@ pub(super) fn html(
     checks: &Html,
     documents: &[Document],
     is_in_cluster: bool,
+    serves_health: bool,
 ) -> Html {
     let registry = if is_in_cluster {
         "cluster nodes, their states and events"
@@ -29,11 +30,17 @@ pub(super) fn html(
             row(&[&document.path("json"), &document.path("yaml")], &name, description)
         })),
     }
-    rows.extend([
-        row(&["prometheus"], "Metrics", "requests, times and the process, for Prometheus"),
-        row(&["health/live"], "Liveness", "succeeds while the process runs; needs no password"),
-        row(&["health/ready"], "Readiness", "succeeds while ready for requests; needs no password"),
-    ]);
+    rows.push(row(&["prometheus"], "Metrics", "requests, times and the process, for Prometheus"));
+    if serves_health {
+        rows.extend([
+            row(&["health/live"], "Liveness", "succeeds while the process runs; needs no password"),
+            row(
+                &["health/ready"],
+                "Readiness",
+                "succeeds while ready for requests; needs no password",
+            ),
+        ]);
+    }
     let mut html = facts.clone();
     html.push(checks);
     html.push(&Html::table(["Page", "Paths", "Description"], rows));

@@ -139,6 +139,9 @@ pub(super) struct Activity {
     responding: AtomicBool,
     /// Number of open requests.
     in_flight: AtomicU32,
+    /// Number of open requests that are event streams. Over HTTP/1, a stream counts until the next
+    /// request, because its end may wait in hyper's buffer.
+    event_streams: AtomicU32,
     /// Set for HTTP/2, where incoming bytes need not belong to a request head.
     multiplexed: AtomicBool,
     /// Number of HTTP/2 responses that are waiting for flow control.
@@ -162,6 +165,7 @@ impl Activity {
             consumed: AtomicU64::new(0),
             responding: AtomicBool::new(false),
             in_flight: AtomicU32::new(0),
+            event_streams: AtomicU32::new(0),
             multiplexed: AtomicBool::new(false),
             offered: AtomicU32::new(0),
             taken: AtomicU32::new(0),
@@ -242,6 +246,9 @@ impl Activity {
     pub(super) fn begin(&self) {
         self.in_flight.fetch_add(1, Relaxed);
         self.responding.store(true, Relaxed);
+        if !self.is_multiplexed() {
+            self.event_streams.store(0, Relaxed);
+        }
         self.phase.store(Phase::Idle as u8, Relaxed);
     }
 
@@ -249,6 +256,38 @@ impl Activity {
     pub(super) fn end(&self) {
         self.since.store(self.clock.now(), Relaxed);
         self.in_flight.fetch_sub(1, Release);
+    }
+
+    /// Records that an open request is an event stream.
+    pub(super) fn begin_event_stream(&self) {
+        self.event_streams.fetch_add(1, Relaxed);
+    }
+
+    /// Records that an event stream was completed or dropped.
+    pub(super) fn end_event_stream(&self) {
+        if self.is_multiplexed() {
+            self.event_streams.fetch_sub(1, Relaxed);
+        }
+    }
+
+    /// Whether a stopping server loses no request by dropping the connection: it has only event
+    /// streams, or it is idle and waits for the client to acknowledge an HTTP/2 GOAWAY.
+    pub(super) fn is_expendable(&self) -> bool {
+        match (self.in_flight.load(Acquire), self.event_streams.load(Relaxed)) {
+            (0, 0) => {
+                self.is_multiplexed()
+                    && self.blocked.load(Relaxed) == 0
+                    && self.consumed.load(Relaxed) == self.written.load(Relaxed)
+            }
+            (requests, streams) => requests <= streams && !self.is_within_head(),
+        }
+    }
+
+    /// Whether an expendable connection has made no progress for the linger time. `stop` is the
+    /// tick at which the server stopped listening.
+    pub(super) fn is_abandoned(&self, limits: &Limits, stop: u32, now: u32) -> bool {
+        let quiet = now.wrapping_sub(stop).min(now.wrapping_sub(self.since.load(Relaxed)));
+        limits.linger.is_some_and(|linger| quiet >= linger) && self.is_expendable()
     }
 
     /// Records that hyper's write buffer is empty.
@@ -305,7 +344,9 @@ impl Activity {
         let is_stuck = blocked != 0 && passed(blocked.wrapping_sub(1), limits.write);
         let is_offered = self.offered.load(Relaxed) > 0;
         let is_stalled = is_stuck || is_offered && passed(self.taken.load(Relaxed), limits.write);
-        let may_be_reading = limits.write.is_some_and(|ticks| self.drain_estimate(ticks) > 0);
+        // A shutdown needs the estimate even without a write timeout.
+        let ticks = limits.write.or(limits.linger);
+        let may_be_reading = ticks.is_some_and(|ticks| self.drain_estimate(ticks) > 0);
         if is_stalled && !may_be_reading {
             return Verdict::Drop("write timeout");
         }
@@ -389,6 +430,28 @@ mod tests {
         assert_eq!(at(2), Verdict::Keep);
         activity.received();
         assert!(matches!(at(3), Verdict::Drop(_)));
+    }
+
+    #[test]
+    fn a_connection_with_an_ordinary_response_is_not_expendable() {
+        for is_http2 in [false, true] {
+            let (activity, at) = connection();
+            activity.multiplexed.store(is_http2, Relaxed);
+            activity.begin();
+            activity.begin_event_stream();
+            assert!(activity.is_expendable());
+            activity.end_event_stream();
+            activity.end();
+            activity.begin();
+            assert!(!activity.is_expendable());
+            activity.sent(1000);
+            activity.end();
+            assert!(!activity.is_expendable(), "the client may still be reading");
+            at(1);
+            assert_eq!(activity.is_expendable(), is_http2);
+            activity.stuck();
+            assert!(!activity.is_expendable());
+        }
     }
 
     #[test]

@@ -294,7 +294,11 @@ async fn serve_and_drain(
         }
     };
     if cut > 0 {
-        tracing::warn!(connections = cut, "aborted connections after GDD_GRACE_TIMEOUT");
+        tracing::warn!(
+            connections = cut,
+            "aborted connections after GDD_GRACE_TIMEOUT; end endless responses when \
+             `Handle::stopping` returns"
+        );
         return Err(ServeError::CutOff { connections: cut });
     }
     Ok(())

@@ -433,6 +433,7 @@ fn answer<S: Stack>(
         if response.body().size_hint().exact().is_none() && is_event_stream(response.headers()) {
             let stop = StreamStop::new(shared.stop_streams.subscribe());
             response.body_mut().stop = Some(Box::new(stop));
+            response.body_mut().in_flight.mark_event_stream();
             disable_buffering(response.headers_mut());
         }
         if closes {

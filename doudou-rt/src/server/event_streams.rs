@@ -12,11 +12,14 @@ use crate::service::BoxFuture;
 /// Time for which a stopped stream may still send the events that are ready.
 const FLUSH_TIME: Duration = Duration::from_millis(500);
 
+/// The media types of live feeds. NDJSON is omitted because it also carries finite exports.
+const TYPES: [&str; 2] = ["text/event-stream", "multipart/x-mixed-replace"];
+
 /// Whether these are the headers of an event stream of unknown length.
 pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
     let essence =
         headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
-    essence.is_some_and(|essence| essence.trim().eq_ignore_ascii_case("text/event-stream"))
+    essence.is_some_and(|essence| TYPES.iter().any(|it| essence.trim().eq_ignore_ascii_case(it)))
         && !headers.contains_key(CONTENT_LENGTH)
 }
 
@@ -50,6 +53,23 @@ impl StreamStop {
                 Poll::Pending => Poll::Ready(None),
                 ready @ Poll::Ready(_) => ready,
             },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_live_feeds_are_event_streams() {
+        for (content_type, expected) in [
+            ("Text/Event-Stream; charset=utf-8", true),
+            ("multipart/x-mixed-replace; boundary=frame", true),
+            ("application/x-ndjson", false),
+        ] {
+            let headers = HeaderMap::from_iter([(CONTENT_TYPE, content_type.parse().unwrap())]);
+            assert_eq!(is_event_stream(&headers), expected, "{content_type}");
         }
     }
 }

@@ -63,9 +63,8 @@ impl HeadLimit {
         let first_line = memchr::memchr(b'\n', unparsed).unwrap_or(unparsed.len());
         let problem = if header_lines(unparsed).count() > max_headers {
             Problem::new(431).with_detail(format_args!(
-                "the request has more than {max_headers} headers, the maximum for a \
-                 GDD_HEADER_LIMIT of {} bytes",
-                self.0
+                "the request has more than {max_headers} headers; a GDD_HEADER_LIMIT above 64KiB \
+                 allows one per 64 bytes, up to 10000"
             ))
         } else if unparsed.len() >= self.0.min(MAX_TARGET) {
             self.too_large(first_line)

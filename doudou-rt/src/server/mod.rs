@@ -12,6 +12,7 @@ mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod event_streams;
+mod exit;
 mod framing;
 mod handle;
 mod handler;
@@ -49,6 +50,7 @@ pub use bound::Bound;
 use bound::Hook;
 use cluster::NodeMetadata;
 pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
+pub use exit::exit_code;
 use handle::EndGuard;
 pub use handle::Handle;
 pub use handler::Stack;
@@ -399,7 +401,7 @@ impl<S: Stack> Server<S> {
     ///
     /// A `main` that returns the result exits with 0 after a complete shutdown. It prints one line
     /// to standard error and exits with 1 after a failed start, an expired grace timeout or a
-    /// second signal.
+    /// second signal. With [`exit_code`], that line follows `GDD_LOG_FORMAT`.
     ///
     /// # Errors
     ///
@@ -411,23 +413,28 @@ impl<S: Stack> Server<S> {
     /// Dropping the future closes the listener, and each connection at its next await point.
     pub async fn run(mut self) -> Result<(), ServeError> {
         let start = Instant::now();
-        let config = self.take_config()?;
+        let config = self.take_config().inspect_err(exit::log_early)?;
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &[]));
-        logging::init(&config, secret_names.clone())?;
+        logging::init(&config, secret_names.clone()).inspect_err(exit::log_early)?;
         let is_json = config.log_format == config::LogFormat::Json;
         panic::install_hook(secret_names, is_json);
         config::log_files();
         for variable in config::unknown_variables() {
             tracing::warn!("{variable}");
         }
+        // `main` prints an error to standard error, which a log file or collector may miss.
+        let logs_errors = is_json || !config.log_path.as_os_str().is_empty();
+        self.serve_until_signal(config, start).await.inspect_err(|error| {
+            if logs_errors {
+                tracing::error!(?error, "the server failed");
+            }
+        })
+    }
+
+    async fn serve_until_signal(self, config: Config, start: Instant) -> Result<(), ServeError> {
         let mut signals = signals::Signals::install().map_err(ServeError::Signal)?;
         let sockets = inherited_sockets(&config)?;
-        let bound = self.bind_to(config, sockets).await.inspect_err(|error| {
-            // `main` prints the error as plain text, which a log collector may drop.
-            if is_json {
-                tracing::error!(?error, "the start failed");
-            }
-        })?;
+        let bound = self.bind_to(config, sockets).await?;
         let reloads = signals::Hangups::install(bound.tls()).map_err(ServeError::Signal)?;
         bound.announce(start);
 

@@ -36,12 +36,19 @@ pub(super) struct InFlight {
     pub(super) connection: Arc<Connection>,
     /// Whether a response frame is waiting for the client.
     offers: bool,
+    is_event_stream: bool,
 }
 
 impl InFlight {
     pub(super) fn begin(connection: Arc<Connection>) -> Self {
         connection.activity.begin();
-        Self { connection, offers: false }
+        Self { connection, offers: false, is_event_stream: false }
+    }
+
+    /// Marks the request as an event stream, which must not delay a shutdown.
+    pub(super) fn mark_event_stream(&mut self) {
+        self.is_event_stream = true;
+        self.connection.activity.begin_event_stream();
     }
 
     /// Records whether a frame is waiting for HTTP/2 flow control. For HTTP/1 the socket tracks
@@ -58,6 +65,9 @@ impl InFlight {
 impl Drop for InFlight {
     fn drop(&mut self) {
         self.offer(false);
+        if self.is_event_stream {
+            self.connection.activity.end_event_stream();
+        }
         self.connection.activity.end();
     }
 }
@@ -152,7 +162,7 @@ where
             frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
         let this = self.project();
         this.in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
-        let chunk = |bytes| Chunk::new(bytes, this.watch.as_deref(), &this.in_flight.connection);
+        let chunk = |bytes| Chunk::new(bytes, this.watch.as_deref(), this.in_flight);
         frame.map_ok(|frame| frame.map_data(chunk))
     }
 
@@ -176,11 +186,15 @@ pub(super) struct Chunk {
 
 impl Chunk {
     #[inline]
-    fn new(bytes: Bytes, watch: Option<&Watch>, connection: &Arc<Connection>) -> Self {
+    fn new(bytes: Bytes, watch: Option<&Watch>, request: &InFlight) -> Self {
+        let connection = &request.connection;
         let in_flight =
             (bytes.len() > H2_FRAME && connection.activity.is_multiplexed()).then(|| {
                 let mut in_flight = InFlight::begin(connection.clone());
                 in_flight.offer(true);
+                if request.is_event_stream {
+                    in_flight.mark_event_stream();
+                }
                 in_flight
             });
         Self { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }

@@ -78,11 +78,12 @@ pub(super) async fn serve<S: Stack>(
     connections.close(Activity::is_multiplexed);
     let mut idle_grace = pin!(sleep(IDLE_GRACE));
     let mut called = false;
+    let stop = connections.clock.advance();
     loop {
         tokio::select! {
             biased;
             () = connections.all_ended() => return Ok(0),
-            () = reached(&mut stage, Stage::Aborting) => return Ok(connections.count()),
+            () = reached(&mut stage, Stage::Aborting) => return Ok(connections.count_unfinished()),
             () = &mut idle_grace, if !called => {
                 called = true;
                 connections.close(|_| true);
@@ -90,6 +91,7 @@ pub(super) async fn serve<S: Stack>(
             () = &mut tick => {
                 tick.set(ticks.next());
                 connections.sweep();
+                connections.drop_abandoned(stop);
             }
         }
     }
@@ -163,6 +165,23 @@ impl<S: Stack> Connections<S> {
     fn count(&mut self) -> usize {
         self.reap();
         self.open.len()
+    }
+
+    /// Counts the connections that would lose a request if they were dropped.
+    fn count_unfinished(&mut self) -> usize {
+        self.reap();
+        self.open.iter().filter(|(open, _)| !open.activity.is_expendable()).count()
+    }
+
+    /// Drops the connections that delay the shutdown, begun at tick `stop`, only because their
+    /// clients don't read.
+    fn drop_abandoned(&self, stop: u32) {
+        let now = self.clock.advance();
+        for (connection, task) in &self.open {
+            if connection.activity.is_abandoned(&self.limits, stop, now) {
+                task.abort();
+            }
+        }
     }
 
     /// Closes the connections that have timed out.

@@ -84,3 +84,4 @@ listed!(Hub: ("root", "GET", "/"), ("rename", "PATCH", "/users"));
 // The routes of these services conflict with those of `Users`.
 listed!(Twins: ("read", "GET", "/users/{name}"), ("peek", "HEAD", "/users"), ("other", "GET", "/twins"));
 listed!(Me: ("me", "GET", "/users/me"));
+listed!(Probes: ("live", "GET", "/go-doudou/health/live"));

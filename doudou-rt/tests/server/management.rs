@@ -13,7 +13,7 @@ use doudou_rt::{Body, Config, Description, KeyPlace, Response, Route, Scheme, Se
 use serde_json::{Value, json};
 
 use crate::exposition::Exposition;
-use crate::listed::{Posts, Users};
+use crate::listed::{Posts, Probes, Users};
 use crate::service::{Echo, OPENAPI, Running, config, is_problem};
 use crate::wire::{Answer, Wire};
 
@@ -553,4 +553,13 @@ async fn the_metrics_tell_what_runs_and_what_it_uses() {
         }
     };
     tokio::time::timeout(crate::wire::PATIENCE, closed).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_service_keeps_its_own_health_routes_while_the_pages_are_off() {
+    for (config, expected) in [(config(), "Probes.live"), (managed(), "alive")] {
+        let server = Running::serve(Probes, config).await;
+        let answer = Wire::connect(&server.address).await.get("/go-doudou/health/live").await;
+        assert!(answer.text().contains(expected), "{}", answer.text());
+    }
 }

@@ -137,3 +137,34 @@ fn named_secrets_are_hidden_in_the_lines_of_the_application() {
         }
     }
 }
+
+#[test]
+fn a_secret_path_parameter_is_hidden_if_no_route_matches() {
+    let target = Target::start(&[("GDD_ACCESS_LOG", "on"), ("GDD_ROUTE_ROOT_PATH", "/api")]);
+    for (method, path) in
+        [("OPTIONS", "repeat/a/s3cret"), ("GET", "repeat/a/s3cret/"), ("GET", "other/a/shown")]
+    {
+        curl(&["-X", method], &format!("http://{}/api/{path}", target.address));
+    }
+    let log = outputs(target);
+    assert!(!log.contains("s3cret") && log.contains("/other/a/shown"), "{log}");
+}
+
+#[test]
+fn a_failed_start_writes_only_json_lines() {
+    for wrong in [("GDD_PORT", "x"), ("GDD_LOG_PATH", "/dev/null/a"), ("GDD_TLS_KEY", "a")] {
+        let mut program = Target::spawn(None, &[("GDD_LOG_FORMAT", "json"), wrong]);
+        assert_eq!(program.exit_code(), Some(1));
+        for output in [program.log(), program.output("stderr")] {
+            let event: serde_json::Value = serde_json::from_str(&output).unwrap();
+            assert!(event["level"] == "ERROR" && output.contains(wrong.0), "{output}");
+        }
+    }
+}
+
+#[test]
+fn the_log_file_has_the_cause_of_a_failed_start() {
+    let mut program = Target::spawn(None, &[("GDD_LOG_PATH", "."), ("GDD_TLS_KEY", "a")]);
+    assert_eq!(program.exit_code(), Some(1));
+    assert!(program.output("app.log").contains("GDD_TLS_KEY is set"));
+}

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use doudou_tests::program;
 
-use crate::process::{PATIENCE, Target, curl};
+use crate::process::{PATIENCE, Target, curl, curl_output};
 
 #[test]
 fn requests_with_a_foreign_host_or_a_sign_of_a_proxy_are_refused() {
@@ -70,5 +70,14 @@ fn a_user_without_a_password_ends_the_start() {
         assert_eq!(program.exit_code(), Some(1));
         assert!(program.output("stderr").contains("GDD_MANAGE_PASS is empty"));
         assert_eq!(program.log().contains("did you mean GDD_MANAGE_PASS?"), password.1 == "secret");
+    }
+}
+
+#[test]
+fn the_overview_links_to_the_health_checks_only_if_they_are_on() {
+    for (switch, links) in [("on", 2), ("off", 0)] {
+        let target = Target::start(&[("GDD_HEALTH_ENABLE", switch)]);
+        let page = curl_output(&[], &format!("http://{}/go-doudou/", target.address));
+        assert_eq!(page.matches("href=\"health/").count(), links, "{page}");
     }
 }

@@ -4,6 +4,7 @@ use std::io::Read;
 use std::process::Child;
 use std::thread;
 
+use crate::frames::{Frames, HEADERS, get};
 use crate::process::{MODES, Target, VERSIONS, curl_command};
 
 /// Starts curl and waits for the first byte of the body.
@@ -33,6 +34,29 @@ fn event_streams_end_without_an_error_at_shutdown() {
             target.signal("TERM");
         });
         assert_eq!(target.exit_code(), Some(0));
+    }
+}
+
+#[test]
+fn idle_clients_and_subscribers_that_dont_read_dont_fail_the_shutdown() {
+    const INITIAL_WINDOW_SIZE: u16 = 4;
+    let all = [("/many-events", 1), ("/one-event", 1000), ("/ping", 1000)];
+    for (grace, requests) in [("1h", &all[..]), ("0", &all[..1])] {
+        let mut target = Target::start(&[
+            ("GDD_GRACE_TIMEOUT", grace),
+            ("GDD_IDLE_TIMEOUT", "0"),
+            ("GDD_WRITE_TIMEOUT", "0"),
+        ]);
+        let connect = |&(path, window)| {
+            let mut client =
+                Frames::connect_with(&target.address, &[(INITIAL_WINDOW_SIZE, window)]);
+            client.send(&get(1, path)).unwrap();
+            while client.frame().unwrap().kind != HEADERS {}
+            client
+        };
+        let _clients: Vec<_> = requests.iter().map(connect).collect();
+        target.signal("TERM");
+        assert_eq!(target.exit_code(), Some(0), "{grace}");
     }
 }
 

@@ -194,7 +194,8 @@ impl Front {
         let redactor = Arc::new(Redactor::new(self.secret_names.clone()));
         redactor.remember_headers(request.headers());
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
-        let target = redactor.target(target, self.root.as_str(), route);
+        let template = route.or_else(|| self.similar_secret_route(request.uri().path()));
+        let target = redactor.target(target, self.root.as_str(), template);
         if logs_access {
             notes.record = Some(Record {
                 start: Instant::now(),
@@ -212,6 +213,17 @@ impl Front {
             });
         }
         notes.bodies = logs_bodies.then_some(redactor);
+    }
+
+    /// Finds a route that matches `path` up to a secret parameter. A CORS preflight, a wrong method
+    /// or a trailing slash matches no route, but still carries the secret.
+    fn similar_secret_route(&self, path: &str) -> Option<&'static Route> {
+        let path = path.strip_prefix(self.root.as_str()).filter(|_| self.has_secret_paths)?;
+        self.routes.iter().copied().find(|route| {
+            std::iter::zip(route.path.split('/'), path.split('/'))
+                .take_while(|(pattern, segment)| pattern.contains('{') || pattern == segment)
+                .any(|(pattern, _)| pattern.contains('{') && self.secret_names.contains(pattern))
+        })
     }
 
     /// Keeps the head of a request whose root path has been stripped.
@@ -235,6 +247,7 @@ impl Front {
         error: &str,
     ) {
         let route = self.routes.get(self.index(method, path)).copied();
+        let route = route.or_else(|| self.similar_secret_route(path));
         let path = Redactor::new(self.secret_names.clone()).target(path, self.root.as_str(), route);
         tracing::error!(
             target: "doudou_rt::server::connection",

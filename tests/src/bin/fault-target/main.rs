@@ -148,7 +148,11 @@ impl http_body::Body for Zeros {
 }
 
 #[tokio::main]
-async fn main() -> Result<(), ServeError> {
+async fn main() -> std::process::ExitCode {
+    doudou_rt::exit_code(serve().await)
+}
+
+async fn serve() -> Result<(), ServeError> {
     let faults = Faults::default();
     let pings = Arc::clone(&faults.pings);
     let server = Server::new((ShopServer::new(Memory::new(), Door), careless::Careless, faults));

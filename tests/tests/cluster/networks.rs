@@ -110,6 +110,23 @@ fn nodes_on_one_machine_meet_at_the_default_seed_port() {
 }
 
 #[test]
+fn a_node_configured_with_the_default_seed_port_may_start_last() {
+    let Some([a, b]) = machines(DOCKER) else { return };
+    for first in ["GDD_MEM_SEED=localhost", "GDD_HOST=10.0.0.1 GDD_MEM_SEED=10.0.0.1:56199"] {
+        let mut nodes = [a.node(first), b.node("GDD_MEM_SEED=10.0.0.1")];
+        find(&nodes, &BOTH);
+        let _seed = a.node("GDD_MEM_NAME=seed GDD_PORT=56200 GDD_MEM_PORT=56199");
+        nodes[0].wait_for_log("moving to port");
+        for node in &mut nodes {
+            node.wait_for_log("http://10.0.0.1:6060 http://10.0.0.2:6060 http://10.0.0.1:56200");
+        }
+    }
+    let mut seedless = a.node("GDD_MEM_CLUSTER=other");
+    let _seed = a.node("GDD_HOST=127.0.0.1 GDD_PORT=56200 GDD_MEM_PORT=56199");
+    seedless.wait_for_log("moving to port");
+}
+
+#[test]
 fn a_wrong_advertised_address_is_reported_on_both_sides() {
     let Some([a, b]) = machines(DOCKER) else { return };
     let fast = "GDD_MEM_PROBE_INTERVAL=300ms GDD_MEM_SYNC_INTERVAL=1s GDD_MEM_SEED=10.0.0.1";

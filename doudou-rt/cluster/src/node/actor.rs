@@ -15,10 +15,11 @@ use super::acceptor::Request;
 use super::address::Advertiser;
 use super::load::{self, Load};
 use super::outbox::{Outbox, Outcome, Spawner};
+use super::port::{Port, is_claim};
 use super::sockets::{Sockets, to_canonical};
 use super::{Node, StartError, TARGET, address, log, snapshot};
 use crate::protocol::{Clock, Core};
-use crate::{Event, Members, Record, Registry};
+use crate::{Event, Members, Record, Registry, Seed};
 
 /// Maximum inputs of each kind handled between timer checks.
 const BATCH: usize = 64;
@@ -77,7 +78,7 @@ pub(super) fn core<S: Sockets>(
     record: Record,
     address: SocketAddr,
 ) -> Result<Core<Outbox<S>, Time<S>, StdRng>, StartError> {
-    let outbox = Outbox::new(node.udp.clone(), node.is_ipv6);
+    let outbox = Outbox::new(node.port.borrow().udp.clone(), node.is_ipv6);
     let time = Time { start: node.started, sockets: node.sockets.clone() };
     let random = node.sockets.random().map_err(|_| StartError::Random)?;
     let settings = node.config.settings.clone();
@@ -96,7 +97,7 @@ pub(super) async fn run<S: Sockets>(
     commands: &mut mpsc::Receiver<Command>,
 ) -> Result<(), StartError> {
     let advertiser = Advertiser::start(node.sockets.clone(), &node.config, node.is_ipv6).await;
-    let address = SocketAddr::new(advertiser.ip(), node.local.port());
+    let address = SocketAddr::new(advertiser.ip(), node.local_addr().port());
     log::address(node, advertiser.host(), address);
     let core = core(node, node.record.clone(), address)?;
     let mut actor = Actor::new(node, registry, core, advertiser);
@@ -106,14 +107,19 @@ pub(super) async fn run<S: Sockets>(
     }
     actor.advertise();
     actor.core.start();
-    let (requests, incoming) = mpsc::channel(BATCH);
-    let acceptor = node.acceptor.clone();
-    tokio::select! {
-        biased;
-        () = actor.work(incoming, commands) => {}
-        () = acceptor.run::<S>(&node.listener, requests) => {}
+    loop {
+        let (requests, incoming) = mpsc::channel(BATCH);
+        let (acceptor, port) = (node.acceptor.clone(), node.port.borrow().clone());
+        tokio::select! {
+            biased;
+            () = actor.work(incoming, commands) => {}
+            () = acceptor.run::<S>(&port.listener, requests) => {}
+        }
+        if !std::mem::take(&mut actor.is_port_claimed) {
+            return Ok(());
+        }
+        actor.release_port().await;
     }
-    Ok(())
 }
 
 struct Actor<'a, S: Sockets> {
@@ -142,6 +148,8 @@ struct Actor<'a, S: Sockets> {
     saved: Vec<(SocketAddr, String)>,
     save_at: Instant,
     has_failed_to_save: bool,
+    /// Whether another node waits for the borrowed seed port.
+    is_port_claimed: bool,
 }
 
 impl<'a, S: Sockets> Actor<'a, S> {
@@ -174,6 +182,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
             saved: Vec::new(),
             save_at: now,
             has_failed_to_save: false,
+            is_port_claimed: false,
         }
     }
 
@@ -182,14 +191,14 @@ impl<'a, S: Sockets> Actor<'a, S> {
         mut incoming: mpsc::Receiver<Request>,
         commands: &mut mpsc::Receiver<Command>,
     ) {
-        let udp = self.node.udp.clone();
+        let udp = self.core.transport().udp.clone();
         let mut alarm = pin!(sleep(Duration::ZERO));
         let mut is_commanded = true;
         loop {
             self.spawner.begin(self.core.transport());
             self.publish();
             let is_over = self.leave_until.is_some_and(|end| Instant::now() >= end);
-            if is_over || self.core.has_left() {
+            if is_over || self.core.has_left() || self.is_port_claimed {
                 return;
             }
             alarm.as_mut().reset(self.next());
@@ -242,10 +251,16 @@ impl<'a, S: Sockets> Actor<'a, S> {
     /// Handles a batch of datagrams. Returns `false` if more may be waiting.
     fn receive(&mut self) -> bool {
         for _ in 0..BATCH {
-            match S::try_receive(&self.node.udp, &mut self.buffer) {
+            match S::try_receive(&self.core.transport().udp, &mut self.buffer) {
                 Ok((length, from)) => {
                     let datagram = self.buffer.get(..length).unwrap_or_default();
-                    self.core.received(to_canonical(from), datagram);
+                    let from = to_canonical(from);
+                    if is_claim(from, datagram) {
+                        self.is_port_claimed = self.node.config.port == 0
+                            && self.node.local_addr().port() == Seed::PORT;
+                    } else {
+                        self.core.received(from, datagram);
+                    }
                 }
                 Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return true,
                 // Some systems report errors of earlier sends here.
@@ -430,9 +445,27 @@ impl<'a, S: Sockets> Actor<'a, S> {
         self.spawner.tasks.spawn(async move { Outcome::Name(look_up.await) });
     }
 
+    /// Moves to a free port and announces it.
+    async fn release_port(&mut self) {
+        match Port::bind(&self.node.sockets, self.node.local_addr().ip(), 0).await {
+            Ok(port) => {
+                tracing::info!(
+                    target: TARGET,
+                    "another node on this machine has GDD_MEM_PORT={}; moving to port {}",
+                    Seed::PORT, port.local.port()
+                );
+                self.core.transport().udp = port.udp.clone();
+                self.node.local.send_replace(port.local);
+                self.node.port.send_replace(Arc::new(port));
+                self.advertise();
+            }
+            Err(error) => tracing::warn!(target: TARGET, %error, "couldn't move to a free port"),
+        }
+    }
+
     /// Announces the advertised address and host name if they have changed.
     fn advertise(&mut self) {
-        self.core.set_address(SocketAddr::new(self.advertiser.ip(), self.node.local.port()));
+        self.core.set_address(SocketAddr::new(self.advertiser.ip(), self.node.local_addr().port()));
         if self.record.host.as_deref() != self.advertiser.host() {
             self.record.host = self.advertiser.host().map(str::to_owned);
             self.announce_record();

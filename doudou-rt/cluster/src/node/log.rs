@@ -9,12 +9,12 @@ use crate::{Event, EventKind};
 /// Warns if gossip is exposed without encryption.
 pub(super) fn start<S: Sockets>(node: &Node<S>) {
     let settings = &node.config.settings;
-    if settings.keys.is_empty() && !node.local.ip().is_loopback() {
+    if settings.keys.is_empty() && !node.local_addr().ip().is_loopback() {
         tracing::warn!(
             target: TARGET,
             "gossip on {} is not encrypted: any host that reaches it can read it and evict nodes; \
              set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`",
-            node.local
+            node.local_addr()
         );
     }
 }

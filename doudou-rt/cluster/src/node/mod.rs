@@ -10,6 +10,7 @@ mod log;
 mod metrics;
 mod metrics_snapshot;
 mod outbox;
+mod port;
 mod registry;
 mod routes;
 mod snapshot;
@@ -30,15 +31,16 @@ use actor::Command;
 pub use config::{Advertised, NodeConfig};
 pub use metrics::ClusterMetrics;
 use metrics_snapshot::MetricsSnapshot;
+use port::Port;
 pub use registry::Registry;
 pub use routes::{Routes, initial_ip};
 pub(crate) use sockets::is_unknown_name;
 pub use sockets::{Sockets, System};
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::{Record, Seed};
+use crate::Record;
 
 /// Log target for node-level messages.
 pub const TARGET: &str = "doudou_rt::registry";
@@ -76,9 +78,10 @@ pub struct Node<S: Sockets = System> {
     config: NodeConfig,
     record: Record,
     sockets: S,
-    udp: Arc<S::Udp>,
-    listener: S::Listener,
-    local: SocketAddr,
+    /// Replaced when another node claims the port.
+    port: watch::Sender<Arc<Port<S>>>,
+    /// The address of `port`, for handles that must not keep the sockets open.
+    local: watch::Sender<SocketAddr>,
     /// Whether the UDP socket is IPv6.
     is_ipv6: bool,
     acceptor: Arc<Acceptor>,
@@ -89,7 +92,7 @@ pub struct Node<S: Sockets = System> {
 
 impl<S: Sockets> fmt::Debug for Node<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Node").field("local", &self.local).finish_non_exhaustive()
+        f.debug_struct("Node").field("local", &self.local_addr()).finish_non_exhaustive()
     }
 }
 
@@ -108,25 +111,19 @@ impl<S: Sockets> Node<S> {
     async fn bind_to(config: NodeConfig, record: Record, sockets: S) -> Result<Self, StartError> {
         let address = SocketAddr::new(config.ip, config.port);
         let failed = |source| StartError::Bind { address, source };
-        let preferred = if config.prefers_seed_port() { Seed::PORT } else { config.port };
-        let (udp, listener) = match sockets.bind(config.ip, preferred).await {
-            Err(_) if preferred != config.port => sockets.bind(config.ip, config.port).await,
-            bound => bound,
-        }
-        .map_err(failed)?;
-        let local = S::local_addr(&udp).map_err(failed)?;
+        let port = Port::first(&sockets, &config).await.map_err(failed)?;
+        let local = port.local;
         let timing = &config.settings.timing;
         let acceptor = Arc::new(Acceptor::new(config.settings.allowed.clone(), timing.tcp_timeout));
         let node = Self {
             stats: Arc::new(MetricsSnapshot::new(acceptor.clone())?),
             is_ipv6: local.is_ipv6(),
-            udp: Arc::new(udp),
+            port: watch::Sender::new(Arc::new(port)),
+            local: watch::Sender::new(local),
             started: Instant::now(),
             config,
             record,
             sockets,
-            listener,
-            local,
             acceptor,
         };
         // Validate the record now, while the error can still reach the caller.
@@ -142,7 +139,7 @@ impl<S: Sockets> Node<S> {
 
     /// Returns the address of the gossip sockets, with the actual port.
     pub fn local_addr(&self) -> SocketAddr {
-        self.local
+        *self.local.borrow()
     }
 
     /// Returns whether seeds or a snapshot file are configured.
@@ -154,7 +151,7 @@ impl<S: Sockets> Node<S> {
     pub fn start(self, registry: Registry) -> RunningNode {
         log::start(&self);
         let (commands, queue) = mpsc::channel(COMMANDS);
-        let (local, drain) = (self.local, self.config.settings.timing.drain);
+        let (local, drain) = (self.local.subscribe(), self.config.settings.timing.drain);
         let mut task = JoinSet::new();
         task.spawn(supervise(Arc::new(self), registry.clone(), queue));
         RunningNode { registry, local, drain, commands, task }
@@ -198,7 +195,7 @@ async fn supervise<S: Sockets>(
 #[derive(Debug)]
 pub struct RunningNode {
     registry: Registry,
-    local: SocketAddr,
+    local: watch::Receiver<SocketAddr>,
     drain: Duration,
     commands: mpsc::Sender<Command>,
     /// Aborted on drop.
@@ -215,7 +212,7 @@ impl RunningNode {
     /// Returns the local gossip address, for UDP and TCP.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
-        self.local
+        *self.local.borrow()
     }
 
     /// Waits until the cluster has a second active member.

@@ -37,7 +37,7 @@ pub(super) enum Outcome {
 
 /// The protocol's transport. Queues operations until they are spawned.
 pub(super) struct Outbox<S: Sockets> {
-    udp: Arc<S::Udp>,
+    pub(super) udp: Arc<S::Udp>,
     /// Whether the UDP socket is IPv6.
     is_ipv6: bool,
     queue: Vec<Operation>,
@@ -85,7 +85,7 @@ impl<S: Sockets> Spawner<S> {
     pub(super) fn new(node: &Node<S>, limit: Duration) -> Self {
         Self {
             sockets: node.sockets.clone(),
-            ip: node.local.ip(),
+            ip: node.local_addr().ip(),
             stats: node.stats.clone(),
             exchanges: Arc::new(Semaphore::new(EXCHANGES)),
             limit,

@@ -13,8 +13,8 @@ use rand::Rng;
 use super::diagnose::join_problem;
 use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
-use crate::MemberState;
 use crate::protocol::wire::{Purpose, Request};
+use crate::{MemberState, Seed};
 
 const TARGET: &str = "doudou_rt::registry::core::join";
 
@@ -187,8 +187,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Queues a candidate at a random position, unless it is already an active member.
     fn consider(&mut self, addr: SocketAddr) {
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
+        // A member may have released the default seed port to another node.
+        let is_there =
+            |member: SocketAddr| addr.port() != Seed::PORT || member.port() == Seed::PORT;
         let is_own = addr == self.id.addr
-            || self.joining.aliases.get(&addr).is_some_and(|key| *key == self.id.key);
+            || (self.joining.aliases.get(&addr) == Some(&self.id.key) && is_there(self.id.addr));
         // An unresponsive address must not occupy all parallel slots.
         let is_asked = self.exchanges.is_joining(self.clock.now(), SLOW, addr);
         if is_own || is_asked || addr.port() == 0 || self.joining.waiting.contains(&addr) {
@@ -204,6 +207,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             return;
         }
         let alias = self.joining.aliases.get(&addr).and_then(|key| self.roster.get(*key));
+        let alias = alias.filter(|known| is_there(known.id.addr));
         if alias.is_some_and(|known| known.state.is_active()) || self.roster.is_active_at(addr) {
             return;
         }

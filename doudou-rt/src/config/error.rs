@@ -1,0 +1,80 @@
+//! Errors in settings and `.env` files.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use doudou_text::dotenv::SYNTAX;
+
+use super::{VARIABLES, Variable, secret, unless_secret};
+use crate::escape::OneLine;
+
+/// An error in the settings.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ConfigError {
+    /// A `.env` file exists but cannot be read.
+    #[error("couldn't read {}", file.display())]
+    Unreadable {
+        /// The file.
+        file: PathBuf,
+        /// The underlying error.
+        source: std::io::Error,
+    },
+    /// A line of a `.env` file isn't an assignment. Its text isn't shown: it may hold a secret.
+    #[error("{}:{line}: {SYNTAX}", file.display())]
+    Line {
+        /// The file.
+        file: PathBuf,
+        /// Line number, starting at 1.
+        line: usize,
+    },
+    /// All invalid values.
+    #[error("{}", WrongValue::list(.0))]
+    Values(Vec<WrongValue>),
+    /// The management pages are enabled with a user name but no password.
+    #[error(
+        "GDD_MANAGE_USER is set, but GDD_MANAGE_PASS is empty; set GDD_MANAGE_PASS, or unset \
+         GDD_MANAGE_USER to serve /go-doudou/ to this machine only"
+    )]
+    MissingPassword,
+}
+
+/// An invalid value of a variable.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct WrongValue {
+    /// The name of the variable.
+    pub name: &'static str,
+    /// The value that was found; `…` for a secret.
+    pub value: String,
+    /// The form that is accepted.
+    pub accepts: &'static str,
+}
+
+impl WrongValue {
+    pub(super) fn new(variable: &Variable, value: String) -> Self {
+        let value = if variable.is_secret || secret::may_hold_a_secret(&value) {
+            "…".to_owned()
+        } else {
+            value
+        };
+        Self { name: variable.name, value, accepts: variable.accepts }
+    }
+
+    /// Creates the error for the variable `name` in [`VARIABLES`].
+    pub(crate) fn of(name: &'static str, value: &str) -> Self {
+        let variable = VARIABLES.iter().find(|variable| variable.name == name);
+        let accepts = variable.map_or("", |variable| variable.accepts);
+        Self { name, value: unless_secret(value).to_owned(), accepts }
+    }
+
+    fn list(wrong: &[Self]) -> String {
+        let lines: Vec<String> = wrong.iter().map(ToString::to_string).collect();
+        lines.join("\n")
+    }
+}
+
+impl fmt::Display for WrongValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is `{}`, but must be {}", self.name, OneLine(&self.value), self.accepts)
+    }
+}

@@ -41,13 +41,13 @@ fn document(style: RouteStyle, names: &[&str]) -> Result<Value, Error> {
         std::process::id(),
         names.concat()
     ));
-    std::fs::create_dir_all(&home).unwrap();
+    let out = home.join("out");
+    std::fs::create_dir_all(&out).unwrap();
     let mut text = "#[doudou_rt::service]\npub trait Usersvc {\n".to_owned();
     for name in names {
         writeln!(text, "    async fn {name}(&self) -> Result<()>;").unwrap();
     }
     std::fs::write(home.join("svc.rs"), text + "}\n").unwrap();
-    let out = home.join("out");
     let builder = doudou_build::configure().root(&home).out_dir(&out).route_style(style);
     let result = builder.try_compile("svc.rs");
     let document = std::fs::read(out.join("svc.openapi.json")).unwrap();

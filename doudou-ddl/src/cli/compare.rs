@@ -15,7 +15,7 @@ use super::{document, domain, output, script, text};
 #[derive(Debug)]
 pub(crate) struct Compared<C = Connection> {
     pub(crate) declared: Parsed,
-    /// The database, without its password.
+    /// The database's address for display, without the password.
     pub(crate) database: String,
     pub(crate) connection: C,
     pub(crate) options: Options,
@@ -99,7 +99,6 @@ pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failu
     Failure::new(format!("{what}:{}", lines.collect::<String>()))
 }
 
-/// Runs `plan`.
 pub(crate) async fn show(
     session: &Session<'_>,
     arguments: &arguments::Plan,
@@ -142,7 +141,6 @@ pub(crate) fn write_plan(
     Ok(Outcome::Done)
 }
 
-/// Runs `check`.
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
     report_drift(session, &compare(session, side, None).await?)
 }

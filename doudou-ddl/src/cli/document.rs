@@ -11,7 +11,7 @@ struct Document<'a, T> {
     version: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     database: Option<&'a str>,
-    /// Absent for SQLite.
+    /// The server's properties. `None` for SQLite.
     #[serde(skip_serializing_if = "Option::is_none")]
     server: Option<&'a Server>,
     #[serde(flatten)]

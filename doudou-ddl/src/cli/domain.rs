@@ -20,7 +20,7 @@ pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
     Ok(parsed)
 }
 
-/// Like [`declared`], for a given directory.
+/// Parses the structs in `folder` and prints all diagnostics. Fails if any of them is an error.
 pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failure> {
     let parsed = parse(folder, &session.prefix).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;

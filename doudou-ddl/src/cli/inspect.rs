@@ -9,7 +9,6 @@ use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{document, output, script, text};
 
-/// Runs `inspect`.
 pub(crate) async fn inspect(
     session: &Session<'_>,
     arguments: &Inspect,
@@ -41,14 +40,13 @@ pub(crate) async fn inspect(
     Ok(Outcome::Done)
 }
 
-/// The tables and views that begin with the prefix.
+/// Keeps only the tables and views whose names start with `prefix`.
 pub(crate) fn with_prefix(mut schema: Schema, prefix: &str, server: &Server) -> Schema {
     schema.tables.retain(|table| server.has_prefix(&table.name, prefix));
     schema.views.retain(|view| server.has_prefix(view, prefix));
     schema
 }
 
-/// Runs `lock-status`.
 pub(crate) async fn lock_status(session: &Session<'_>) -> Result<Outcome, Failure> {
     let mut connection = session.connect(session.target()?, None).await?;
     let holder = database::lock_status(&mut connection).await;

@@ -6,7 +6,7 @@ use std::{fmt, io};
 /// The result of a command that has already printed its messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// Done, or nothing to do.
+    /// The command succeeded or had nothing to do.
     Done,
     /// The database differs from the structs.
     Drift,
@@ -14,7 +14,7 @@ pub(crate) enum Outcome {
     Refused,
     /// A statement failed.
     Failed,
-    /// Ctrl-C.
+    /// The user pressed Ctrl-C.
     Interrupted,
 }
 

@@ -10,15 +10,15 @@ const fn colored(color: AnsiColor) -> Style {
     Style::new().fg_color(Some(AnyColor::Ansi(color)))
 }
 
-/// Additions.
+/// Style for additions.
 pub(crate) const GREEN: Style = colored(AnsiColor::Green);
-/// Modifications and warnings.
+/// Style for modifications and warnings.
 pub(crate) const YELLOW: Style = colored(AnsiColor::Yellow);
-/// Removals, refusals and errors.
+/// Style for removals, refusals and errors.
 pub(crate) const RED: Style = colored(AnsiColor::Red);
-/// Names of tables.
+/// Style for table names.
 pub(crate) const BOLD: Style = Style::new().bold();
-/// SQL and remarks.
+/// Style for SQL and remarks.
 pub(crate) const DIM: Style = Style::new().dimmed();
 
 /// Sets the colour mode of the process.

@@ -1,4 +1,4 @@
-//! The tables of the README come from the code.
+//! Checks that the tables in the README match the code.
 
 use std::fmt::Write as _;
 

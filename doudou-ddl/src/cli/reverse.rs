@@ -11,7 +11,6 @@ use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{domain, edits, output, text};
 
-/// Runs `sync --reverse`.
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
     let declared = match folder.exists() {

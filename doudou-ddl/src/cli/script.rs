@@ -32,7 +32,7 @@ pub(crate) fn statements(plan: &Plan) -> String {
     script
 }
 
-/// `CREATE TABLE` for every table.
+/// Formats a script with a `CREATE TABLE` statement for every table.
 pub(crate) fn schema(schema: &Schema, server: &Server) -> String {
     // A table may reference one that is created later.
     let mut script = "SET NAMES utf8mb4;\nSET foreign_key_checks = 0;\n".to_owned();

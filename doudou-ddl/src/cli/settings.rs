@@ -23,7 +23,7 @@ pub(crate) struct Variables {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Variable {
     pub(crate) value: String,
-    /// `DB_PREFIX`, or `DB_PREFIX in .env`.
+    /// The variable's name and source for messages: `DB_PREFIX` or `DB_PREFIX in .env`.
     pub(crate) origin: String,
 }
 

@@ -16,7 +16,6 @@ use super::session::Session;
 use super::text;
 use super::wrap::wrap;
 
-/// Runs `sync`.
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let allow = arguments.allowed();
     let quiet = session.common.quiet;

@@ -64,7 +64,7 @@ fn push_change(text: &mut String, change: &Change, allowed: &[Allow]) {
     let _ = writeln!(text, "        {style}{}{refusal}{style:#}", tame(&risk));
 }
 
-/// The object and what changes about it.
+/// Formats a change as `object: reason`, or as the object alone if there is no reason.
 pub(crate) fn title(change: &Change) -> String {
     match &*change.reason {
         "" => change.object.clone(),
@@ -134,7 +134,7 @@ pub(crate) fn summary(plan: &Plan) -> String {
     )
 }
 
-/// A statement in a few words: ``~ users: column `name`, index `i` and 3 more``.
+/// Summarises a statement: ``~ users: column `name`, index `i` and 3 more``.
 pub(crate) fn statement(statement: &Statement) -> String {
     const SHOWN: usize = 3;
     let mut objects: Vec<&str> = statement.changes.iter().map(|change| &*change.object).collect();

@@ -73,7 +73,8 @@ impl Writer<'_> {
         self.binding.table.columns.get(self.binding.fields.iter().position(|field| field.deleted)?)
     }
 
-    /// Returns the inserts of `New`, and of a whole row without and with its `auto` column.
+    /// Returns up to three `INSERT` statements: for the required columns, and for all writable
+    /// columns without and with the `auto` column. `all` is the `RETURNING` list.
     fn inserts(&self, all: &str) -> impl Iterator<Item = Text> {
         let mut sets = vec![
             self.positions(is_required),
@@ -90,7 +91,8 @@ impl Writer<'_> {
         })
     }
 
-    /// Returns `None` without a key, and for a decimal key, whose cast depends on its value.
+    /// Returns the condition that selects a row by primary key, excluding soft-deleted rows. `None`
+    /// if there is no key, or it has a decimal column, whose cast depends on the value.
     fn key_condition(&self) -> Option<String> {
         let mut parts: Vec<String> = self.key().map(|it| identifier(&it.name) + " = ?").collect();
         if parts.is_empty() || self.key().any(|it| matches!(it.ty, ColumnType::Decimal { .. })) {

@@ -56,13 +56,14 @@ fn columns(binding: &TableBinding) -> impl Iterator<Item = (&FieldBinding, &Colu
     binding.fields.iter().zip(&binding.table.columns)
 }
 
-/// Copies the first paragraph only, so that examples do not become doctests twice.
+/// Writes the first paragraph of `docs` as a doc comment. The rest is omitted so that examples do
+/// not run as doctests twice.
 fn summary(code: &mut Code, docs: &str, fallback: &str) {
     let first = docs.split("\n\n").next().and_then(|text| text.split("```").next());
     code.docs(first.filter(|text| !text.is_empty()).unwrap_or(fallback));
 }
 
-/// Makes a module name that is a keyword usable.
+/// Escapes a module name that is a Rust keyword.
 fn escape(name: &str) -> String {
     match name {
         "crate" | "self" | "super" => format!("{name}_"),

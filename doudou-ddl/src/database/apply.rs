@@ -72,7 +72,7 @@ macro_rules! words {
 words! {
     /// `ALGORITHM=…`: how a table is changed.
     Algorithm: "algorithm",
-    /// The server's choice.
+    /// The server chooses the algorithm.
     Default "DEFAULT",
     /// Changes only metadata.
     Instant "INSTANT",
@@ -87,7 +87,7 @@ words! {
 words! {
     /// `LOCK=…`: the access that other sessions have during an `ALTER TABLE`.
     Lock: "lock",
-    /// The server's choice.
+    /// The server chooses the lock level.
     Default "DEFAULT",
     /// Reads and writes continue.
     None "NONE",
@@ -130,7 +130,7 @@ pub struct Report {
     pub failed: Option<Failed>,
     /// The statements that were not started.
     pub not_tried: Vec<Statement>,
-    /// Whether it was [interrupted](Progress::interrupted).
+    /// Whether the run was [interrupted](Progress::interrupted).
     pub interrupted: bool,
 }
 
@@ -158,7 +158,7 @@ pub struct Failed {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct RefusedChange {
-    /// The table.
+    /// The name of the affected table.
     pub table: String,
     /// The change, with the affected rows and the permission that it needs.
     pub change: Change,

@@ -84,12 +84,13 @@ impl Connection {
         }
     }
 
-    /// See [`Link::query`].
+    /// Sends statements as one packet and reads all results. See [`Link::query`].
     pub(super) async fn query(&mut self, statements: String) -> Answer {
         self.link.query(statements).await
     }
 
-    /// See [`Link::query_each`]. `doing` is the context of the error.
+    /// Runs all statements, even after one fails, and returns a result for each. `doing` names the
+    /// operation in the error for a lost connection.
     pub(super) async fn query_each(
         &mut self,
         doing: &str,

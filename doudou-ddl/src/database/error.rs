@@ -20,7 +20,7 @@ pub enum Error {
     /// The connection could not be established.
     #[error("can't connect to {to}: {message}")]
     Connect {
-        /// `user@host:port/schema`.
+        /// The connection target, as `user@host:port/schema`.
         to: String,
         /// The cause and a suggested fix.
         message: String,

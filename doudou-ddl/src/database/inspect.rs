@@ -32,8 +32,8 @@ pub async fn inspect(connection: &mut Connection) -> Result<Inspected, Error> {
     Ok(inspected)
 }
 
-/// Like [`inspect`], but keeps generated primary keys. `declared` supplies the characters that the
-/// server does not show to this account.
+/// Reads all tables, including the primary keys that MySQL generated. `declared` supplies the
+/// characters that the server does not show to this account.
 pub(super) async fn read(
     connection: &mut Connection,
     declared: &Schema,
@@ -57,7 +57,8 @@ pub(super) async fn read(
 const DOING: &str = "reading the tables";
 const NO_SUCH_TABLE: u16 = 1146;
 
-/// Returns `None` if a table was dropped before its definition was read.
+/// Makes one attempt to read all tables. Returns `None` if a table was dropped before its
+/// definition was read.
 async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, Error> {
     let sets =
         connection.query("SHOW FULL TABLES; SHOW TRIGGERS".to_owned()).await.complete(DOING)?;

@@ -125,22 +125,22 @@ impl Row {
         Self((0..row.len()).map(|n| row.try_get_unchecked(n).unwrap_or_default()).collect())
     }
 
-    /// The bytes of a value; `None` is `NULL`.
+    /// Returns the bytes of column `n`, or `None` for `NULL`.
     pub(super) fn bytes(&self, n: usize) -> Option<&[u8]> {
         self.0.get(n)?.as_deref()
     }
 
-    /// A value as text; empty for `NULL`.
+    /// Returns column `n` as text, or an empty string for `NULL`.
     pub(super) fn text(&self, n: usize) -> String {
         String::from_utf8_lossy(self.bytes(n).unwrap_or_default()).into_owned()
     }
 
-    /// A value as a number.
+    /// Returns column `n` as an unsigned integer, or `None` if it is not one.
     pub(super) fn number(&self, n: usize) -> Option<u64> {
         std::str::from_utf8(self.bytes(n)?).ok()?.parse().ok()
     }
 
-    /// The last value as text.
+    /// Returns the last column as text.
     pub(super) fn last(&self) -> String {
         self.text(self.0.len().saturating_sub(1))
     }

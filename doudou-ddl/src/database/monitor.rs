@@ -22,7 +22,7 @@ pub struct Stage {
 pub(super) struct Monitor {
     options: ConnectOptions,
     query: String,
-    /// Opened on the first poll, so that short statements need no second connection.
+    /// The polling connection. It is opened on the first poll, so short statements don't need it.
     link: Option<Link>,
 }
 

@@ -28,7 +28,7 @@ pub struct ConnectOptions {
     pub user: String,
     /// The password. It never appears in errors or `Debug` output.
     pub password: Option<String>,
-    /// The database.
+    /// The database name.
     pub schema: String,
     /// The requested connection charset: `utf8mb4`, `utf8mb3` or `utf8`. The connection always uses
     /// `utf8mb4`, which includes the other two.
@@ -122,7 +122,7 @@ impl fmt::Debug for ConnectOptions {
     }
 }
 
-/// `user@host:port/schema`, without the password.
+/// Formats the options as `user@host:port/schema`, without the password.
 impl fmt::Display for ConnectOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}@", self.user)?;
@@ -228,7 +228,7 @@ impl ConnectOptions {
         Ok(())
     }
 
-    /// Returns whether the parameter is known.
+    /// Applies a URL parameter. Returns whether its name is known.
     fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
         let path = || Some(PathBuf::from(value));
         let seconds = || {

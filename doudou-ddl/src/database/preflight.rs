@@ -143,7 +143,8 @@ fn resulting_tables(
 /// The tables that use each lower-case constraint name.
 type Owners<'a> = BTreeMap<String, Vec<&'a str>>;
 
-/// Collects constraint names. The result is empty unless they must be `unique` in the database.
+/// Maps each constraint name to the tables that use it. The map is empty if `unique` is false,
+/// which means that tables may share such names.
 fn owners(
     tables: &BTreeMap<String, Table>,
     unique: bool,

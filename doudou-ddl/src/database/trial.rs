@@ -15,7 +15,7 @@ const DOING: &str = "validating the definitions";
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Refusal {
-    /// The table.
+    /// The name of the rejected table.
     pub table: String,
     /// The server's message and a suggested fix.
     pub message: String,
@@ -39,8 +39,8 @@ pub async fn ask(
     Ok(results.map(|(result, table)| Ok(result?.unwrap_or_else(|| table.clone()))).collect())
 }
 
-/// Like [`ask`], but returns all tables. Those without a successful trial are compared with
-/// `actual` expression by expression.
+/// Returns all tables in the server's spelling, and the server's refusals. A table without a
+/// successful trial is compared with `actual` expression by expression.
 pub(super) async fn respell(
     connection: &mut Connection,
     tables: &[Table],

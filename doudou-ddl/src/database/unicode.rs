@@ -107,7 +107,8 @@ pub(super) async fn show_each(
     Ok(answers)
 }
 
-/// Returns whether the members are known to be exact.
+/// Recovers the enum or set members that contain `?`. Returns whether they are now known to be
+/// exact.
 async fn read_members(
     connection: &mut Connection,
     table: &str,
@@ -128,7 +129,7 @@ async fn read_members(
     Ok(true)
 }
 
-/// Returns whether the default is known to be exact.
+/// Recovers a default that contains `?`. Returns whether it is now known to be exact.
 async fn read_default(
     connection: &mut Connection,
     table: &str,

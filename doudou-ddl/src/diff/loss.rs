@@ -10,9 +10,9 @@ pub(super) enum Effect {
     Unchanged,
     /// Every value fits, and the table may have to be rebuilt.
     Fits,
-    /// The server rejects the change if such rows exist.
+    /// The server rejects the change if any of the selected rows exist.
     Fails(Rows),
-    /// Such rows lose data.
+    /// The selected rows lose data.
     Loses(Rows),
     /// No value can be converted, so the column is recreated.
     Inconvertible(Rows),

@@ -1,4 +1,4 @@
-//! The partitions of a table.
+//! Compares the partitions of a table.
 
 use super::counts;
 use super::loss::Rows;

@@ -11,7 +11,7 @@ pub(super) const LINE: usize = 100;
 /// One item of an attribute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Item {
-    /// `pk`, `type = "text"`.
+    /// An item without nested items, such as `pk` or `type = "text"`.
     Plain(String),
     /// A name with nested items: `index(name = "a", columns(b))`.
     List(String, Vec<Self>),
@@ -23,12 +23,12 @@ impl Item {
         Self::Plain(text.into())
     }
 
-    /// `name(…)`.
+    /// Creates the item `name(items)`.
     pub(super) fn list(name: &str, items: Vec<Self>) -> Self {
         Self::List(name.to_owned(), items)
     }
 
-    /// `name = "text"`.
+    /// Creates the item `name = "text"`.
     pub(super) fn text(name: &str, text: &str) -> Self {
         Self::Plain(format!("{name} = {}", literal(text)))
     }

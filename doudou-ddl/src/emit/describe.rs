@@ -54,7 +54,7 @@ pub(super) struct Field {
     pub(super) nullable: bool,
 }
 
-/// An enum for the members of a column.
+/// A Rust enum generated for an `ENUM` column.
 #[derive(Debug)]
 pub(super) struct Enum {
     pub(super) name: String,

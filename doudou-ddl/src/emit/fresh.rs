@@ -42,17 +42,17 @@ pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
     files
 }
 
-/// The tables that begin with the prefix.
+/// Returns the tables whose names start with `prefix`.
 pub(super) fn claimed<'a>(prefix: &str, schema: &'a Schema) -> Vec<&'a Table> {
     schema.tables.iter().filter(|table| table.name.starts_with(prefix)).collect()
 }
 
-/// The name of the module of a table.
+/// Reserves and returns a unique module name for a table.
 pub(super) fn of_module(table: &Table, prefix: &str, modules: &mut Names) -> String {
     modules.unique(names::of_module(stripped(&table.name, prefix)), "_")
 }
 
-/// The types that a file declares.
+/// Returns the names of a struct and of its enums.
 pub(super) fn types(described: &Struct) -> BTreeSet<&str> {
     let enums = described.enums.iter().map(|described| &*described.name);
     enums.chain([&*described.name]).collect()

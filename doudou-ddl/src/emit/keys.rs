@@ -203,7 +203,7 @@ fn referred(key: &ForeignKey, naming: &NamingContext<'_>) -> String {
     }
 }
 
-/// `references(Dept.id, …)` of a field.
+/// Writes a foreign key as the field attribute `references(Dept.id, …)`.
 fn references(key: &ForeignKey, referenced: &str, naming: &NamingContext<'_>) -> Item {
     let target = format!("{}.{}", referred(key, naming), word(referenced));
     let mut items = vec![Item::plain(target)];

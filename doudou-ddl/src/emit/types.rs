@@ -27,7 +27,7 @@ impl RustType {
     }
 }
 
-/// The type for a column; an `ENUM` gets an enum of the name given.
+/// Returns the Rust type for a column type. An `ENUM` maps to the enum named `of_enum`.
 pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
     use crate::model::Size::Normal;
     match ty {

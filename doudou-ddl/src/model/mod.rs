@@ -161,13 +161,13 @@ pub struct Column {
     pub default: Option<DefaultValue>,
     /// The precision `n` of `ON UPDATE CURRENT_TIMESTAMP(n)`.
     pub on_update: Option<u8>,
-    /// `AUTO_INCREMENT`.
+    /// Whether the column has `AUTO_INCREMENT`.
     pub auto_increment: bool,
     /// The generation expression, for a generated column.
     pub generated: Option<Generated>,
     /// The comment, unescaped; empty when there is none.
     pub comment: String,
-    /// Whether `SELECT *` leaves it out.
+    /// Whether the column is `INVISIBLE`, so that `SELECT *` omits it.
     pub invisible: bool,
     /// The spatial reference system that a geometry is bound to.
     pub srid: Option<u32>,
@@ -217,7 +217,7 @@ pub enum DefaultValue {
 pub struct Generated {
     /// The SQL expression, without enclosing parentheses.
     pub expression: String,
-    /// Whether it is stored with the row, or computed at each read.
+    /// Whether the value is stored with the row instead of being computed on each read.
     pub stored: bool,
 }
 
@@ -282,9 +282,9 @@ pub enum IndexKind {
     Unique,
     /// A non-unique index.
     Plain,
-    /// `FULLTEXT`.
+    /// A `FULLTEXT` index.
     Fulltext,
-    /// `SPATIAL`.
+    /// A `SPATIAL` index.
     Spatial,
 }
 
@@ -301,7 +301,7 @@ pub struct IndexPart {
 }
 
 impl IndexPart {
-    /// A whole column, ascending.
+    /// Creates an ascending key part that covers the whole column.
     #[must_use]
     pub fn column(name: &str) -> Self {
         Self { key: IndexKey::Column(name.to_owned()), prefix: None, descending: false }
@@ -342,7 +342,7 @@ pub struct ForeignKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
 pub enum Action {
-    /// The change is refused.
+    /// The server rejects deleting or updating a referenced row.
     Restrict,
     /// Equivalent to `Restrict` in MySQL.
     NoAction,
@@ -376,7 +376,7 @@ pub struct Check {
     pub name: Option<String>,
     /// The SQL condition, without enclosing parentheses.
     pub expression: String,
-    /// Whether the server enforces it.
+    /// Whether the server enforces the constraint.
     pub enforced: bool,
     /// The column of a column-level check. MariaDB keeps the check with the column; MySQL turns it
     /// into a table-level check.

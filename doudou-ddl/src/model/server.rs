@@ -47,19 +47,19 @@ impl Server {
         self.table_key(table).starts_with(&self.table_key(prefix))
     }
 
-    /// Whether it is MariaDB.
+    /// Whether the server is MariaDB.
     #[must_use]
     pub fn is_mariadb(&self) -> bool {
         self.flavor == Flavor::MariaDb
     }
 
-    /// Whether it is a MySQL of at least this version.
+    /// Whether the server is MySQL in this version or later.
     #[must_use]
     pub fn mysql(&self, major: u16, minor: u16, patch: u16) -> bool {
         self.flavor == Flavor::MySql && self.version >= (major, minor, patch)
     }
 
-    /// Whether it is a MariaDB of at least this version.
+    /// Whether the server is MariaDB in this version or later.
     #[must_use]
     pub fn mariadb(&self, major: u16, minor: u16, patch: u16) -> bool {
         self.flavor == Flavor::MariaDb && self.version >= (major, minor, patch)
@@ -69,11 +69,11 @@ impl Server {
 /// The charsets of a server and their collations.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Charsets {
-    /// Charset → its default collation.
+    /// The default collation of each charset.
     pub defaults: BTreeMap<String, String>,
-    /// Collation → its charset. `utf8_general_ci` maps to `utf8mb4` on a server where `utf8` is an
-    /// alias of that charset.
+    /// The charset of each collation. `utf8_general_ci` maps to `utf8mb4` on a server where `utf8`
+    /// is an alias of that charset.
     pub collations: BTreeMap<String, String>,
-    /// Charset → maximum bytes per character.
+    /// The maximum bytes per character of each charset.
     pub widths: BTreeMap<String, u32>,
 }

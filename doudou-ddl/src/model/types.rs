@@ -13,9 +13,9 @@ pub enum ColumnType {
         kind: IntegerKind,
         /// The display width, when one was given.
         width: Option<u8>,
-        /// `UNSIGNED`.
+        /// Whether the type is `UNSIGNED`.
         unsigned: bool,
-        /// `ZEROFILL`, which implies `UNSIGNED`.
+        /// Whether the type has `ZEROFILL`, which implies `UNSIGNED`.
         zerofill: bool,
     },
     /// `DECIMAL(precision, scale)`.
@@ -24,20 +24,20 @@ pub enum ColumnType {
         precision: u8,
         /// Digits after the decimal point. Default: 0.
         scale: u8,
-        /// `UNSIGNED`.
+        /// Whether the type is `UNSIGNED`.
         unsigned: bool,
-        /// `ZEROFILL`.
+        /// Whether the type has `ZEROFILL`.
         zerofill: bool,
     },
     /// `FLOAT` and `DOUBLE`.
     Float {
-        /// Whether it is `DOUBLE`.
+        /// Whether the type is `DOUBLE` instead of `FLOAT`.
         double: bool,
         /// `(precision, scale)`, if specified.
         digits: Option<(u8, u8)>,
-        /// `UNSIGNED`.
+        /// Whether the type is `UNSIGNED`.
         unsigned: bool,
-        /// `ZEROFILL`.
+        /// Whether the type has `ZEROFILL`.
         zerofill: bool,
     },
     /// `BIT(n)`, from 1 to 64.
@@ -154,7 +154,7 @@ impl ColumnType {
         Self::Integer { kind, width: None, unsigned, zerofill: false }
     }
 
-    /// Whether its values are text with a charset.
+    /// Whether values of this type are text with a charset.
     #[must_use]
     pub fn has_charset(&self) -> bool {
         matches!(

@@ -19,8 +19,8 @@ impl<'a> Text<'a> {
     }
 }
 
-/// Fills in whichever of the two was left out: the charset's default collation, the collation's
-/// charset, or both as inherited.
+/// Derives a missing collation from the charset, or a missing charset from the collation. If both
+/// are missing, they are inherited.
 pub(super) fn normalise(
     charset: &mut Option<String>,
     collation: &mut Option<String>,

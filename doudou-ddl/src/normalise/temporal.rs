@@ -48,7 +48,7 @@ pub(super) fn time(text: &str, digits: u8, server: &Server) -> Option<String> {
     Some(format!("{sign}{hour:02}:{minute:02}:{second:02}{fraction}"))
 }
 
-/// Splits a literal into `YYYY-MM-DD` and the given part of `HH:MM:SS.f`.
+/// Splits a literal into its date, as `YYYY-MM-DD`, and its time, which may be partial or empty.
 fn split_datetime(text: &str) -> Option<(String, String)> {
     if text == "0" {
         return Some(("0000-00-00".to_owned(), String::new()));

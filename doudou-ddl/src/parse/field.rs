@@ -17,7 +17,6 @@ use crate::model::{Column, ColumnType, DefaultValue, Generated};
 /// The contribution of a field to its table.
 #[derive(Debug)]
 pub(super) enum Member {
-    /// A column.
     Column(Box<Field>),
     /// An embedded struct, whose fields become columns at this position.
     Embed(ItemId, SourceSpan),

@@ -1,4 +1,4 @@
-//! `pk`, `index`, `unique`, `fulltext` and `spatial`, on structs and on fields.
+//! Parses the attributes `pk`, `index`, `unique`, `fulltext` and `spatial`.
 
 use doudou_build::syntax::{ModuleId, ident_text};
 use proc_macro2::{Delimiter, TokenTree};

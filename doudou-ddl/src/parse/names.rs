@@ -18,7 +18,7 @@ pub fn snake_case(name: &str) -> String {
     out
 }
 
-/// Whether a word begins with `c`.
+/// Whether `c` starts a new word of an identifier, given the characters around it.
 fn is_boundary(before: char, c: char, after: Option<&char>) -> bool {
     if before == '_' || c == '_' {
         return false;
@@ -59,7 +59,7 @@ pub(super) fn with_prefix(prefix: &str, written: &str) -> String {
     written.strip_prefix('=').map_or_else(|| format!("{prefix}{written}"), str::to_owned)
 }
 
-/// sqlx's `rename_all`.
+/// A case conversion of `#[sqlx(rename_all = "…")]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RenameRule {
     Lower,
@@ -72,7 +72,7 @@ pub(super) enum RenameRule {
 }
 
 impl RenameRule {
-    /// The rules by their names.
+    /// Each rule with its name in `rename_all`.
     pub(super) const ALL: [(&'static str, Self); 7] = [
         ("lowercase", Self::Lower),
         ("UPPERCASE", Self::Upper),

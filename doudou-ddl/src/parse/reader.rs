@@ -70,7 +70,7 @@ impl Reader {
         Self { modules, named, problems: Vec::new(), structs: BTreeMap::new(), derive_crates }
     }
 
-    /// The structs that are tables, in order.
+    /// Returns the structs that declare tables, in order.
     pub(super) fn tables(&mut self) -> Vec<(ItemId, Rc<Struct>)> {
         let mut tables = Vec::new();
         let modules: Vec<ModuleId> = self.modules.ids().collect();

@@ -24,11 +24,11 @@ pub(super) struct Item {
 pub(super) enum Value {
     /// No value: the argument is a flag.
     Nothing,
-    /// `= …`
+    /// The tokens after `=`.
     Assigned(Vec<TokenTree>),
-    /// `(…)`
+    /// A list in parentheses.
     List(Group),
-    /// Anything else.
+    /// Tokens that are neither an assignment nor a list.
     Other(Vec<TokenTree>),
 }
 

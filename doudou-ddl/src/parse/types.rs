@@ -100,7 +100,7 @@ impl Named {
     }
 }
 
-/// Maps a type, resolving its names in `module`.
+/// Maps a Rust type to a column type, resolving its names in `module`.
 pub(super) fn read(modules: &mut Modules, named: &Named, module: ModuleId, ty: &Type) -> RustType {
     read_within(modules, named, module, ty, 0)
 }
@@ -195,7 +195,7 @@ fn refused(place: SourceSpan, message: impl Into<String>, help: impl Into<String
     RustType { nullable: false, column: Err(Box::new(Problem::error(place, message).help(help))) }
 }
 
-/// The first type between the angle brackets.
+/// Returns the first generic type argument of a path: `T` in `Vec<T>`.
 fn argument(path: &syn::Path) -> Option<&Type> {
     let PathArguments::AngleBracketed(arguments) = &path.segments.last()?.arguments else {
         return None;

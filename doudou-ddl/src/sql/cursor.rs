@@ -27,7 +27,6 @@ impl<'a> Cursor<'a> {
         self.at += 1;
     }
 
-    /// Goes back to the beginning.
     pub(super) fn rewind(&mut self) {
         self.at = 0;
     }

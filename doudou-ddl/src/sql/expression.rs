@@ -137,7 +137,7 @@ enum Scope {
     Unit,
     /// The second argument is a type.
     Conversion,
-    /// Keywords: a type, a charset.
+    /// All words are keywords, as in a type or a charset name.
     Words,
     /// Keywords and names of partitions.
     Partitions,

@@ -43,7 +43,8 @@ pub fn read_table(create: &str) -> Result<Table, SqlError> {
     Ok(table)
 }
 
-/// MariaDB 11.8 forgets to double the backticks in the names of a foreign key and its columns.
+/// Escapes backticks in the names of foreign keys and their columns, which MariaDB 11.8 prints
+/// unescaped.
 fn with_doubled_backticks(create: &str) -> Cow<'_, str> {
     if !create.contains(FOREIGN_KEY) {
         return create.into();

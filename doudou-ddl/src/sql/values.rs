@@ -92,7 +92,8 @@ fn text_behind(cursor: &mut Cursor<'_>) -> Option<String> {
     matches!(cursor.peek(), Some(Token::Text(_))).then(|| texts(cursor))
 }
 
-/// A number with its sign; MySQL shows `-5` in brackets as `-(5)`.
+/// Consumes a number with an optional sign. Accepts `-(5)`, which is how MySQL shows `-5` in an
+/// expression.
 fn number(cursor: &mut Cursor<'_>) -> Option<String> {
     let negative = cursor.symbol("-");
     if !negative {
@@ -124,7 +125,7 @@ pub(super) fn clock(cursor: &mut Cursor<'_>, word: &str) -> Result<Option<u8>, S
     }
 }
 
-/// The bytes of hexadecimal digits, which may lack a leading zero.
+/// Decodes hexadecimal digits. An odd number of digits implies a leading zero.
 fn bytes(digits: &str) -> Vec<u8> {
     let value = |digit: u8| (digit as char).to_digit(16).map_or(0, |value| value as u8);
     let digits = digits.as_bytes();

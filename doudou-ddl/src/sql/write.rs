@@ -226,7 +226,8 @@ pub fn options(options: &TableOptions) -> String {
     all.join(" ")
 }
 
-/// The statement that creates a table, without a semicolon.
+/// Writes the `CREATE TABLE` statement, without a semicolon. Foreign keys are included only if
+/// `foreign_keys` is true.
 #[must_use]
 pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> String {
     let of_column = |check: &&Check| server.is_mariadb() && check.column.is_some();

@@ -11,7 +11,7 @@ pub(super) type Catalog = BTreeMap<String, Actual>;
 #[derive(Default)]
 pub(super) struct Actual {
     pub(super) name: String,
-    /// `table`, `view`, `virtual` or `shadow`.
+    /// The kind of object: `table`, `view`, `virtual` or `shadow`.
     pub(super) kind: String,
     pub(super) sql: String,
     /// Each column's name, and whether it is generated.

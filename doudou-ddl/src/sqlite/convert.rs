@@ -7,9 +7,9 @@ use crate::model::ColumnType;
 pub(super) struct Conversion {
     /// The new value.
     pub(super) value: String,
-    /// True if the new value holds less than the old one.
+    /// The condition under which the conversion loses data.
     pub(super) lossy: String,
-    /// True if the old value has no counterpart in the new type.
+    /// The condition under which the old value can't be converted.
     pub(super) invalid: String,
 }
 

@@ -225,7 +225,7 @@ pub(super) fn literal(ty: &ColumnType, text: &str) -> String {
     }
 }
 
-/// A random version 4 UUID.
+/// An SQL expression that generates a random version 4 UUID.
 const UUID: &str = "lower(printf('%s-%s-4%.3s-a%.3s-%s', hex(randomblob(4)), hex(randomblob(2)), \
                     hex(randomblob(2)), hex(randomblob(2)), hex(randomblob(6))))";
 

@@ -6,7 +6,7 @@ use syn::{Attribute, Meta};
 use super::source::{Source, between, bytes};
 use crate::emit::attribute::{Item, attribute};
 
-/// The items of an attribute as they are written.
+/// Parses the items of an attribute, keeping their source text.
 fn items(source: &Source, tokens: TokenStream) -> Vec<Item> {
     let mut pieces = vec![Vec::new()];
     for token in tokens {
@@ -40,7 +40,7 @@ fn item(source: &Source, piece: &[TokenTree]) -> Option<Item> {
     })
 }
 
-/// The items of each `#[dd(…)]`.
+/// Returns each `#[dd(…)]` attribute with its parsed items.
 pub(super) fn read<'a>(
     source: &Source,
     attributes: &'a [Attribute],
@@ -114,7 +114,7 @@ pub(super) fn rewrite(
     }
 }
 
-/// Takes the first item of this name.
+/// Removes and returns the first item named `name`.
 fn take(items: &mut Vec<Item>, name: &str) -> Option<Item> {
     let at = items.iter().position(|item| item.name() == name)?;
     Some(items.remove(at))

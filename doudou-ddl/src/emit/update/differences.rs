@@ -173,7 +173,7 @@ fn index_said(item: &Item, column: Option<&str>) -> Option<String> {
     }
 }
 
-/// The column of a part: `a`, `a(10)`, `a desc`, `"group by"`.
+/// Returns the column name of a key part such as `a`, `a(10)`, `a desc` or `"group by"`.
 fn key_part_column(part: &Item) -> String {
     match syn::parse_str::<syn::LitStr>(&part.one_line()) {
         Ok(name) => name.value(),

@@ -44,7 +44,7 @@ pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: 
     follows
 }
 
-/// The enum that a type names, in the same file.
+/// Finds the enum that `ty` names, if it is defined in the same file.
 fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     let Type::Path(path) = ty else { return None };
     let name = &path.path.segments.last()?.ident;

@@ -1,4 +1,4 @@
-//! The imports that new types need.
+//! Adds the imports that new field types need and removes unused ones.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::emit::{module, render};
 enum Meaning {
     /// Already imported from the required crate.
     Right,
-    /// Unused.
+    /// The name is not used in the file.
     Free,
     /// Bound to a different item.
     Other,
@@ -57,7 +57,7 @@ fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
     Meaning::Free
 }
 
-/// The paths of a `use`, each with the name that it brings in.
+/// Appends each path of a `use` tree to `leaves`, with the name under which it is imported.
 fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>, String)>) {
     match tree {
         UseTree::Path(inner) => {
@@ -161,7 +161,6 @@ pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
     }
 }
 
-/// The tokens of an item.
 fn tokens(source: &Source, item: &Item) -> TokenStream {
     // This text was parsed before, so it can't fail.
     source.snippet(bytes(item)).parse().unwrap_or_default()

@@ -18,7 +18,7 @@ pub(super) fn file(domain: &Path) -> Option<PathBuf> {
     [domain.join("mod.rs"), beside.into()].into_iter().find(|file| file.is_file())
 }
 
-/// The folder of the modules of a domain.
+/// Returns the folder that contains the module files of a domain.
 pub(super) fn folder(domain: &Path) -> PathBuf {
     match domain.is_file() {
         false => domain.to_owned(),

@@ -96,7 +96,7 @@ impl Source {
         }
     }
 
-    /// Returns the end of the line if only a comment follows `at`.
+    /// Returns the offset of the end of the line, or `at` if code follows on that line.
     pub(super) fn end_of_line(&self, at: usize) -> usize {
         let rest = self.snippet(at..self.text.len());
         let line = rest.lines().next().unwrap_or_default();

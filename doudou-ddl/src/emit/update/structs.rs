@@ -347,7 +347,7 @@ fn edit_type(
     }
 }
 
-/// The type inside of an `Option`.
+/// Returns `(T, true)` for `Option<T>`, and `(ty, false)` for any other type.
 fn inner(ty: &Type) -> (&Type, bool) {
     let Type::Path(path) = ty else { return (ty, false) };
     let Some(last) = path.path.segments.last() else { return (ty, false) };

@@ -38,7 +38,7 @@ pub(crate) struct TableBinding {
     pub(crate) module: String,
     /// Whether the struct is `pub`.
     pub(crate) public: bool,
-    /// Those of `Debug` and `Clone` that the struct derives, and that its fields therefore have.
+    /// The struct's `Debug` and `Clone` derives, if any. Its fields implement these traits too.
     pub(crate) derives: Vec<String>,
     pub(crate) docs: String,
     pub(crate) layout: Layout,
@@ -70,7 +70,7 @@ pub(crate) struct Layout {
 
 /// The source of a field's value when a row is read.
 pub(crate) enum Source {
-    /// The next column.
+    /// The field is read from the next column of the row.
     Column(Conversion),
     Embedded(Layout),
     /// `Default::default()`: the field is skipped, or shadowed by a field of an outer struct.

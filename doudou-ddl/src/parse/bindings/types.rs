@@ -12,13 +12,13 @@ use crate::parse::{sqlx, types};
 /// The conversion between a field and the Rust type of its column.
 #[derive(Clone)]
 pub(crate) enum Conversion {
-    /// Both have the same type.
+    /// The field already has the column's Rust type.
     None,
-    /// `#[sqlx(json)]`.
+    /// The field is stored as JSON: `#[sqlx(json)]`.
     Json,
-    /// `#[sqlx(json)]` on an `Option`.
+    /// The field is an `Option` whose content is stored as JSON.
     OptionalJson,
-    /// `#[sqlx(try_from = "…")]`, with the column's type.
+    /// The field is converted from this Rust type: `#[sqlx(try_from = "…")]`.
     TryFrom(String),
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct ValueType {
 pub(crate) enum Storage {
     /// An enum stored as text: each variant with its text.
     Text(Vec<(String, String)>),
-    /// An enum stored as its discriminant: the variants.
+    /// An enum stored as its discriminant. Holds the variant names.
     Integer(Vec<String>),
     /// A transparent struct: the name or index of its only field.
     Inner(String),
@@ -60,7 +60,8 @@ impl Binder {
         }
     }
 
-    /// Spells a type. `stored` is false inside JSON, where serde does the conversion.
+    /// Writes a type so that it resolves anywhere in the crate. `stored` is false if no column
+    /// stores the type directly, as inside JSON.
     fn spell(&mut self, module: ModuleId, ty: &Type, stored: bool) -> String {
         let path = match ty {
             Type::Path(path) if path.qself.is_none() => &path.path,

@@ -15,7 +15,7 @@ pub(super) struct Described {
     pub(super) column: Column,
     /// Position in the primary key, from 1. 0 for other columns.
     pub(super) key_position: u32,
-    /// Whether a value that was read is found again when it is bound in a query.
+    /// Whether a value read from this column still equals the stored one when bound in a query.
     pub(super) comparable: bool,
 }
 
@@ -82,7 +82,8 @@ fn recorded_type(clause: &[&str]) -> Option<ColumnType> {
     (storage(&ty) == *class && !matches!(ty, ColumnType::Other(_))).then_some(ty)
 }
 
-/// `stored` lists the storage classes of the existing values. They override the declared type.
+/// Infers a column type from SQLite's declared type. `stored` lists the storage classes of the
+/// existing values, which take precedence.
 fn infer(declared: &str, stored: &str) -> ColumnType {
     let (text, blob) = (ColumnType::Text(Size::Long), ColumnType::Blob(Size::Long));
     let double = ColumnType::Float { double: true, digits: None, unsigned: false, zerofill: false };

@@ -95,7 +95,8 @@ pub(super) async fn add_foreign_keys(
     Ok(())
 }
 
-/// Returns `None` unless the columns refer to a key with the same types.
+/// Builds a foreign key from its rows of `foreign_key_list`. Returns `None` unless the columns
+/// reference a key with compatible types.
 fn foreign_key(
     schema: &Schema,
     table: &Table,

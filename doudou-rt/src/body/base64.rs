@@ -176,7 +176,7 @@ impl<'de> Deserialize<'de> for Base64 {
     }
 }
 
-/// Bytes as their base64 text.
+/// Formats borrowed bytes as base64 text.
 struct Text<'a>(&'a [u8]);
 
 impl fmt::Display for Text<'_> {

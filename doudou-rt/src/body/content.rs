@@ -65,12 +65,13 @@ impl Content {
         }
     }
 
-    /// A body of all bytes.
+    /// Returns the whole content as an HTTP body.
     pub(crate) fn whole(&self) -> Body {
         self.part(0, self.size())
     }
 
-    /// Like [`part`](Self::part), but the result is `Sync` and `Clone`.
+    /// Returns `length` bytes from offset `start`. Unlike a `Body`, the result is `Sync` and
+    /// `Clone`.
     pub(crate) fn stretch(&self, start: u64, length: u64) -> Stretch {
         match self {
             Self::Memory(bytes) => {

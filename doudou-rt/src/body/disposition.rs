@@ -95,7 +95,7 @@ fn value(text: &str) -> (String, &str) {
     (value, rest)
 }
 
-/// A value of RFC 8187 in UTF-8, the only charset that senders may use.
+/// Decodes an RFC 8187 parameter value. Only UTF-8 is supported, as senders must use it.
 fn decode_extended(value: &str) -> Option<String> {
     let (charset, rest) = value.split_once('\'')?;
     let (_, encoded) = rest.split_once('\'')?;

@@ -27,11 +27,11 @@ pub(crate) trait ServerConnection: Send + Sync {
     /// The `timeout` annotation of the matching route.
     fn timeout(&self, method: &Method, path: &str) -> Option<Duration>;
 
-    /// The matching route.
+    /// Returns the route that matches the method and path.
     #[cfg(feature = "otel")]
     fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route>;
 
-    /// `http` or `https`.
+    /// Returns the URL scheme of the connection: `http` or `https`.
     #[cfg(feature = "otel")]
     fn scheme(&self) -> &'static str;
 
@@ -52,7 +52,7 @@ pub struct Incoming {
     pace: Option<Box<Pace>>,
     /// Whether the body has ended or failed.
     ended: bool,
-    /// `None` for a body that another server received.
+    /// The connection of the request; `None` if another server, such as axum, received it.
     connection: Option<Arc<dyn ServerConnection>>,
     extra: Option<Box<Extra>>,
 }

@@ -1,4 +1,4 @@
-//! The body log.
+//! Logs the start of request and response bodies, with secrets redacted.
 
 use std::sync::Arc;
 
@@ -98,7 +98,7 @@ impl Tee {
         self.total > self.bytes.len() as u64
     }
 
-    /// Returns the copied text, redacted by name.
+    /// Returns the copied text, with the values of secret fields hidden.
     fn redacted(&self) -> String {
         let text = String::from_utf8_lossy(&self.bytes);
         match self.content {

@@ -33,7 +33,7 @@ pub struct Upload {
 }
 
 impl Upload {
-    /// An upload of bytes.
+    /// Creates an upload from bytes in memory.
     pub fn new(
         file_name: impl Into<String>,
         content_type: impl Into<String>,

@@ -56,7 +56,7 @@ pub fn authenticate<A: Authenticate>(
     }
 }
 
-/// Like [`authenticate`], but returns `None` for a public route.
+/// Authenticates the caller of a secured route. Returns `None` for a public route.
 ///
 /// # Errors
 ///

@@ -40,7 +40,7 @@ enum Content {
 impl BodyKind {
     /// No body, or one that [`multipart`](super::multipart) reads.
     pub const NOTHING: Self = Self::all_of(Content::Elsewhere);
-    /// JSON, for [`from_json`].
+    /// A JSON body, which [`from_json`] decodes.
     pub const JSON: Self = Self::all_of(Content::Json);
     /// A urlencoded form, for [`form_fields`](super::form_fields).
     pub const FORM: Self = Self::all_of(Content::Form);
@@ -99,7 +99,7 @@ pub fn read(
     }
 }
 
-/// Reads JSON.
+/// Decodes a JSON request body.
 ///
 /// # Errors
 ///
@@ -108,17 +108,17 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     strict::read(bytes).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
 
-/// Like [`from_json`], for a type that needs the work limit.
+/// Decodes a JSON request body after checking that its decoding cost is within the work limit.
 ///
 /// # Errors
 ///
-/// Also 400 if the body exceeds the work limit.
+/// 400 if the body is empty, isn't a `T` or exceeds the work limit.
 pub fn from_json_limited<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Result<T, Rejection> {
     shape.check(bytes).map_err(|error| not_json(bytes, &error, ""))?;
     from_json(bytes)
 }
 
-/// Reads a text.
+/// Converts a request body to a string.
 ///
 /// # Errors
 ///

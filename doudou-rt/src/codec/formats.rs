@@ -18,7 +18,7 @@ const FORMATS: [(&str, &str); 9] = [
     ("ip_addr::Ipv6Addr>", "an IPv6 address like `2001:db8::1`"),
 ];
 
-/// Returns the message for a `text` that isn't what is `wanted`.
+/// Builds the error message for a `text` that doesn't have the expected format `wanted`.
 pub(super) fn mismatch(text: &str, wanted: &str) -> String {
     if text.is_empty() {
         format!("the value is empty, it should be {wanted}")

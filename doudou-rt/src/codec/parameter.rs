@@ -43,7 +43,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// Reads a segment of the path.
+/// Percent-decodes a path segment and parses it as the parameter `name`.
 ///
 /// # Errors
 ///

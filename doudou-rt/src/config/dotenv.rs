@@ -21,7 +21,8 @@ pub fn var(name: &str) -> Option<String> {
     files().var(name)
 }
 
-/// Like [`var`], but reads the files at each call.
+/// Looks a variable up in the process environment, then in the `.env` files. Unlike [`var`], it
+/// reads the files at each call.
 ///
 /// # Errors
 ///
@@ -30,13 +31,13 @@ pub fn try_var(name: &str) -> Result<Option<String>, ConfigError> {
     Ok(load()?.var(name))
 }
 
-/// Returns the files as they were at the first call.
+/// Returns the content of the `.env` files, which is cached at the first call.
 pub(super) fn files() -> &'static Files {
     static FILES: OnceLock<Files> = OnceLock::new();
     FILES.get_or_init(Files::find)
 }
 
-/// Reads the files.
+/// Reads the `.env` files. Fails on an unreadable file, a malformed line or an invalid profile.
 pub(super) fn load() -> Result<Files, ConfigError> {
     Files::find().checked().map_err(|error| match error {
         Error::Unreadable(file, source) => ConfigError::Unreadable { file, source },
@@ -61,7 +62,7 @@ const PROCESS_ONLY: [&str; 12] = [
     "TZ",
 ];
 
-/// Logs the names of the files, and warnings about their content.
+/// Logs the names of the `.env` files, and warnings about their content.
 pub(crate) fn log_files() {
     let files = files();
     let paths: Vec<_> = files.paths.iter().map(|path| path.to_string_lossy()).collect();

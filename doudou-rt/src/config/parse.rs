@@ -92,7 +92,7 @@ pub(super) fn on_conflict(text: &str) -> Option<OnConflict> {
     }
 }
 
-/// Reads `node-1,node-2:56199,[::1]:56199`.
+/// Parses comma-separated seed addresses, such as `node-1,node-2:56199,[::1]:56199`.
 pub(super) fn seeds(text: &str) -> Option<Vec<String>> {
     list(text, |seed| Seed::from_str(seed).is_ok().then(|| seed.to_ascii_lowercase()))
 }
@@ -181,7 +181,7 @@ pub(super) fn millis(text: &str) -> Option<Duration> {
     text.parse().ok().map(Duration::from_millis).or_else(|| duration(text))
 }
 
-/// Like [`millis`], but rejects zero.
+/// Parses a non-zero duration whose default unit is milliseconds.
 pub(super) fn positive_millis(text: &str) -> Option<Duration> {
     millis(text).filter(|duration| !duration.is_zero())
 }

@@ -36,7 +36,7 @@ pub(crate) fn output() -> PathBuf {
 }
 
 impl Config {
-    /// Passes the field `output`, if it is set, to [`output`].
+    /// Makes the field `output`, if it is set, the process-wide default directory for downloads.
     pub(crate) fn publish_output(&self) {
         if !self.output.as_os_str().is_empty() {
             OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&self.output);

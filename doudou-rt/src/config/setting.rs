@@ -79,7 +79,8 @@ fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<Str
     }
 }
 
-/// Like [`settings`]. `process` looks in the environment; `all` looks in the files too.
+/// Returns every setting with its value and source. `process` looks a variable up in the
+/// environment; `all` also looks in the `.env` files.
 fn settings_from(
     config: &Config,
     process: impl Fn(&str) -> Option<String>,
@@ -116,7 +117,7 @@ fn is_unchanged_by(variable: &Variable, text: &str, config: &Config) -> bool {
 
 /// Formats a value in the syntax of its variable.
 pub(super) trait Show {
-    /// Returns `None` for a secret.
+    /// Returns the formatted value, or `None` for a secret.
     fn show(&self) -> Option<String>;
 }
 

@@ -28,7 +28,7 @@ pub struct Variable {
     pub(super) set: fn(&mut Config, &str) -> Option<()>,
     /// Formats the value as `set` accepts it; `None` for a secret.
     pub(super) show: fn(&Config) -> Option<String>,
-    /// `None` if [`Config`] has no field for the variable.
+    /// Accessor for the variable's field in [`Config`]; `None` if it has no field.
     pub(super) field: Option<Field>,
 }
 

@@ -24,7 +24,7 @@ impl Current {
     /// The empty context, outside of handlers.
     pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None };
 
-    /// The request whose handler runs on this thread.
+    /// Returns the context of the request whose handler runs on this thread.
     pub(crate) fn get() -> Self {
         let current = CURRENT.try_with(|current| Some(current.try_borrow().ok()?.clone()));
         current.ok().flatten().unwrap_or(Self::NOTHING)
@@ -86,7 +86,7 @@ impl Current {
         current.swap();
     }
 
-    /// The id, for the log.
+    /// Returns the request id as a log field.
     pub(crate) fn request_id(&self) -> Option<&str> {
         self.id.as_ref()?.to_str().ok()
     }

@@ -220,7 +220,7 @@ pub(crate) fn redacted(text: &str) -> Option<String> {
     with_active(|input| Some(input.0.as_ref()?.hide(text)))
 }
 
-/// Like [`Input::loggable`], for the current request.
+/// Formats an error for the log: on one line, and without the secrets of the current request.
 pub(crate) fn loggable(error: impl Display) -> String {
     let error = error.to_string();
     with_active(|input| input.loggable(&error))

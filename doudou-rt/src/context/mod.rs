@@ -72,7 +72,7 @@ impl<P> Context<P> {
         &self.uri
     }
 
-    /// The headers.
+    /// Returns the request headers.
     pub fn headers(&self) -> &HeaderMap {
         &self.headers
     }

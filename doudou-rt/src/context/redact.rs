@@ -26,7 +26,7 @@ impl Redactor {
         Self { names, values: SecretValues::default() }
     }
 
-    /// Creates a redactor whose values are used only for `text`.
+    /// Creates a redactor for one known `text`. It need not remember secrets that the text lacks.
     pub(super) fn for_text(names: Arc<SecretNames>, text: &str) -> Self {
         Self { names, values: SecretValues::for_text(text) }
     }
@@ -36,13 +36,14 @@ impl Redactor {
         &self.values
     }
 
-    /// Redacts text of any format by name. A declared content type may be wrong, so JSON members,
-    /// `Debug` fields, `name=value` and URL passwords are all looked for.
+    /// Hides the values of secret names in text of any format. A declared content type may be
+    /// wrong, so it looks for JSON members, `Debug` fields, `name=value` and URL passwords.
     pub(crate) fn text(&self, text: &str) -> String {
         hide_url_passwords(&self.assignments(&self.debug_fields(&self.json(text))))
     }
 
-    /// Redacts a JSON log line by name, including the text in its strings. It stays valid JSON.
+    /// Hides the values of secret names in a JSON log line, also inside its strings. The line stays
+    /// valid JSON.
     pub(crate) fn json_line(&self, line: &str) -> String {
         let line = hide_members(line, |name, _| self.hides_log_field(name));
         let mut out = String::with_capacity(line.len());

@@ -63,7 +63,6 @@ impl RequestIds {
         Some(id)
     }
 
-    /// A new id.
     pub(crate) fn new_id(&self) -> Option<HeaderValue> {
         hold(&self.make())
     }

@@ -46,7 +46,7 @@ impl SecretNames {
     }
 }
 
-/// Ignores case, `-` and `_`, so that `access_token` also matches `accessToken`.
+/// Normalizes a name by ignoring case, `-` and `_`, so that `access_token` matches `accessToken`.
 fn normalized(name: &str) -> impl Iterator<Item = u8> {
     name.bytes().filter(|byte| !b"-_".contains(byte)).map(|byte| byte.to_ascii_lowercase())
 }

@@ -48,7 +48,7 @@ pub struct Problem {
     pub detail: Option<String>,
     /// A URI that names this occurrence.
     pub instance: Option<String>,
-    /// Boxed so that a problem stays small as the error of a result.
+    /// The extension members, boxed to keep a `Result` with a problem small.
     extensions: Option<Box<Map<String, Value>>>,
 }
 

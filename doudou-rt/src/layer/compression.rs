@@ -19,7 +19,7 @@ use tower_service::Service;
 use crate::body::Representation;
 use crate::{Body, BoxError};
 
-/// Minimum size of a compressed body, in bytes. Smaller bodies already fit in one packet.
+/// Minimum size in bytes at which a body is compressed. Smaller bodies already fit in one packet.
 const SMALLEST: u64 = 1024;
 
 /// Compresses responses with zstd, brotli or gzip, according to `accept-encoding`.

@@ -310,7 +310,7 @@ fn server<Q>(request: &Request<Q>, forwarded: Option<&Forwarded>) -> Option<Auth
 struct Open {
     context: Telemetry,
     stage: Stage,
-    /// `false` for a HEAD request.
+    /// Whether the response may have a body; `false` for a HEAD request.
     has_body: bool,
     failed: bool,
 }

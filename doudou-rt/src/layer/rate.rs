@@ -76,7 +76,7 @@ pub fn rate_limit(rate: Rate) -> RateLimitLayer {
     RateLimitLayer(Arc::new(Limiter::new(rate, Scope::All(AtomicU64::new(0)))))
 }
 
-/// Like [`rate_limit`], with a separate limit for each client.
+/// Limits the request rate of each client. Excess requests get a 429 with `retry-after`.
 ///
 /// A client is an IPv4 address or an IPv6 /64 network. Behind a proxy, set `GDD_TRUSTED_PROXIES`.
 ///
@@ -86,7 +86,8 @@ pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
     keyed(rate, Box::new(|request| Some(client(request.body().peer().ip()))), true)
 }
 
-/// Like [`rate_limit`], with a separate limit for each key. Requests without a key aren't limited.
+/// Limits the request rate for each key that `key` returns. Excess requests get a 429 with
+/// `retry-after`. Requests without a key aren't limited.
 ///
 /// A key uses memory until its burst allowance has recovered. Don't use a key that callers can
 /// choose freely: they could bypass the limit by changing it.

@@ -10,13 +10,13 @@ use super::html::Html;
 use super::{swagger, with_headers};
 use crate::{Description, KeyPlace, Response, Scheme};
 
-/// The page loads nothing from elsewhere. Swagger UI sets styles on its elements, which
-/// `unsafe-inline` allows for styles alone.
+/// Content security policy: the page loads nothing from other origins. Inline styles are allowed
+/// because Swagger UI sets them on its elements.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; \
                       img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
 
-/// Loaded before our style sheet, which overrides some of its rules.
+/// Links Swagger UI's style sheet. It is loaded before ours, which overrides some of its rules.
 const HEAD: &str = "<link rel=\"stylesheet\" href=\"doc/swagger-ui.css\">\n";
 
 const END: &str = "<script src=\"doc/swagger-ui.js\"></script>\n\
@@ -97,7 +97,7 @@ fn start(documents: &[Document], try_out: &TryOut) -> String {
     )
 }
 
-/// A file that the page loads.
+/// Serves a file that the documentation page loads; `None` for an unknown name.
 pub(super) fn asset(name: &str, documents: &[Document], try_out: &TryOut) -> Option<Response> {
     let javascript = "text/javascript; charset=utf-8";
     Some(match name {

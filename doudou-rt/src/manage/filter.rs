@@ -5,12 +5,12 @@ use http::header::CONTENT_TYPE;
 use super::with_headers;
 use crate::Response;
 
-/// The field and its note. They need JavaScript, so they are hidden until the script runs.
+/// HTML of the search field and its note. Both need JavaScript and are hidden until it runs.
 pub(super) const FIELD: &str = "<input id=\"filter\" type=\"search\" placeholder=\"Filter\" \
                                 aria-label=\"Filter the rows by words\" hidden>\
                                 <p id=\"no-match\" role=\"status\" hidden>No row matches.</p>";
 
-/// Serves the script.
+/// Serves the script that filters the table rows.
 pub(super) fn script() -> Response {
     with_headers([(CONTENT_TYPE, "text/javascript; charset=utf-8")], include_str!("filter.js"))
 }

@@ -67,7 +67,7 @@ const ROUTES: &[Route] = &[
     Route::new("GetServiceOpenAPIYaml", "GET", "/go-doudou/openapi/{service}.yaml"),
 ];
 
-/// Number of trailing routes that need several documents.
+/// Number of routes at the end of `ROUTES` that exist only with several OpenAPI documents.
 const MULTI_DOCUMENT_ROUTES: usize = 2;
 
 /// Returns the management routes for these services.

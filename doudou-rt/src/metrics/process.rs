@@ -18,7 +18,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Returns `None` if `/proc` is unavailable.
+    /// Creates the collector, or returns `None` if `/proc` is unavailable.
     pub(super) fn new() -> prometheus::Result<Option<Self>> {
         let Some(usage) = Usage::read() else { return Ok(None) };
         let start = Gauge::new(

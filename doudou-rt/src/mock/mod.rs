@@ -54,7 +54,7 @@ impl Mock {
         Answer::new(method, value::answer(&self.document, method, self.seed))
     }
 
-    /// Like [`answer`](Self::answer), for a response header.
+    /// Generates a response header of a method and checks that it deserialises as `T`.
     ///
     /// # Errors
     /// See [`answer`](Self::answer).
@@ -131,7 +131,7 @@ pub enum MockError {
     NoData {
         /// The name of the method.
         method: String,
-        /// The cause.
+        /// The reason why no value can be generated.
         reason: String,
     },
     /// The result type of a method doesn't match the document.

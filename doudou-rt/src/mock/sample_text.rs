@@ -53,7 +53,8 @@ pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> Stri
     format!("{prefix}{middle:x<length$.length$}{infix}{suffix}")
 }
 
-/// Returns ASCII text that suits the format, or else the name.
+/// Generates ASCII text for the schema's format. Without a known format, the property name selects
+/// the kind of text.
 fn base(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
     let format = schema.text("format").or_else(|| schema.get("contentEncoding").map(|_| "byte"));
     let mut descriptions = schema.all("description").filter_map(Value::as_str);

@@ -14,7 +14,7 @@ pub(super) struct Schema<'a> {
     pub(super) references: Vec<&'a str>,
     /// Lists of alternatives. A value must match one schema of each list.
     pub(super) choices: Vec<&'a [Value]>,
-    /// The reason why only `null` is possible, if so.
+    /// The reason why no value other than `null` can be generated; `None` if one can.
     pub(super) impossible: Option<String>,
 }
 
@@ -136,7 +136,7 @@ impl<'a> Schema<'a> {
         number.min(self.smallest("maximum", Value::as_f64).unwrap_or(f64::MAX))
     }
 
-    /// The values that every `enum` has; `None` without an `enum`.
+    /// Returns the values that the `enum` keywords of all parts allow; `None` without an `enum`.
     pub(super) fn values(&self) -> Option<Vec<&'a Value>> {
         let mut lists = self.all("enum").filter_map(Value::as_array);
         let mut values: Vec<&Value> = lists.next()?.iter().collect();

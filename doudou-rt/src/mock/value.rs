@@ -19,7 +19,7 @@ pub(super) enum Purpose {
     Mock,
     /// A short sample of a request: defaults, first variants and small numbers.
     Request,
-    /// Like `Request`, for a response.
+    /// A short sample of a response: defaults, first variants and small numbers.
     Response,
 }
 
@@ -192,8 +192,9 @@ impl<'a> Maker<'a> {
         }
     }
 
-    /// Generates an object without the properties of the other direction. A map gets its minimum
-    /// size, because the document doesn't describe its keys.
+    /// Generates an object. A response sample omits `writeOnly` properties; other values omit
+    /// `readOnly` ones. A map gets its minimum size, because the document doesn't describe its
+    /// keys.
     fn object(&mut self, schema: &Schema<'a>, place: Place<'_>) -> Result<Value, String> {
         let mut members = Map::new();
         let absent = if self.purpose == Purpose::Response { "writeOnly" } else { "readOnly" };
@@ -247,7 +248,8 @@ fn whole(value: &Value) -> Option<i128> {
     value.as_number()?.as_i128().or_else(|| value.as_f64().map(|number| number as i128))
 }
 
-/// Counts from 1, or from the nearest bound. Zero is avoided, because `NonZero` excludes it.
+/// Returns the sample integer at `index`, counting from 1 or from the schema's nearest bound. Zero
+/// is avoided, because `NonZero` excludes it.
 fn small_integer(schema: &Schema<'_>, index: u64) -> Value {
     let minimum = schema.largest("minimum", whole).unwrap_or(i128::MIN);
     let number = match schema.smallest("maximum", whole).unwrap_or(i128::MAX) {
@@ -275,8 +277,8 @@ fn integer(schema: &Schema<'_>, random: &mut Random) -> Value {
     Number::from_i128(number).map_or(Value::Null, Value::Number)
 }
 
-/// A number in steps of a quarter, which every float holds exactly, or any number within bounds
-/// that are closer than that.
+/// Generates a multiple of 0.25, which floats represent exactly. If the schema's bounds are too
+/// close for that, generates any number between them.
 fn number(schema: &Schema<'_>, random: &mut Random) -> Value {
     let minimum = schema.largest("minimum", Value::as_f64);
     let maximum = schema.smallest("maximum", Value::as_f64).unwrap_or(f64::MAX);

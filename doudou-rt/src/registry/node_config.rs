@@ -98,7 +98,8 @@ fn settings(config: &Config) -> Settings {
     }
 }
 
-/// Returns the hosts that the advertised address should lead to: etcd's for a standalone node.
+/// Returns the hosts used to choose the advertised address: the gossip seeds, or the etcd endpoints
+/// for a standalone node.
 fn seeds(config: &Config) -> Vec<Seed> {
     let hosts = if config.mode == Mode::Mono { &config.etcd_endpoints } else { &config.mem_seed };
     let seed = |text: &String| text.trim_end_matches('/').rsplit('/').next()?.parse().ok();

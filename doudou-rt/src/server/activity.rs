@@ -30,7 +30,7 @@ pub(super) struct Clock {
 }
 
 impl Clock {
-    /// A clock that is fine enough for the shortest of the timeouts.
+    /// Creates a clock whose ticks are short enough to measure the shortest configured timeout.
     pub(super) fn new(config: &Config) -> Arc<Self> {
         let shortest = [config.read_timeout, config.write_timeout, config.idle_timeout]
             .into_iter()
@@ -118,7 +118,7 @@ enum Phase {
     Head,
     /// Waiting for the next request.
     Idle,
-    /// The client's close.
+    /// Waiting for the client to close the connection.
     Closing,
 }
 
@@ -200,7 +200,8 @@ impl Activity {
 
     /// Records that `count` bytes were written.
     pub(super) fn sent(&self, count: usize) {
-        /// Shorter HTTP/2 writes, such as PING and SETTINGS acknowledgements, are not progress.
+        /// Minimum size in bytes of an HTTP/2 write that counts as progress. It excludes PING and
+        /// SETTINGS acknowledgements.
         const PROGRESS: usize = 64;
         if self.blocked.load(Relaxed) != 0 {
             self.blocked.store(0, Relaxed);

@@ -232,7 +232,7 @@ impl<S: Stack> Bound<S> {
     }
 }
 
-/// Runs `work` until the stop, drains it, and runs the hooks.
+/// Serves by polling `work` until shutdown, finishes the open requests and runs the shutdown hooks.
 async fn serve_and_stop(
     work: impl Future<Output = io::Result<usize>>,
     stop: impl Future<Output = ()>,
@@ -248,7 +248,8 @@ async fn serve_and_stop(
     drained.and(closed).inspect(|()| tracing::info!("stopped"))
 }
 
-/// Runs `work` until the stop and drains it. Sets `drain_start` when the grace timeout begins.
+/// Serves by polling `work` until shutdown, then finishes the open requests. Sets `drain_start`
+/// when the grace timeout begins.
 async fn serve_and_drain(
     work: impl Future<Output = io::Result<usize>>,
     stop: impl Future<Output = ()>,

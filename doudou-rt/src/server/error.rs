@@ -49,7 +49,7 @@ pub enum ServeError {
     /// The log file can't be written to.
     #[error("couldn't open {}; set GDD_LOG_PATH to a writable directory", file.display())]
     LogFile {
-        /// The file.
+        /// Path of the log file.
         file: PathBuf,
         /// The underlying error.
         source: io::Error,
@@ -72,7 +72,8 @@ pub enum ServeError {
     /// An [`on_shutdown`](super::Server::on_shutdown) hook panicked or timed out.
     #[error("a shutdown hook panicked or exceeded GDD_GRACE_TIMEOUT")]
     NotClosed,
-    /// A second signal, or [`Handle::shutdown_now`](super::Handle::shutdown_now).
+    /// The shutdown was forced by a second signal or by
+    /// [`Handle::shutdown_now`](super::Handle::shutdown_now).
     #[error("the shutdown was forced")]
     EndedAtOnce,
     /// The address given to [`listen`](super::Server::listen) is invalid or unavailable.
@@ -120,7 +121,7 @@ pub enum TlsError {
     Unreadable {
         /// The variable that names the file.
         variable: &'static str,
-        /// The file.
+        /// Path of the unreadable file.
         file: PathBuf,
         /// The underlying error.
         source: io::Error,
@@ -130,7 +131,7 @@ pub enum TlsError {
     Malformed {
         /// The variable that names the file.
         variable: &'static str,
-        /// The file.
+        /// Path of the invalid file.
         file: PathBuf,
         /// The problem, worded to follow the file name.
         problem: String,
@@ -177,7 +178,7 @@ impl TlsError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WrongAnnotation {
-    /// The route.
+    /// The route that has the invalid annotation.
     pub route: Route,
     /// The value of the annotation.
     pub value: &'static str,
@@ -200,7 +201,7 @@ impl fmt::Display for WrongAnnotation {
 pub struct Conflict {
     /// The name of the service that the route belongs to.
     pub service: &'static str,
-    /// The route.
+    /// The unreachable route.
     pub route: Route,
     /// The name of the earlier service, which hides the route.
     pub winner: &'static str,

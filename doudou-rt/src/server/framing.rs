@@ -6,7 +6,7 @@ use http_body::Body;
 
 use crate::Problem;
 
-/// A static, so that comparisons need no temporary.
+/// The `host` header name. It is a static so that comparisons need no temporary value.
 static HOST_NAME: HeaderName = HOST;
 
 /// Returns the error response for an ambiguous request. The connection must then be closed.

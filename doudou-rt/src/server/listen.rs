@@ -132,7 +132,7 @@ fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     share(first, count)
 }
 
-/// The same listener for each of `count` runtimes.
+/// Duplicates a listener so that `count` runtimes accept from the same socket.
 fn share(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
     let mut listeners =
         (1..count).map(|_| first.try_clone()).collect::<io::Result<Vec<StdListener>>>()?;

@@ -26,7 +26,7 @@ use crate::context::secrets::SecretNames;
 use crate::error::Chain;
 use crate::escape::Escaping;
 
-/// The file in `GDD_LOG_PATH`.
+/// Name of the log file in the directory `GDD_LOG_PATH`.
 const FILE: &str = "app.log";
 
 /// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up

@@ -493,13 +493,13 @@ impl<S: Stack> Server<S> {
 #[cfg(unix)]
 use systemd::{report, sockets as inherited_sockets};
 
-/// There is no service manager to take sockets from.
+/// Returns no sockets, because this platform has no systemd.
 #[cfg(not(unix))]
 fn inherited_sockets(_: &Config) -> Result<Inherited, ServeError> {
     Ok(Inherited::default())
 }
 
-/// There is no service manager to report to.
+/// Reports nothing, because this platform has no systemd.
 #[cfg(not(unix))]
 async fn report(_: &Handle) -> Result<(), ServeError> {
     pending().await

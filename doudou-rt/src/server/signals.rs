@@ -73,7 +73,7 @@ impl Hangups {
         Ok(Self)
     }
 
-    /// Never ends.
+    /// Waits forever, because this platform has no SIGHUP.
     pub(super) async fn follow<T>(self) -> T {
         pending().await
     }

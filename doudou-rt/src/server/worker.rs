@@ -131,7 +131,7 @@ struct Connections<S> {
     shared: Arc<Shared>,
     clock: Arc<Clock>,
     limits: Limits,
-    /// The limits while the server is full.
+    /// The timeouts that apply while the server is at its connection limit.
     when_full: Limits,
     /// Open connections, and finished ones that are not yet freed.
     open: Vec<(Arc<Connection>, JoinHandle<()>)>,

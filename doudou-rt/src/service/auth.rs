@@ -74,7 +74,7 @@ pub enum Credentials<'a> {
         /// The password.
         password: Cow<'a, str>,
     },
-    /// A token.
+    /// A bearer token from the `authorization` header.
     Bearer(&'a str),
     /// An API key.
     ApiKey(Cow<'a, str>),

@@ -58,7 +58,7 @@ pub(crate) enum Source {
 }
 
 impl Download {
-    /// A download of bytes.
+    /// Creates a download from bytes in memory.
     pub fn new(bytes: impl Into<Bytes>) -> Self {
         Self::of(Source::Content(Content::Memory(bytes.into())))
     }

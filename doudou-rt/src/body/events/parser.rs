@@ -8,7 +8,6 @@ pub(super) const LARGEST_EVENT: usize = 16 * 1024 * 1024;
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// An event.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Event {
     /// The `event` field, or an empty string.

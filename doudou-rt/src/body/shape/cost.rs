@@ -6,7 +6,7 @@
 use super::node::{Entry, Node, Value};
 use super::{Member, Shape};
 
-/// Number of leading bytes that earn [`STEPS_PER_FIRST_BYTE`].
+/// Number of bytes at the start of a document that each add [`STEPS_PER_FIRST_BYTE`] to its budget.
 const FIRST_BYTES: u64 = 4096;
 const STEPS_PER_FIRST_BYTE: u64 = 1024;
 const STEPS_PER_FURTHER_BYTE: u64 = 16;
@@ -74,7 +74,7 @@ impl Budget {
         Ok(())
     }
 
-    /// Charges for values that become part of the result.
+    /// Deducts `values` from the number of values that the decoded result may still contain.
     fn keep(&mut self, values: u64) -> Outcome {
         self.results = self.results.checked_sub(values).ok_or(TooCostly)?;
         Ok(Match::Possible)
@@ -132,7 +132,8 @@ impl Budget {
         }
     }
 
-    /// Visits every pair, assuming the worst case in which serde stops at none of them.
+    /// Charges for decoding each value with its shape. Assumes the worst case, in which serde
+    /// doesn't stop early at an error.
     fn all<'n, 'j: 'n>(
         &mut self,
         pairs: impl IntoIterator<Item = (&'static Shape, &'n Node<'j>)>,

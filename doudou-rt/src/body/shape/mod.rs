@@ -59,7 +59,8 @@ impl std::fmt::Debug for Shape {
     }
 }
 
-/// Like [`Problem::get`], but returns `None` if the member exceeds the work limit.
+/// Decodes an extension member of a problem. Returns `None` if it isn't a `T` or would exceed the
+/// work limit for decoding.
 pub fn member_limited<T: DeserializeOwned>(
     problem: &Problem,
     name: &str,

@@ -50,7 +50,7 @@ impl Validators {
         if has_it { Verdict::NotModified } else { Verdict::Send }
     }
 
-    /// Whether a range is still wanted: always, unless `if-range` names another version.
+    /// Whether the `range` header applies. It is ignored if `if-range` names another version.
     pub(super) fn want_range(&self, headers: &HeaderMap) -> bool {
         if !headers.contains_key(IF_RANGE) {
             return true;

@@ -218,7 +218,7 @@ impl Index {
         &shapes[at]
     }
 
-    /// The resource with this fixed path.
+    /// Finds the resource for a path without parameters.
     fn fixed(&self, path: &str) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];
@@ -231,7 +231,7 @@ impl Index {
         self.shapes.get(segments).map_or(&[], |shapes| shapes)
     }
 
-    /// The resource of this shape that has these segments.
+    /// Finds the resource of `shape` whose literal segments match those in `segments`.
     fn shaped(&self, shape: &Shape, segments: &[&str]) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];

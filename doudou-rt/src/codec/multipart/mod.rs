@@ -54,7 +54,7 @@ pub enum PartKind {
 ///
 /// If a single-valued part is repeated, the last one wins.
 pub struct Multipart {
-    /// In order of arrival.
+    /// The name and value of each part, in order of arrival.
     parts: Vec<(&'static str, Value)>,
 }
 

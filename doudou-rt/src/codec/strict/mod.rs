@@ -102,7 +102,7 @@ impl<'de> Visitor<'de> for Step<'_> {
     }
 }
 
-/// The deserializer of `serde_json`, made strict.
+/// Wraps a `serde_json` deserializer to follow the JSON schema's rules and to locate errors.
 struct Strict<'t, D> {
     inner: D,
     trail: &'t Trail,

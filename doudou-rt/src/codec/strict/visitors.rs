@@ -258,7 +258,7 @@ impl<'de, A: MapAccess<'de>> VariantAccess<'de> for Variant<'_, A> {
     }
 }
 
-/// The values of a variant in a list.
+/// Reads the fields of a tuple variant from a JSON array.
 struct List<V>(V);
 
 impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for List<V> {
@@ -270,7 +270,7 @@ impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for List<V> {
     }
 }
 
-/// The values of a variant in an object.
+/// Reads the fields of a struct variant from a JSON object.
 struct Object<V>(V);
 
 impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for Object<V> {

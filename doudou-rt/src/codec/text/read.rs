@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::num::IntErrorKind;
 
-/// Reads one value.
+/// Deserialises one scalar value from its text form.
 pub(crate) fn read<T: DeserializeOwned>(text: Cow<'_, str>) -> Result<T, TextError> {
     T::deserialize(Text(text))
 }

@@ -16,11 +16,11 @@ const MAX_LISTED: usize = 100;
 /// The build script generates one table per type with rules. Tables may be recursive.
 #[derive(Debug)]
 pub struct Names {
-    /// The fields.
+    /// The Rust name and wire name of each field of the type.
     pub fields: &'static [Name],
 }
 
-/// The names of a field.
+/// Maps one field's Rust name to its wire name and its validation rules.
 pub struct Name {
     /// The name in Rust, the index of a field without a name, or `*` for every element of a list
     /// and every key of a map.
@@ -39,7 +39,8 @@ pub struct Name {
 }
 
 impl Names {
-    /// A table that ends the pointer. Used where garde's path is ambiguous, as in enum variants.
+    /// A table that stops the JSON pointer of a violation at the current field. Used where garde's
+    /// path is ambiguous, as in enum variants.
     pub const END: &'static Self = &END;
 
     /// A table without fields, which keeps every index and key.
@@ -184,7 +185,7 @@ impl Findings {
         }
     }
 
-    /// Ends the checks.
+    /// Returns `Ok` if no violation was recorded.
     ///
     /// # Errors
     ///

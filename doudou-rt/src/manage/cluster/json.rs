@@ -50,7 +50,7 @@ struct Said<'a> {
     rust_version: &'a str,
     build_user: &'a str,
     build_time: &'a str,
-    /// Passed through verbatim, preserving numbers and key order.
+    /// The node's application data, passed through verbatim to preserve numbers and key order.
     data: Option<&'a RawValue>,
 }
 

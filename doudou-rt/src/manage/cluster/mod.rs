@@ -53,7 +53,7 @@ const STYLE: &str = include_str!("style.css");
 /// Renders the pages about this node's cluster.
 pub(super) struct Cluster {
     registry: Registry,
-    /// `GDD_MEM_CLUSTER`.
+    /// The name of the cluster, from `GDD_MEM_CLUSTER`.
     label: String,
     /// Distinguishes this process's versions from those of an earlier run.
     run: u64,

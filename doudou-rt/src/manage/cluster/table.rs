@@ -150,7 +150,8 @@ fn built(record: &Record) -> Html {
     html
 }
 
-/// Number of data characters shown collapsed and expanded. Each node may send up to 64 KiB.
+/// Number of characters of a node's application data shown when collapsed (`SHORT`) and expanded
+/// (`LONG`). Each node may send up to 64 KiB.
 const SHORT: usize = 32;
 const LONG: usize = 2_000;
 

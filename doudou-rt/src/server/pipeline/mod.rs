@@ -28,7 +28,7 @@ use crate::metrics::{Metrics, OpenConnection};
 use crate::path::RootPath;
 use crate::{Config, Problem, Route};
 
-/// A static, so that comparisons need no temporary.
+/// The `x-request-id` header name. It is a static so that comparisons need no temporary value.
 pub(super) static ID_NAME: HeaderName = X_REQUEST_ID;
 static TRACE_NAME: HeaderName = TRACEPARENT;
 static TIMEOUT_NAME: HeaderName = X_REQUEST_TIMEOUT;
@@ -226,7 +226,8 @@ impl Front {
         })
     }
 
-    /// Keeps the head of a request whose root path has been stripped.
+    /// Copies the request head so that its secrets can be removed from logged errors. The root path
+    /// must already be stripped.
     pub(crate) fn input<B>(&self, request: &Request<B>) -> Input {
         let route = || self.routes.get((self.route)(request.method(), request.uri().path())?);
         Input::new(

@@ -31,7 +31,7 @@ pub enum Reporter {
 pub struct Diagnostic {
     /// Error or warning.
     pub severity: Severity,
-    /// The tool that reports it.
+    /// The tool that reports the diagnostic to the user.
     pub reporter: Reporter,
     /// A one-line description of the problem.
     pub message: String,

@@ -30,14 +30,14 @@ pub enum Error {
     },
     /// A file can't be read.
     Read {
-        /// The file.
+        /// The path of the file that can't be read.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
     },
     /// A file can't be written.
     Write {
-        /// The file.
+        /// The path of the file that can't be written.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -64,7 +64,7 @@ pub enum Error {
     Compare {
         /// The path of the baseline.
         path: PathBuf,
-        /// The cause.
+        /// The reason why the comparison failed.
         source: CompatError,
     },
     /// The service definition has errors.

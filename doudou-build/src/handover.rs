@@ -101,9 +101,9 @@ impl Index {
 /// The generated file that `include_service!` includes.
 #[derive(Debug)]
 pub struct Inclusion {
-    /// Absolute, or relative to `OUT_DIR`.
+    /// The path of the generated file: absolute, or relative to `OUT_DIR`.
     pub file: PathBuf,
-    /// The lints to allow in it.
+    /// The lints to allow in the generated file.
     pub lints: Vec<String>,
 }
 
@@ -152,7 +152,8 @@ pub(crate) fn is_in_trait(diagnostic: &Diagnostic, Service { extent, .. }: &Serv
     span.file == extent.file && extent.start <= span.start && span.end <= extent.end
 }
 
-/// Flattens a diagnostic, because a macro can report only one span and one text.
+/// Joins a diagnostic's message, labels and help into one text, because a macro can report only one
+/// span and one text.
 pub(crate) fn trait_error(diagnostics: &Diagnostics, error: &Diagnostic) -> TraitError {
     let mut text = error.message.clone();
     if let Some((span, label)) = &error.secondary {

@@ -58,7 +58,8 @@ pub fn compile(path: impl AsRef<Path>) {
     configure().compile(path);
 }
 
-/// Like [`compile`], but returns the result instead of printing instructions for cargo.
+/// Generates the service in a file with the default options. Unlike [`compile`], returns the result
+/// instead of printing instructions for cargo.
 ///
 /// # Errors
 /// See [`Builder::try_compile`].

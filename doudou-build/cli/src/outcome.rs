@@ -7,9 +7,9 @@ pub(crate) type Result<T, E = Failure> = std::result::Result<T, E>;
 
 /// The result of a command that ran to its end.
 pub(crate) enum Outcome {
-    /// Exit code 0.
+    /// The command succeeded: exit code 0.
     Done,
-    /// A check found something: exit code 1.
+    /// A check found a problem: exit code 1.
     Found,
 }
 
@@ -47,7 +47,7 @@ macro_rules! failure {
 }
 pub(crate) use failure;
 
-/// Converts errors of libraries.
+/// Converts a library's error to a `Failure` that names the failed action.
 pub(crate) trait Context<T> {
     /// Puts a description of the failed action before the error.
     fn context(self, action: impl Display) -> Result<T>;

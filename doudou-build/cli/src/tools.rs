@@ -51,7 +51,8 @@ pub(crate) fn show_and_run(command: &mut Command) -> Result<bool> {
     command.status().map(|status| status.success()).map_err(|error| not_started(command, &error))
 }
 
-/// Continues as another program. Returns only if that program can't be started.
+/// Replaces this process with another program. On Windows, runs the program and exits with its exit
+/// code. Returns only if the program can't be started.
 pub(crate) fn hand_over(command: &mut Command) -> Result<Outcome> {
     #[cfg(unix)]
     let error = std::os::unix::process::CommandExt::exec(command);

@@ -89,7 +89,7 @@ pub fn include_generated(input: TokenStream) -> TokenStream {
     .into()
 }
 
-/// `async fn f(&self) -> T` → `fn f(&self) -> impl Future<Output = T> + Send`
+/// Rewrites `async fn f(&self) -> T` to `fn f(&self) -> impl Future<Output = T> + Send`.
 fn make_send(function: &mut TraitItemFn) {
     if function.sig.asyncness.take().is_none() {
         return;

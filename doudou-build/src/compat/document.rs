@@ -104,7 +104,6 @@ impl<'a> Node<'a> {
     }
 }
 
-/// An OpenAPI document.
 #[derive(Debug, Clone)]
 pub(super) struct Document<'a> {
     pub(super) root: Node<'a>,

@@ -15,7 +15,7 @@ pub(super) struct Operation<'a> {
 }
 
 impl Operation<'_> {
-    /// Returns the name for messages.
+    /// Returns the operation's name as shown in messages.
     pub(super) fn name(&self) -> String {
         words::operation_name(&self.node, self.verb, self.path)
     }

@@ -27,7 +27,7 @@ const OPAQUE_KEYWORDS: [&str; 14] = [
     "unevaluatedItems",
 ];
 
-/// The only such keyword that both OpenAPI versions have.
+/// The only one of `OPAQUE_KEYWORDS` that exists in both OpenAPI 3.0 and 3.1.
 pub(super) const IN_BOTH_VERSIONS: &str = "not";
 
 /// Keywords that can wrap a reference without defining a new schema.

@@ -102,7 +102,8 @@ pub(super) const LIMITS: [(&str, &str, bool); 8] = [
     ("maxProperties", "the maximum number of fields", true),
 ];
 
-/// The number of leading limits that bound a numeric value. The others bound counts.
+/// Number of entries at the start of `LIMITS` that bound a number. The others bound a length or a
+/// count.
 const OF_NUMBERS: usize = 2;
 
 /// All bounds of a value, in the order of [`LIMITS`].
@@ -127,7 +128,8 @@ impl Limits {
         }
     }
 
-    /// Merges the range of an integer format. Returns whether the format is one.
+    /// Narrows the bounds to the range of an integer format such as `int32`. Returns `false` for
+    /// any other format.
     pub(super) fn add_format(&mut self, format: &str) -> bool {
         let (signed, bits) = match format.strip_prefix("uint") {
             Some(bits) => (false, bits),

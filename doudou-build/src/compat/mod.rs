@@ -70,7 +70,7 @@ pub struct Change {
     /// The JSON pointer (RFC 6901) of the element in the new document, or of its parent if it was
     /// removed. References are followed.
     pub new: String,
-    /// The corresponding pointer in the old document.
+    /// The JSON pointer of the corresponding element in the old document.
     pub old: String,
     /// The kind of change.
     pub kind: ChangeKind,
@@ -281,7 +281,8 @@ pub fn compat(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
     Ok(changes)
 }
 
-/// Like [`compat`], but also returns compatible changes.
+/// Returns all changes between two OpenAPI documents: the breaking ones that [`compat`] returns,
+/// and the compatible ones.
 ///
 /// # Errors
 /// See [`compat`].
@@ -432,7 +433,7 @@ impl<'a> Comparison<'a> {
         self.push_with_help(kind, impact, at, (subject, message), words::help(kind));
     }
 
-    /// Like [`push`](Self::push), with a specific help text for a breaking change.
+    /// Records a change unless it is a duplicate. `help` is kept only if the change is breaking.
     fn push_with_help(
         &mut self,
         kind: ChangeKind,

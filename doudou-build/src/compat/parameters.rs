@@ -8,7 +8,7 @@ use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content};
 struct Parameter<'a> {
     place: &'a str,
     name: &'a str,
-    /// The identity on the wire: the name, or the position in the path.
+    /// The key that matches old and new parameters: the name, or the position in the path.
     key: String,
     node: Node<'a>,
 }

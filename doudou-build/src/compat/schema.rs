@@ -391,7 +391,7 @@ impl<'a> Schemas<'_, '_, 'a> {
     }
 }
 
-/// A field in requests or in responses.
+/// An object's field as it appears in one direction: in requests or in responses.
 struct Field<'s, 'a> {
     /// The field's schemas. `None` if it is undeclared or excluded from this direction.
     nodes: Option<&'s [Node<'a>]>,

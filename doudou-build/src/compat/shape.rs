@@ -31,7 +31,7 @@ impl Types {
         NAMES.iter().find(|(known, _)| *known == name).map(|(_, bits)| Self(*bits))
     }
 
-    /// The type of a value.
+    /// Returns the JSON type of a value.
     pub(super) fn of(value: &Value) -> Self {
         Self(match value {
             Value::Null => 0,
@@ -78,11 +78,11 @@ impl Types {
 /// The rule for undeclared fields.
 #[derive(Debug, Clone)]
 pub(super) enum Unknown<'a> {
-    /// All are allowed.
+    /// Undeclared fields are allowed.
     Open,
-    /// None are allowed.
+    /// Undeclared fields are rejected.
     Closed,
-    /// Their values must match these schemas.
+    /// The values of undeclared fields must match these schemas.
     Like(Vec<Node<'a>>),
 }
 
@@ -91,7 +91,8 @@ pub(super) enum Unknown<'a> {
 pub(super) struct Shape<'a> {
     /// The location of the schema's use.
     pub(super) outer: Pointer,
-    /// The location of its declaration, after references and their wrappers.
+    /// The location of the schema's declaration, found by following `$ref` and single-member
+    /// `allOf`, `anyOf` or `oneOf`.
     pub(super) home: Pointer,
     /// The name in `components/schemas`, if any.
     pub(super) name: Option<String>,

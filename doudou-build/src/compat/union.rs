@@ -27,7 +27,7 @@ impl<'a> Union<'a> {
         }
     }
 
-    /// Whether both list the same variants in the same order.
+    /// Whether two unions list the same variants in the same order.
     pub(super) fn lists_as(&self, other: &Self) -> bool {
         let values =
             |union: &Self| union.variants.iter().map(|node| node.value).collect::<Vec<_>>();

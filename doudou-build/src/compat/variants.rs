@@ -77,7 +77,7 @@ impl<'a> Variant<'a> {
         }
     }
 
-    /// Returns the name for messages.
+    /// Returns the variant's name as shown in messages.
     pub(super) fn words(&self) -> String {
         match (self.tags.iter().next(), self.outline, &self.name) {
             (Some((field, value)), ..) => format!("`{value}` of `{field}`"),

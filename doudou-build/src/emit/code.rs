@@ -11,7 +11,7 @@ pub struct Code {
 }
 
 impl Code {
-    /// Adds lines.
+    /// Appends lines of code, indenting and wrapping them.
     pub fn push(&mut self, lines: &str) {
         for line in lines.lines() {
             let line = line.trim();
@@ -41,17 +41,17 @@ impl Code {
         }
     }
 
-    /// Indents what follows, without a bracket.
+    /// Increases the indentation of the following lines without an opening bracket.
     pub(crate) fn indent(&mut self) {
         self.depth += 1;
     }
 
-    /// Ends [`Code::indent`].
+    /// Removes the indentation level that [`Code::indent`] added.
     pub(crate) fn dedent(&mut self) {
         self.depth = self.depth.saturating_sub(1);
     }
 
-    /// Returns the text.
+    /// Returns the generated code.
     pub fn into_text(self) -> String {
         self.text
     }

@@ -16,7 +16,8 @@ fn parts_of_form(method: &Method) -> Vec<&Param> {
     method.params_in(Place::Part).collect()
 }
 
-/// Returns an expression for a sole body or path parameter without rules, which needs no function.
+/// Returns an expression that decodes a method's only parameter, if that is a body or path
+/// parameter without rules. Such a method needs no decoding function.
 fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
     let has_no_rules = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
@@ -251,7 +252,7 @@ fn is_list(param: &Param) -> bool {
     matches!(param.ty.ty, Type::List(..))
 }
 
-/// Spells the list of expected multipart parts.
+/// Returns Rust code that lists the expected multipart parts.
 fn parts(service: &Service, params: &[&Param]) -> String {
     let parts = params.iter().map(|param| {
         let kind = match form_part(service, param) {

@@ -6,7 +6,7 @@ use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Ty
 
 const RULES: &str = "::doudou_rt::garde::rules";
 
-/// Spells a parameter location for generated code.
+/// Returns the Rust code for a parameter location.
 pub(super) fn place(place: Place) -> &'static str {
     match place {
         Place::Path => "::doudou_rt::codec::Place::Path",
@@ -52,7 +52,8 @@ struct Checks<'a> {
 }
 
 impl Checks<'_> {
-    /// `value` is a reference expression, and `indexes` are the variables of the enclosing loops.
+    /// Emits the checks of `rules`. `value` is an expression that borrows the checked value, and
+    /// `indexes` are the variables of the enclosing loops.
     fn push(&self, rules: &[Rule], value: &str, ty: &Type, indexes: &[String], code: &mut Code) {
         for rule in rules {
             match &rule.kind {
@@ -145,7 +146,7 @@ fn counting(rule: &Rule) -> &'static str {
     }
 }
 
-/// Spells a bound as a literal of the validated type.
+/// Formats a bound as a Rust literal of the validated type.
 fn number(number: &serde_json::Number, ty: &Type) -> String {
     match (ty, number.as_f64()) {
         (Type::Float(_), Some(number)) => format!("{number:?}"),

@@ -20,7 +20,8 @@ pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
     }
 }
 
-/// Returns the expression `form`, with a check of the JSON part `wire` if its type needs one.
+/// Returns the expression `form`, with a work limit on the JSON part named `wire` if its type needs
+/// one.
 pub(super) fn checked_form(service: &Service, ty: &Type, form: &str, wire: &str) -> String {
     match of(service, ty) {
         Some(shape) => format!("{form}.limit_work({wire:?}, {shape})?"),

@@ -111,7 +111,8 @@ impl Tables<'_> {
         entry(rust, wire, &rules, inner)
     }
 
-    /// Garde's paths do not name the variant, so all variants share one table.
+    /// Returns the table entries for an enum. Garde's paths do not name the variant, so all
+    /// variants share one table.
     fn variants(&mut self, item: &Enum) -> Vec<String> {
         let (mut structs, mut values) = (Vec::new(), Vec::new());
         for variant in &item.variants {

@@ -111,7 +111,7 @@ fn pieces<'a>(text: &'a str, cuts: &'a [usize]) -> impl Iterator<Item = &'a str>
 /// The possible break points of a line outside brackets and strings, as byte offsets.
 #[derive(Default)]
 struct Outline {
-    /// Pairs of brackets.
+    /// The offsets of each opening bracket and its closing bracket.
     groups: Vec<(usize, usize)>,
     /// The end of each comma.
     commas: Vec<usize>,

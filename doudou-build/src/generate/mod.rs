@@ -108,7 +108,7 @@ fn has_errors(modules: &Modules) -> bool {
     modules.diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error)
 }
 
-/// Settles which files to watch, and returns them with the diagnostics.
+/// Decides which files cargo must watch, and returns them with the diagnostics.
 fn finish(mut modules: Modules, paths: &Paths) -> Diagnostics {
     // Cargo reruns the script at every build while a watched file is missing. That is wanted only
     // if the build fails.

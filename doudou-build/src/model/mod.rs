@@ -28,7 +28,7 @@ use crate::diagnostics::Span;
 pub struct Service {
     /// The trait's name: `Usersvc`.
     pub name: String,
-    /// The trait in the user's crate: `crate::svc::Usersvc`.
+    /// The path of the trait in the user's crate, such as `crate::svc::Usersvc`.
     pub rust: String,
     /// Span of the trait's name.
     pub span: Span,
@@ -106,7 +106,7 @@ impl Service {
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Package {
-    /// The version.
+    /// The package's version.
     pub version: String,
     /// The description; empty when there is none.
     pub description: String,
@@ -130,15 +130,15 @@ pub struct Method {
     pub docs: String,
     /// The value of `#[summary]`. Without it, the first paragraph of the doc comment is used.
     pub summary: Option<String>,
-    /// The tags, the service's name when none was given.
+    /// The OpenAPI tags. Default: the service's name.
     pub tags: Vec<String>,
     /// Whether the method is omitted from the OpenAPI document.
     pub hidden: bool,
-    /// Whether it carries `#[deprecated]`.
+    /// Whether the method has `#[deprecated]`.
     pub deprecated: bool,
     /// The HTTP method.
     pub verb: Verb,
-    /// The path.
+    /// The URL path of the method's route.
     pub path: PathTemplate,
     /// Span of the route attribute's path, or of the method name if there is no attribute.
     pub route_span: Span,
@@ -181,9 +181,9 @@ impl Method {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Scheme {
-    /// A name and a password (RFC 7617).
+    /// HTTP Basic authentication with a user name and a password (RFC 7617).
     Basic,
-    /// A token (RFC 6750).
+    /// Authentication with a bearer token (RFC 6750).
     Bearer,
     /// An API key.
     ApiKey {
@@ -263,7 +263,7 @@ pub struct Param {
     pub docs: String,
     /// The parameter's location in the request.
     pub place: Place,
-    /// The type.
+    /// The parameter's type.
     pub ty: TypeRef,
     /// The validation rules.
     pub rules: Rules,
@@ -271,7 +271,7 @@ pub struct Param {
     pub limit: Option<u64>,
     /// The value of `#[example]`.
     pub example: Option<serde_json::Value>,
-    /// Whether it carries `#[deprecated]`.
+    /// Whether the parameter has `#[deprecated]`.
     pub deprecated: bool,
 }
 
@@ -280,7 +280,7 @@ pub struct Param {
 pub enum Place {
     /// A segment of the path.
     Path,
-    /// The query.
+    /// A parameter in the query string.
     Query,
     /// A struct whose fields are query parameters.
     QueryFields,
@@ -306,7 +306,7 @@ pub enum Place {
 pub struct ErrorDef {
     /// The enum's name, such as `UserError`.
     pub name: String,
-    /// The type in the user's crate.
+    /// The path of the enum in the user's crate.
     pub rust: String,
     /// The doc comment.
     pub docs: String,
@@ -322,13 +322,13 @@ pub struct ErrorDef {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ErrorVariant {
-    /// The variant in Rust.
+    /// The variant's name as a Rust identifier.
     pub ident: String,
     /// The name of its schema: `UserErrorNotFound`.
     pub schema: String,
     /// Span of the name.
     pub span: Span,
-    /// The member `code` of the problem.
+    /// The value of `code` in the problem details.
     pub code: String,
     /// The HTTP status of the response.
     pub status: u16,
@@ -336,6 +336,6 @@ pub struct ErrorVariant {
     pub docs: String,
     /// Whether this is a struct variant rather than a unit variant.
     pub braces: bool,
-    /// The fields: members of the problem.
+    /// The variant's fields, which are sent as members of the problem details.
     pub fields: Vec<Field>,
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 /// The case of parameter names on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Case {
-    /// `pageNo`
+    /// Lower camel case, such as `pageNo`.
     #[default]
     LowerCamel,
-    /// `page_no`
+    /// Snake case, such as `page_no`.
     Snake,
 }
 
@@ -32,19 +32,19 @@ pub fn lower_camel(name: &str) -> String {
     out
 }
 
-/// `page_no` → `PageNo`
+/// Converts `page_no` to `PageNo`.
 pub(crate) fn pascal(name: &str) -> String {
     let mut out = String::with_capacity(name.len());
     name.split('_').for_each(|word| push_capitalised(&mut out, word));
     out
 }
 
-/// `x_tenant` → `x-tenant`
+/// Converts `x_tenant` to `x-tenant`.
 pub(crate) fn kebab(name: &str) -> String {
     name.trim_matches('_').replace('_', "-")
 }
 
-/// An identifier without `r#`.
+/// Returns the text of an identifier without the `r#` prefix.
 pub fn ident_text(ident: &impl ToString) -> String {
     let text = ident.to_string();
     text.strip_prefix("r#").map_or(text.clone(), str::to_owned)

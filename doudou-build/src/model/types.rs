@@ -17,7 +17,7 @@ pub struct TypeId(pub(crate) usize);
 pub struct TypeRef {
     /// The wire representation.
     pub ty: Type,
-    /// The type as generated code spells it.
+    /// The type as written in generated code.
     pub rust: String,
     /// Span of the type.
     pub span: Span,
@@ -95,7 +95,7 @@ pub enum Type {
     String,
     /// A value that may be `null` or absent.
     Option(Box<Self>),
-    /// A list; with a length when that is fixed.
+    /// A list with its item type, and its length if that is fixed.
     List(Box<Self>, Option<usize>),
     /// A map with its key and value types.
     Map(Box<Self>, Box<Self>),
@@ -183,11 +183,11 @@ pub(crate) fn reachable<'a>(
 /// An integer type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Integer {
-    /// 8, 16, 32, 64 or 128.
+    /// The width in bits: 8, 16, 32, 64 or 128.
     pub bits: u16,
-    /// Whether it may be negative.
+    /// Whether the type has negative values.
     pub signed: bool,
-    /// Whether it is never zero.
+    /// Whether the type excludes zero, as `NonZeroU32` does.
     pub nonzero: bool,
 }
 
@@ -210,7 +210,8 @@ impl Integer {
 pub struct ExternType {
     /// The type's name without its path, used in the schema names of generics.
     pub(crate) name: String,
-    /// `string`, `integer`, `number`, `boolean`, `array` or `object`; `None` is any value.
+    /// The JSON type: `string`, `integer`, `number`, `boolean`, `array` or `object`. `None` allows
+    /// any value.
     pub(crate) kind: Option<&'static str>,
     /// OpenAPI's `format`: `date-time`, `uuid`, …
     pub(crate) format: Option<String>,
@@ -238,37 +239,37 @@ impl ExternType {
         }
     }
 
-    /// Any JSON value.
+    /// Describes a type that can be serialized as any JSON value.
     #[must_use]
     pub const fn any() -> Self {
         Self::of(None)
     }
 
-    /// A string.
+    /// Describes a type that is serialized as a JSON string.
     #[must_use]
     pub const fn string() -> Self {
         Self::of(Some("string"))
     }
 
-    /// An integer.
+    /// Describes a type that is serialized as a JSON integer.
     #[must_use]
     pub const fn integer() -> Self {
         Self::of(Some("integer"))
     }
 
-    /// A number.
+    /// Describes a type that is serialized as a JSON number.
     #[must_use]
     pub const fn number() -> Self {
         Self::of(Some("number"))
     }
 
-    /// A boolean.
+    /// Describes a type that is serialized as a JSON boolean.
     #[must_use]
     pub const fn boolean() -> Self {
         Self::of(Some("boolean"))
     }
 
-    /// An object with arbitrary keys.
+    /// Describes a type that is serialized as a JSON object with arbitrary keys.
     #[must_use]
     pub const fn object() -> Self {
         Self::of(Some("object"))
@@ -306,15 +307,15 @@ impl ExternType {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct TypeDef {
-    /// The name of its schema.
+    /// The name of the type's OpenAPI schema.
     pub name: String,
-    /// The type in the user's crate: `crate::svc::vo::User`.
+    /// The path of the type in the user's crate, such as `crate::svc::vo::User`.
     pub rust: String,
     /// The doc comment.
     pub docs: String,
     /// Span of the name.
     pub span: Span,
-    /// Whether it carries `#[deprecated]`.
+    /// Whether the type has `#[deprecated]`.
     pub deprecated: bool,
     /// The value of `#[example]`.
     pub example: Option<Value>,
@@ -344,7 +345,7 @@ pub(crate) struct GardeOptions {
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum TypeKind {
-    /// An object.
+    /// A struct that is serialized as a JSON object.
     Struct(Fields),
     /// A type that is serialized as its only field, with that field's rules.
     Newtype(TypeRef, Rules),
@@ -425,7 +426,7 @@ pub struct Field {
     pub docs: String,
     /// Span of the name.
     pub span: Span,
-    /// The type.
+    /// The field's type.
     pub ty: TypeRef,
     /// Whether the field must be present.
     pub required: bool,
@@ -441,7 +442,7 @@ pub struct Field {
     pub default: Option<Value>,
     /// The value of `#[example]`.
     pub example: Option<Value>,
-    /// Whether it carries `#[deprecated]`.
+    /// Whether the field has `#[deprecated]`.
     pub deprecated: bool,
     /// The validation rules.
     pub rules: Rules,

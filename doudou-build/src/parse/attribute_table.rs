@@ -10,15 +10,15 @@ use crate::model::closest;
 pub struct Spec<T: 'static> {
     /// The attribute's name.
     pub name: &'static str,
-    /// The items it can be applied to.
+    /// The kinds of item that the attribute can be applied to.
     pub targets: &'static [T],
-    /// An example of its syntax.
+    /// An example of the attribute's syntax.
     pub form: &'static str,
     /// A short description.
     pub doc: &'static str,
     /// The options allowed in its parentheses. Only `#[dd(…)]` lists them.
     pub options: &'static [&'static str],
-    /// Whether it may be repeated. Only `#[dd(…)]` sets this.
+    /// Whether the attribute may be repeated. Only `#[dd(…)]` sets this.
     pub repeats: bool,
 }
 

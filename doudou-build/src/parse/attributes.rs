@@ -260,7 +260,7 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
     }
 }
 
-/// Reads `#[status(201)]`.
+/// Parses an attribute such as `#[status(201)]`. Fails if the status is outside `allowed`.
 pub(crate) fn status(
     attribute: &Attribute,
     allowed: std::ops::RangeInclusive<u16>,

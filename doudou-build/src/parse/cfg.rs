@@ -28,7 +28,7 @@ pub fn hold(attributes: &[Attribute]) -> bool {
 /// Configuration options that cargo doesn't report to the build script.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cfg {
-    /// Values by option, in the spelling of [`canonical`].
+    /// Whether each option is set, keyed by its text as normalised by [`canonical`].
     pub(crate) options: BTreeMap<String, bool>,
     /// Whether the source belongs to another package, whose features are unknown.
     pub(crate) foreign: bool,

@@ -28,9 +28,9 @@ pub(crate) enum DefaultImpl {
 
 /// The source of a field's default value.
 pub(crate) enum DefaultSource {
-    /// From the type's `Default`.
+    /// The value comes from the type's `Default` implementation.
     Type(Type),
-    /// From an expression in a module.
+    /// The value comes from an expression, which is evaluated in the given module.
     Expression(Type, ModuleId, Box<Expr>),
 }
 

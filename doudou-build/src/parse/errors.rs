@@ -204,7 +204,7 @@ impl Types<'_> {
     }
 }
 
-/// Attributes of `thiserror` on a variant.
+/// Whether the attribute belongs to `thiserror`.
 fn is_error_attribute(attribute: &syn::Attribute) -> bool {
     ["error", "from", "source", "backtrace"].iter().any(|name| attribute.path().is_ident(name))
 }

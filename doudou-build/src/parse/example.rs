@@ -6,7 +6,7 @@ use syn::{Attribute, Lit, Meta};
 
 use super::finding::Finding;
 
-/// Reads the attribute, if there is one.
+/// Parses the value of `#[example(…)]`, if that attribute is present.
 pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
     let Some(attribute) = attributes.iter().find(|attribute| attribute.path().is_ident("example"))
     else {

@@ -268,8 +268,8 @@ impl Types<'_> {
         Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
     }
 
-    /// Spells the type arguments of an external type. They need no schema: `Utc` in `DateTime<Utc>`
-    /// is never serialized itself.
+    /// Returns the type arguments of an external type as Rust code. They need no schema: `Utc` in
+    /// `DateTime<Utc>` is never serialized itself.
     fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
         let mut texts = Vec::new();
         for ty in types_of(path) {

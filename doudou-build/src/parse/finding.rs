@@ -22,7 +22,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// A finding at one token.
+    /// Creates a finding that points at one token.
     pub(crate) fn new(span: Span, message: impl Into<String>, label: impl Into<Box<str>>) -> Self {
         // Only the token's span is used.
         Self::over(&Ident::new("here", span), message, label)

@@ -58,7 +58,7 @@ impl Arguments {
         if types.is_empty() { String::new() } else { format!("{types:?}") }
     }
 
-    /// Spells the arguments for generated code.
+    /// Returns the type arguments as Rust code.
     pub(super) fn text(&self) -> String {
         let types: Vec<&str> = self.types.iter().map(|argument| &*argument.rust).collect();
         if types.is_empty() { String::new() } else { format!("<{}>", types.join(", ")) }
@@ -187,13 +187,13 @@ impl Types<'_> {
         self.refuse(module, span, "this type is nested too deeply", Some(help.into()))
     }
 
-    /// The name of a type with its arguments.
+    /// Returns the schema name of an instantiated generic type: `PageUser` for `Page<User>`.
     pub(super) fn instance_name(&self, name: &str, arguments: &[Type]) -> String {
         let arguments = arguments.iter().map(|argument| self.spelled(argument));
         std::iter::once(name.to_owned()).chain(arguments).collect()
     }
 
-    /// Spells a type argument for a schema name.
+    /// Returns the part of a schema name that stands for a type argument.
     fn spelled(&self, ty: &Type) -> String {
         match ty {
             Type::Bool => "Boolean".into(),

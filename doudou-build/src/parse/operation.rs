@@ -116,7 +116,7 @@ fn once<T>(place: &mut Option<T>, attribute: &Attribute, value: T) -> Result<(),
     }
 }
 
-/// Reads `#[tag("accounts")]`.
+/// Parses the single non-blank string of an attribute such as `#[tag("accounts")]`.
 fn text(attribute: &Attribute) -> Result<String, Finding> {
     let text = attribute.parse_args::<LitStr>().ok().map(|text| text.value());
     text.filter(|text| !text.trim().is_empty()).ok_or_else(|| in_quotes(attribute, "a string"))

@@ -9,7 +9,7 @@ use crate::model::{ExternType, closest};
 
 const KEYS: [&str; 3] = ["type", "format", "pattern"];
 
-/// Parses the attribute, if present, and returns it with its span.
+/// Parses `#[schema(…)]`, if present, and returns the wire type with its span.
 pub(super) fn read(attributes: &[Attribute]) -> Result<Option<(ExternType, Span)>, Finding> {
     let mut of_this = attributes.iter().filter(|attribute| attribute.path().is_ident("schema"));
     let Some(attribute) = of_this.next() else { return Ok(None) };

@@ -52,7 +52,7 @@ pub(crate) struct SerdeAttributes {
     pub(crate) into: Option<LitStr>,
 }
 
-/// serde's `default`.
+/// The source of the value that `#[serde(default)]` gives a missing field.
 #[derive(Clone)]
 pub(crate) enum Default {
     /// The type's own default.
@@ -67,13 +67,13 @@ impl SerdeAttributes {
         self.serializer.or(self.deserializer)
     }
 
-    /// Whether serde neither writes nor reads it.
+    /// Whether serde skips the item both when serializing and when deserializing.
     pub(crate) fn skips(&self) -> bool {
         self.skip_serializing.is_some() && self.skip_deserializing.is_some()
     }
 }
 
-/// serde's `rename_all`.
+/// A case conversion selected by `#[serde(rename_all = "…")]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RenameRule {
     Lower,
@@ -101,7 +101,7 @@ impl RenameRule {
         })
     }
 
-    /// The name of a field, which is written `snake_case` in Rust.
+    /// Converts a field's `snake_case` Rust name to its name on the wire.
     pub(crate) fn field(self, name: &str) -> String {
         match self {
             Self::Lower | Self::Snake => name.to_owned(),
@@ -113,7 +113,7 @@ impl RenameRule {
         }
     }
 
-    /// The name of a variant, which is written `PascalCase` in Rust.
+    /// Converts a variant's `PascalCase` Rust name to its name on the wire.
     pub(crate) fn variant(self, name: &str) -> String {
         match self {
             Self::Pascal => name.to_owned(),
@@ -336,7 +336,8 @@ fn read_one(
     Ok(())
 }
 
-/// `= "text"`, or `(serialize = "text", deserialize = "text")` where both are the same.
+/// Parses `= "text"` or `(serialize = "text", deserialize = "text")`. The second form is reported
+/// as an error unless both directions have the same text.
 fn text(meta: &ParseNestedMeta<'_>, findings: &mut Vec<Finding>) -> syn::Result<Option<String>> {
     if meta.input.peek(Token![=]) {
         return Ok(Some(meta.value()?.parse::<LitStr>()?.value()));

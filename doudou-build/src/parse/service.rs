@@ -231,7 +231,7 @@ fn arguments(path: &syn::Path) -> impl Iterator<Item = &syn::Type> {
 }
 
 impl Types<'_> {
-    /// Spells a type that needs no schema for generated code.
+    /// Returns the Rust code for a type that needs no schema.
     fn rust_text(&mut self, module: ModuleId, ty: &syn::Type) -> Option<String> {
         let syn::Type::Path(path) = ty else {
             return self.refuse(

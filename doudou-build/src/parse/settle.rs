@@ -430,8 +430,8 @@ impl Types<'_> {
         unbuffered
     }
 
-    /// Rejects such types where serde buffers: in flattened fields and in untagged or internally
-    /// tagged enums.
+    /// Rejects types that serde can't buffer in the places where it buffers values: flattened
+    /// fields, and untagged or internally tagged enums.
     fn check_buffered(&mut self, id: TypeId) {
         let mut wrong = Vec::new();
         match &self.defs[id.0].kind {

@@ -27,7 +27,7 @@ impl Types<'_> {
         SERDE.into_iter().filter(|name| !self.may_implement(id, &[name])).collect()
     }
 
-    /// Whether a trait that a type neither derives nor visibly implements is an error.
+    /// Whether all of a type's traits are known, so that a missing one can be reported as an error.
     fn are_traits_known(&mut self, attrs: &[Attribute]) -> bool {
         has_only_known_derives(attrs)
             && (derives(attrs).next().is_some() || self.needs_visible_impls())

@@ -462,7 +462,7 @@ impl<'a> Types<'a> {
         }
     }
 
-    /// The value of `#[example(…)]`.
+    /// Parses the value of `#[example(…)]`. Reports an invalid value and returns `None` for it.
     pub(super) fn read_example(
         &mut self,
         module: ModuleId,

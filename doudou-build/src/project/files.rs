@@ -50,7 +50,8 @@ pub(crate) fn below_src(root: &Path, file: &Path) -> Vec<String> {
     parts
 }
 
-/// Like [`below_src`], but a file outside the package is named after its own `src`, if any.
+/// Derives module path segments from a file's path below `src`. For a file outside the package,
+/// uses the file's own `src` directory, or only the last segment if there is none.
 pub(crate) fn module_parts(root: &Path, file: &Path) -> Vec<String> {
     let climbs = |path: &Path| path.components().any(|part| part == Component::ParentDir);
     let mut parts = below_src(root, file);

@@ -27,7 +27,7 @@ pub(crate) struct Locator<'a> {
 /// A source file in its module tree.
 pub(crate) struct Located {
     pub(crate) modules: Modules,
-    /// `None` if the file isn't UTF-8.
+    /// The file's module, or `None` if the file isn't UTF-8.
     pub(crate) module: Option<ModuleId>,
     /// Whether the file is compiled in another crate than the generated code.
     pub(crate) foreign: bool,

@@ -1,4 +1,4 @@
-//! The facts of Cargo.toml that cargo doesn't pass to a build script.
+//! Reads the settings in Cargo.toml that cargo doesn't pass to a build script.
 
 use std::path::{Path, PathBuf};
 

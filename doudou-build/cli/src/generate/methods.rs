@@ -14,7 +14,7 @@ use crate::outcome::{Result, failure};
 use crate::output;
 use crate::project::Package;
 
-/// rustfmt's default.
+/// Maximum line width of the added methods. It is rustfmt's default.
 const LINE_WIDTH: usize = 100;
 
 /// Adds missing methods and reports changed ones. Returns whether there were any.

@@ -8,7 +8,7 @@ use proc_macro2::{Spacing, TokenStream, TokenTree};
 /// Identifiers joined by `::`.
 pub(super) struct WrittenPath {
     pub(super) segments: Vec<String>,
-    /// Its bytes in the source file, including a leading `::`.
+    /// The path's byte range in the source file, including a leading `::`.
     pub(super) range: Range<usize>,
 }
 

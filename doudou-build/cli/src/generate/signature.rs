@@ -10,13 +10,14 @@ use syn::{FnArg, GenericArgument, Item, PatType, PathArguments, ReturnType, Sign
 use super::paths;
 use super::tree::{Crates, Definition, Scope};
 
-/// Ends the expansion of type aliases that refer to each other.
+/// Maximum depth of type alias expansion. It ends cycles of aliases.
 const MAX_ALIAS_DEPTH: usize = 16;
 
 /// A type with imports and aliases resolved.
 #[derive(Clone)]
 struct Canonical {
-    /// The last segment only: another crate may export a type under several paths.
+    /// The last segment of the type's path. The rest is ignored, because another crate may export a
+    /// type under several paths.
     name: String,
     /// The declaring module, for types of the package.
     scope: Option<Scope>,
@@ -24,7 +25,8 @@ struct Canonical {
 }
 
 impl Canonical {
-    /// Omitted arguments have defaults, as in `doudou_rt::Result<T>`.
+    /// Whether two types are the same. A type argument that one side omits is assumed to match,
+    /// because it has a default, as in `doudou_rt::Result<T>`.
     fn matches(&self, other: &Self) -> bool {
         self.name == other.name
             && self.scope.zip(other.scope).is_none_or(|(one, other)| one == other)
@@ -54,7 +56,8 @@ pub(super) fn same(crates: &mut Crates, both: [(Scope, &Signature); 2]) -> bool 
     one.len() == other.len() && one.iter().zip(&other).all(|(one, other)| one.matches(other))
 }
 
-/// `bound` has the arguments of the alias that is being expanded.
+/// Resolves the imports and aliases in a type. `bound` holds the type arguments of the alias that
+/// is being expanded.
 fn canonical(
     crates: &mut Crates,
     scope: Scope,

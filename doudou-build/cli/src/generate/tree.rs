@@ -13,7 +13,7 @@ use crate::project::Package;
 use crate::{files, output};
 
 pub(super) struct Crates {
-    /// The library comes first.
+    /// The module tree of each crate, with the library first.
     pub(super) trees: Vec<Modules>,
     library: Option<String>,
 }
@@ -25,7 +25,7 @@ pub(super) struct Scope {
     pub(super) module: ModuleId,
 }
 
-/// The meaning of a path.
+/// The definition that a path resolves to.
 #[derive(PartialEq)]
 pub(super) enum Definition {
     /// An item of the package, by its index in its module.

@@ -22,11 +22,12 @@ struct Container {
     is_init: bool,
 }
 
-/// An open mapping or sequence.
+/// A YAML mapping or sequence whose end has not been parsed yet.
 struct Collection {
-    /// The key under which it stands.
+    /// The key of this collection in its parent mapping.
     key: Option<Rc<Scalar>>,
-    /// Its children so far; keys and values alternate. Nested collections are `None`.
+    /// The children parsed so far. In a mapping, keys and values alternate. Nested collections are
+    /// `None`.
     children: Vec<Option<Rc<Scalar>>>,
 }
 

@@ -43,7 +43,7 @@ const BOOKS: &[(&str, &str)] = &[
     ("tests/api.rs", template!("books/test.rs.in")),
 ];
 
-/// Cargo accepts profiles only in the root manifest.
+/// The `[profile.dev]` section of Cargo.toml. Cargo accepts profiles only in the root manifest.
 const PROFILE: &str = "
 [profile.dev]
 debug = \"line-tables-only\" # builds faster; a panic still names its line
@@ -66,7 +66,7 @@ pub(super) fn sync_statement(names: &Names) -> String {
     format!("db.sync({}::dao::TABLES).await?;", names.module)
 }
 
-/// Fills pairs of a path and its contents.
+/// Replaces the placeholders in the path and in the contents of each template.
 fn fill_all(templates: &[(&str, &str)], values: &[(&str, &str)]) -> Files {
     templates.iter().map(|(path, text)| (fill(path, values), fill(text, values))).collect()
 }

@@ -92,7 +92,8 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     Ok(Outcome::Done)
 }
 
-/// Writes the files that don't exist, and returns their number. A new folder appears in one step.
+/// Writes the files that don't exist, and returns their number. A new folder is created atomically,
+/// with all its files.
 fn write(folder: &Path, contents: &Files) -> Result<usize> {
     let (kept, new): (Vec<_>, Vec<_>) =
         contents.keys().partition(|it| folder.join(it).symlink_metadata().is_ok());

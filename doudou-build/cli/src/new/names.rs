@@ -26,11 +26,11 @@ const TYPES: &[&str] = &[
 const MAX_LENGTH: usize = 52;
 
 pub(super) struct Names {
-    /// `book-shop`
+    /// The package name, such as `book-shop`.
     pub(super) package: String,
-    /// `book_shop`: the library, and the module of the implementation.
+    /// The name of the library and of the implementation's module, such as `book_shop`.
     pub(super) module: String,
-    /// `BookShop`
+    /// The name of the service trait, such as `BookShop`.
     pub(super) service: String,
 }
 

@@ -43,7 +43,7 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     pub(crate) rename: Option<String>,
     pub(crate) req: String,
-    /// `dev` or `build`; `None` for a normal dependency.
+    /// The kind of dependency: `dev`, `build`, or `None` for a normal one.
     pub(crate) kind: Option<String>,
     pub(crate) source: Option<String>,
     pub(crate) path: Option<PathBuf>,

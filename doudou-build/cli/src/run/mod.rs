@@ -32,7 +32,7 @@ struct Session<'a> {
     arguments: &'a Run,
     workspace: &'a Workspace,
     services: Vec<Service<'a>>,
-    /// Present with `--all`.
+    /// The cluster that the services join. `None` without `--all`.
     cluster: Option<Cluster>,
     watcher: Watcher,
 }

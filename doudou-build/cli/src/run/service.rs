@@ -121,7 +121,8 @@ impl<'a> Service<'a> {
         Some(status)
     }
 
-    /// Takes the result of a build. The service becomes outdated if the executable has changed.
+    /// Stores a private copy of a built executable and marks the service as outdated, unless the
+    /// executable is unchanged.
     pub(super) fn set_executable(&mut self, executable: &Path, target: &Path) -> Result<()> {
         let stamp = stamp(executable);
         if self.program.as_ref().is_some_and(|program| program.stamp == stamp) {
@@ -202,7 +203,8 @@ impl<'a> Service<'a> {
         Ok(None)
     }
 
-    /// The service reads `.env` itself: values passed as variables would hide later edits.
+    /// Builds the command that starts the service. Values from `.env` are not passed as variables,
+    /// because they would hide later edits. The service reads the file itself.
     fn command(&self, program: &Program, port: u16, config: &Config) -> Command {
         let mut command = Command::new(&program.path);
         command.args(&self.arguments.arguments).current_dir(self.package.folder());

@@ -21,7 +21,7 @@ impl Node {
         Self::List(items.into_iter().collect())
     }
 
-    /// Builder form of [`Node::set`].
+    /// Adds or replaces a member of an object, and returns the object for chaining.
     pub(super) fn with(mut self, name: &str, value: impl Into<Self>) -> Self {
         self.set(name, value);
         self

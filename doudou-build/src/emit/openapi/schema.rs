@@ -206,7 +206,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// A value or `null`.
+    /// Returns a schema that accepts a value of `ty` or `null`.
     fn nullable(self, ty: &Type) -> Node {
         if let Type::Option(inner) = ty {
             return self.nullable(inner);
@@ -432,7 +432,7 @@ impl Schemas<'_> {
         }
     }
 
-    /// Returns the component schemas reachable from `rest`.
+    /// Returns the component schemas that the nodes in `rest` reference, directly or indirectly.
     pub(super) fn components(self, rest: &[&Node]) -> Node {
         let mut all: Vec<(String, Node)> =
             self.service.types.iter().flat_map(|ty| self.type_schemas(ty)).collect();

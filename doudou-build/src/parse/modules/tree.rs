@@ -29,7 +29,7 @@ pub enum Resolved {
     Extern(Vec<String>),
 }
 
-/// Like [`Resolved`], but can also be a module.
+/// The target of a path during name resolution. Unlike [`Resolved`], it can be a module.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Target {
     Module(ModuleId),
@@ -59,17 +59,18 @@ pub(super) enum Binding {
 /// The directories in which the files of a module's children are found.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Dirs {
-    /// Holds `child.rs` or `child/mod.rs`.
+    /// The directory that holds `child.rs` or `child/mod.rs`.
     pub(super) children: PathBuf,
-    /// The base of `#[path]` attributes.
+    /// The directory that `#[path]` attributes are relative to.
     pub(super) base: PathBuf,
 }
 
 #[derive(Default)]
 pub(super) struct Module {
-    /// For example `["crate", "svc", "vo"]`, without `r#`.
+    /// The segments of the module's path without `r#`, such as `["crate", "svc", "vo"]`.
     pub(super) path: Vec<String>,
-    /// `None` for a plain directory and for a module of another crate.
+    /// The index of the module's source file. `None` for a plain directory and for a module of
+    /// another crate.
     pub(super) file: Option<usize>,
     /// The module whose `mod` item declares this one, if that item was seen.
     pub(super) parent: Option<ModuleId>,
@@ -96,7 +97,7 @@ pub(super) struct Module {
 pub struct Modules {
     /// The files that were read.
     pub sources: Sources,
-    /// The errors and warnings found in them.
+    /// The errors and warnings found in the source files.
     pub diagnostics: Vec<Diagnostic>,
     /// Whether a required file is missing or can't be parsed, so that the tree is incomplete.
     pub broken: bool,
@@ -174,7 +175,7 @@ impl Modules {
         &self.modules[module.0].items
     }
 
-    /// Returns one item.
+    /// Returns the item with the given id.
     pub fn item(&self, (module, index): ItemId) -> Rc<Item> {
         Rc::clone(&self.modules[module.0].items[index])
     }

@@ -53,7 +53,7 @@ pub struct Files {
 pub struct Entry {
     /// The value, without quotes and with variables expanded.
     pub value: String,
-    /// The file.
+    /// The path of the file that contains the assignment.
     pub file: PathBuf,
     /// Line number, starting at 1.
     pub line: usize,
@@ -61,7 +61,7 @@ pub struct Entry {
     pub is_truncated: bool,
     /// Whether a file of lower precedence has another value.
     pub overrides: bool,
-    /// Warnings, worded to follow the name.
+    /// Warnings about the assignment. Each is printed after the variable's name.
     warnings: Vec<String>,
 }
 
@@ -193,8 +193,8 @@ impl Files {
         self.error.take().map_or(Ok(self), Err)
     }
 
-    /// Returns the assignment of `name`, unless the environment overrides it. An empty variable
-    /// overrides only a port.
+    /// Returns the assignment of `name`, unless the environment overrides it. An empty environment
+    /// variable counts as an override only for `GDD_PORT` and `GDD_MEM_PORT`.
     pub fn entry(&self, name: &str, environment: Environment<'_>) -> Option<&Entry> {
         let overrides = |value: String| !value.is_empty() || PORTS.contains(&name);
         self.entries.get(name).filter(|_| !environment(name).is_some_and(overrides))

@@ -92,7 +92,7 @@ impl<'a> ValueReader<'a> {
         (after.is_empty() || after.starts_with('#')).then_some(())
     }
 
-    /// Handles the text after a `$`.
+    /// Expands the variable reference after a `$`. Keeps the `$` if no reference follows.
     fn expand(&mut self, rest: &mut &str) {
         let Some((name, default, after)) = reference(rest) else { return self.keep_dollar() };
         let has_braces = rest.starts_with('{');

@@ -8,7 +8,8 @@ use std::fmt::{self, Write as _};
 use serde_core::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-/// Longer keys use the explicit `?` form. YAML's limit is 1024 characters, including quotes.
+/// Maximum length of a key in the `key: value` form. Longer keys use the explicit `?` form. YAML's
+/// limit is 1024 characters, including quotes.
 const LONGEST_KEY: usize = 200;
 
 /// Words that some parser reads as a non-string, in any case.

@@ -20,7 +20,7 @@ const CONVERSIONS: &[&str] = &["from", "try_from", "into"];
 /// Keys of `#[serde(…)]` that name a function, or a module of functions.
 const FUNCTIONS: &[&str] =
     &["default", "with", "serialize_with", "deserialize_with", "skip_serializing_if"];
-/// Ends the search through imports that refer to themselves.
+/// Limit on the segments of a path. It ends the search through imports that refer to themselves.
 const MAX_SEGMENTS: usize = 32;
 
 type Path = Vec<String>;
@@ -32,9 +32,9 @@ struct Piece {
 }
 
 enum Kind {
-    /// Has the paths that it mentions.
+    /// An item, with the paths that its code mentions.
     Item(Vec<Path>),
-    /// Has the path that it imports.
+    /// One name of a `use`, with the imported path.
     Import(Path),
     Module,
 }
@@ -247,7 +247,8 @@ impl Search {
         self.copied.entry(module.to_vec()).or_default().insert(code.to_string(), code.clone());
     }
 
-    /// Copies the target of a path and the imports on the way. Returns whether there is one.
+    /// Copies the target of a path and the imports that lead to it. Returns whether the target was
+    /// found.
     fn follow(&mut self, source: &Source, module: &[String], path: &[String]) -> bool {
         let key = (module.to_vec(), path.to_vec());
         if let Some(found) = self.visited.get(&key) {

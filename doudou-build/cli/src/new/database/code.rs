@@ -31,7 +31,8 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
     ),
 ];
 
-/// `difference` says how the structs differ from the tables, if they do.
+/// Generates the application that serves the tables. `difference` says how the structs differ from
+/// the tables, if they do.
 pub(super) fn application(
     resources: &[Resource],
     structs: &[File],

@@ -1,4 +1,4 @@
-//! A table as the API sees it.
+//! The names and fields with which the generated API exposes a table.
 
 use doudou_build::syntax::ident_text;
 use doudou_ddl::emit::File;
@@ -30,7 +30,7 @@ pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
 }
 
 pub(super) struct Resource {
-    /// The name in routes and methods.
+    /// The table's name in routes and method names.
     pub(super) name: String,
     /// The module in `src/svc/`.
     pub(super) module: String,
@@ -50,9 +50,9 @@ pub(super) struct Field {
     /// The type without `Option`, as a path that is valid in svc.rs.
     pub(super) ty: String,
     pub(super) column: Column,
-    /// Whether lists can be filtered and sorted by it.
+    /// Whether list requests can filter and sort by this field.
     pub(super) searchable: bool,
-    /// Whether its value can be a parameter in a URL.
+    /// Whether the field's value can be a parameter in a URL.
     scalar: bool,
 }
 
@@ -152,7 +152,7 @@ impl Field {
         self.ty == "Vec<u8>"
     }
 
-    /// Returns the type in a path or a query.
+    /// Returns the field's Rust type when it is a path or query parameter.
     pub(super) fn parameter_type(&self) -> &str {
         if self.is_binary() { "doudou_rt::Base64" } else { &self.ty }
     }

@@ -3,15 +3,15 @@
 /// A result whose error is an [`Error`] by default.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Any error.
+/// A boxed error of any type that is `Send` and `Sync`.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// A unique index. The module `unique` of each table has constants that `match` can use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Index {
-    /// The table, without its prefix.
+    /// The name of the table, without its prefix.
     pub table: &'static str,
-    /// The index; `PRIMARY` for the primary key.
+    /// The name of the index; `PRIMARY` for the primary key.
     pub name: &'static str,
 }
 
@@ -23,7 +23,7 @@ pub enum Error {
     #[error("no row of `{table}` has this key")]
     #[non_exhaustive]
     NotFound {
-        /// The table, without its prefix.
+        /// The name of the table, without its prefix.
         table: &'static str,
     },
     /// Another row has the same value in this unique index.
@@ -33,14 +33,15 @@ pub enum Error {
     #[error("foreign key violation{}", constraint.as_ref().map(|name| format!(" in `{name}`")).unwrap_or_default())]
     #[non_exhaustive]
     ForeignKey {
-        /// The constraint. On SQLite it is `None` for handwritten SQL and behind a cascade.
+        /// The name of the violated constraint. On SQLite it is `None` for handwritten SQL and for
+        /// a violation caused by a cascade.
         constraint: Option<String>,
     },
     /// A value does not fit its column or a check, or a sort name, page or cursor is invalid.
     #[error("{message}")]
     #[non_exhaustive]
     Invalid {
-        /// Names the column or argument.
+        /// A description of the problem that names the column or argument.
         message: String,
     },
     /// The operation cannot be run as written, or not on this database.
@@ -80,7 +81,7 @@ pub enum Error {
     /// Another transaction held a lock for too long.
     #[error("timed out waiting for a lock of another transaction")]
     LockTimeout,
-    /// A handle from outside was used in a transaction's closure.
+    /// A transaction's closure used an outer `Db` handle instead of the one it received.
     #[error("this handle is outside the open transaction; use the `db` that the closure receives")]
     Outside,
     /// The transaction has ended, or cannot continue after a failed or cancelled statement.

@@ -19,7 +19,7 @@ pub enum SyncMode {
     Apply,
     /// Fails, and names the command that changes them.
     Check,
-    /// Does not compare.
+    /// Does not compare the tables with the structs.
     Off,
 }
 

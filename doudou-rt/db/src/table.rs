@@ -42,7 +42,7 @@ impl Tables {
         Self(shapes)
     }
 
-    /// Returns the definitions, for use with `doudou_ddl` as a library.
+    /// Returns the table definitions, for use with `doudou_ddl` as a library.
     pub fn schema(self, prefix: &str) -> Schema {
         Schema {
             tables: self.0.iter().map(|shape| (shape.define)(prefix)).collect(),
@@ -54,7 +54,7 @@ impl Tables {
 /// A table without its Rust type, so that statements are built by code that is not generic.
 #[doc(hidden)]
 pub struct Shape {
-    /// Returns the definition for a prefix.
+    /// Returns the table's definition, given the prefix of table names.
     pub(crate) define: fn(&str) -> model::Table,
     /// Position of the `#[dd(deleted)]` column.
     pub(crate) deleted: Option<usize>,
@@ -68,18 +68,18 @@ pub struct Shape {
 pub struct Statements {
     /// The quoted names of all columns, separated by commas.
     pub columns: &'static str,
-    /// The complete statements.
+    /// The statements whose whole text is known at compile time.
     pub constants: &'static [Constant],
 }
 
 /// A statement whose text is known at compile time.
 #[derive(Debug)]
 pub struct Constant {
-    /// The operation.
+    /// The operation that the statement performs.
     pub kind: Kind,
     /// The database that the text is for; `None` for all.
     pub backend: Option<Backend>,
-    /// The text.
+    /// The SQL text of the statement.
     pub sql: &'static str,
     /// Positions of the columns whose new values are the first arguments. The key follows.
     pub columns: &'static [usize],
@@ -94,7 +94,7 @@ pub enum Kind {
     Get,
     /// Stores a whole row under its key.
     Update,
-    /// Deletes or marks a row by its key.
+    /// Deletes or soft-deletes a row by its key.
     Delete,
 }
 
@@ -123,7 +123,7 @@ impl Shape {
         })
     }
 
-    /// Returns the definition without a prefix.
+    /// Returns the table's definition, without a prefix in its name.
     pub(crate) fn table(&self) -> &model::Table {
         &self.details().table
     }

@@ -94,7 +94,8 @@ impl CallSpec {
         }
     }
 
-    /// Settles the attempt that decides the call. A stream keeps its concurrency slot to its end.
+    /// Reports the outcome of the attempt that ends the call. A streamed response keeps its
+    /// concurrency slot until it ends.
     pub(super) fn conclude(
         &self,
         mut pick: Pick,

@@ -64,7 +64,7 @@ impl Budget {
         Self { retries, start: now, second: 0.into(), credit: 0.into(), added: 0.into() }
     }
 
-    /// Counts a call.
+    /// Adds the credit that one call earns to the budget.
     pub(super) fn request(&self, now: Instant) {
         self.age(now);
         self.credit.fetch_add(self.retries.percent.into(), Ordering::Relaxed);

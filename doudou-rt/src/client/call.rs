@@ -31,7 +31,7 @@ pub struct Call<T, E> {
 }
 
 enum State {
-    /// The request is `None` only during the transition to `Running`.
+    /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
     Running(Exchange),
 }

@@ -27,7 +27,8 @@ pub(super) enum Connection {
 pub(super) struct Connections {
     settings: Settings,
     pooled: reqwest::Client,
-    /// Built on first use, because loading CA certificates is slow.
+    /// The client for requests that need a new connection. It is built on first use, because
+    /// loading CA certificates is slow.
     unpooled: OnceLock<reqwest::Client>,
 }
 
@@ -52,8 +53,9 @@ impl Connections {
 }
 
 impl Settings {
-    /// reqwest's redirect policy cannot see the method. Its retries would go to the same node and
-    /// bypass the budget. The client therefore does both itself.
+    /// Returns a reqwest builder without redirects and retries, which this crate handles itself.
+    /// reqwest's redirect policy cannot see the method, and its retries would go to the same node
+    /// and bypass the budget.
     fn builder(&self) -> ClientBuilder {
         let builder = reqwest::Client::builder()
             .connect_timeout(self.connect_timeout)

@@ -17,9 +17,9 @@ pub(super) enum Failure {
     Broken,
     /// The attempt timed out.
     TimedOut,
-    /// 502, 503 or 504, with an optional `Retry-After`.
+    /// The response was a 502, 503 or 504. Holds its `Retry-After` delay, if any.
     Unavailable(Option<Duration>),
-    /// 429 with `Retry-After`.
+    /// The response was a 429 with this `Retry-After` delay.
     TooMany(Duration),
 }
 

@@ -27,7 +27,7 @@ pub(super) struct Identity {
     pub(super) refused: Vec<(String, String)>,
 }
 
-/// Basic credentials (RFC 7617).
+/// Encodes Basic credentials as an `Authorization` header value (RFC 7617).
 fn basic(user: &str, password: &str) -> HeaderValue {
     let encoded = BASE64_STANDARD.encode(format!("{user}:{password}"));
     let value = HeaderValue::try_from(format!("Basic {encoded}"));

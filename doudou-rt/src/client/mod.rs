@@ -92,7 +92,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// [idle timeout](Request::idle_timeout): by default 60 s, or the call's timeout if that is longer.
 #[derive(Debug, Clone)]
 pub struct Client {
-    /// Has no trailing slash. Empty for a load-balanced client.
+    /// The base URL, without a trailing slash. Empty for a load-balanced client.
     base_url: Arc<str>,
     transport: Transport,
     identity: Arc<Identity>,

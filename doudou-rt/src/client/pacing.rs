@@ -23,7 +23,7 @@ fn jitter(longest: Duration) -> Duration {
 /// A call that got a response with `Retry-After`.
 pub(super) struct Refusal {
     pub(super) retry_after: Duration,
-    /// The gap before the refused request, if it was paced too.
+    /// The pacing interval before the refused request, if that was already a paced retry.
     pub(super) gap: Option<Duration>,
     /// Whether the retry is the call's last attempt.
     pub(super) is_last: bool,
@@ -41,12 +41,12 @@ pub(super) struct Pacer {
     released: tokio::sync::Mutex<Option<Instant>>,
 }
 
-/// Reset when the last call leaves.
+/// The pacing state of the waiting calls. It is reset when the last call leaves.
 #[derive(Default)]
 struct Queue {
     waiting: u32,
     most_waiting: u32,
-    /// Minimum gap, learned from repeated refusals.
+    /// Minimum interval between released calls, learned from repeated refusals.
     gap: Duration,
 }
 

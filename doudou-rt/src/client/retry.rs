@@ -32,7 +32,7 @@ type Finished = Result<Answer, ClientError<Problem>>;
 /// The state of a call whose first attempt failed or is slow.
 pub(super) struct Attempts<'a> {
     spec: &'a CallSpec,
-    /// Oldest first.
+    /// The attempts in progress, oldest first.
     running: Vec<Running<'a>>,
     /// The node of each attempt so far.
     tried: Vec<NodeId>,

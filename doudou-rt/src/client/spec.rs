@@ -17,13 +17,14 @@ use super::transport::Channel;
 use super::{Answer, ClientError};
 use crate::Problem;
 
-/// Larger request bodies have no default attempt timeout. Parallel copies would share bandwidth.
+/// Body size in bytes above which a request has no default attempt timeout. Parallel attempts would
+/// compete for bandwidth.
 const LARGE_BODY: u64 = 1 << 20;
 
 /// The parts of a call that all attempts share.
 pub(super) struct CallSpec {
     pub(super) nodes: Arc<Nodes>,
-    /// Its timeout header holds the time from `start` to `deadline`.
+    /// The request to send. Its timeout header holds the time from `start` to `deadline`.
     pub(super) request: Prepared,
     pub(super) mode: ReadMode,
     key: Option<u64>,

@@ -11,12 +11,12 @@ use crate::syntax::is_host_name;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct BaseUrl {
     pub(super) https: bool,
-    /// `user:password`.
+    /// The credentials, as `user:password`.
     pub(super) user: Option<String>,
     /// The lowercase host. An IPv6 address is in brackets.
     pub(super) host: String,
     pub(super) port: Option<u16>,
-    /// Has no trailing slash.
+    /// The path of the URL, without a trailing slash.
     pub(super) root_path: String,
 }
 

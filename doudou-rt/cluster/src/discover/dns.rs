@@ -79,7 +79,7 @@ pub struct NameError(pub(super) String);
 /// A base URL whose host may contain `{service}`.
 #[derive(Debug)]
 pub(super) struct Template {
-    /// The original text.
+    /// The base URL as it was configured.
     pub(super) text: String,
     pub(super) base_url: BaseUrl,
     /// The parts of the host before and after the placeholder.
@@ -109,7 +109,7 @@ impl Template {
         Ok(Self { text: text.to_owned(), base_url, affixes })
     }
 
-    /// The host of a service.
+    /// Returns the host name to resolve for a service.
     pub(super) fn host(&self, service: &str) -> Result<String, String> {
         let Some((before, after)) = &self.affixes else { return Ok(self.base_url.host.clone()) };
         let host = format!("{before}{service}{after}");

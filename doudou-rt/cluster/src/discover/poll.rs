@@ -33,7 +33,7 @@ pub(super) trait Source: Send + Sync + 'static {
     fn find(&self, service: &str) -> impl Future<Output = Result<Found, String>> + Send;
 }
 
-/// A query result.
+/// The endpoints that one query of a source returned.
 #[derive(Debug)]
 pub(super) struct Found {
     pub(super) endpoints: Vec<Endpoint>,
@@ -67,7 +67,7 @@ impl<S: Source> Polled<S> {
         Self { interval: interval.clamp(Duration::from_secs(1), super::YEAR), ..self }
     }
 
-    /// Implements [`Discover::watch`](super::Discover::watch).
+    /// Returns a receiver for the endpoints of a service, which is polled while it is watched.
     pub(super) fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         let (source, interval) = (self.source.clone(), self.interval);
         self.watched.watch(service, |service, publisher| poll(source, interval, service, publisher))

@@ -92,9 +92,10 @@ impl fmt::Debug for Srv {
 /// Queries name servers for SRV records.
 struct Records {
     template: Template,
-    /// Empty selects the system's name servers.
+    /// The name servers to query. An empty list selects those of the system.
     servers: Vec<SocketAddr>,
-    /// Created lazily, and again after a failure in case the system configuration changed.
+    /// The resolver, created on first use and again after a failure, in case the system
+    /// configuration changed.
     resolver: Mutex<Option<TokioResolver>>,
 }
 

@@ -29,7 +29,7 @@ impl Watched {
         self.watch_exact(service.to_ascii_lowercase(), work)
     }
 
-    /// Like [`watch`](Self::watch), with a case-sensitive name.
+    /// Subscribes to a service by its case-sensitive name. The first subscriber spawns `work`.
     pub(super) fn watch_exact<F>(
         &self,
         service: String,

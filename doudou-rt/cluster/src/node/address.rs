@@ -16,8 +16,8 @@ pub(super) const REVIEW: Duration = Duration::from_secs(1);
 /// Interval between lookups of the advertised name.
 pub(super) const REFRESH: Duration = Duration::from_secs(60);
 
-/// Replaces [`REFRESH`] while the name does not resolve to this machine. The name of a new pod is
-/// missing at first, or still points to its predecessor.
+/// Interval between lookups while the advertised name does not resolve to this machine. The name of
+/// a new pod is missing at first, or still points to its predecessor.
 const RETRY: Duration = Duration::from_secs(3);
 
 /// Timeout of the first lookup of the advertised name.
@@ -29,24 +29,24 @@ const SEEDS: Duration = Duration::from_millis(500);
 /// Timeout of later lookups.
 pub(super) const LOOK_UP: Duration = Duration::from_secs(10);
 
-/// The result of a lookup.
+/// The result of a DNS lookup.
 pub(super) type Resolved = io::Result<Vec<SocketAddr>>;
 
-/// Decides what a node advertises.
+/// Chooses the address and host name that a node advertises.
 pub(super) struct Advertiser<S> {
     sockets: S,
     is_ipv6: bool,
-    /// `None` if the settings fix the local address.
+    /// Chooses the local address from the routes. `None` if the settings fix that address.
     chooser: Option<Chooser>,
     local: IpAddr,
     name: Option<String>,
     name_exists: bool,
-    /// The last usable address of the name.
+    /// The last usable address that the advertised name resolved to.
     resolved: Option<IpAddr>,
 }
 
 impl<S: Sockets> Advertiser<S> {
-    /// Makes the first choice, and warns if other machines cannot use it.
+    /// Chooses the first address to advertise, and warns if other machines cannot use it.
     pub(super) async fn start(sockets: S, config: &NodeConfig, is_ipv6: bool) -> Self {
         let chooses =
             config.ip.is_unspecified() && !matches!(config.advertised, Advertised::Address(_));
@@ -130,7 +130,8 @@ impl<S: Sockets> Advertiser<S> {
         }
     }
 
-    /// Resolves the name when that is due. Never completes without a name.
+    /// Waits for the lookup interval, then resolves the advertised name. Never completes if the
+    /// node advertises no name.
     pub(super) fn next_look_up(&self) -> impl Future<Output = Resolved> + Send + use<S> {
         let (name, sockets, ip) = (self.name.clone(), self.sockets.clone(), self.ip());
         let is_settled = self.name_exists && sockets.source(ip) == Some(ip);
@@ -141,7 +142,7 @@ impl<S: Sockets> Advertiser<S> {
         }
     }
 
-    /// Applies a lookup of the name. A resolver outage changes nothing.
+    /// Applies the result of resolving the advertised name. A resolver outage changes nothing.
     pub(super) fn follow_name(&mut self, found: Resolved) {
         match found {
             Ok(found) => {
@@ -177,7 +178,7 @@ pub(super) async fn look_up(
     found.unwrap_or_else(|_| Err(io::Error::other(format!("no response within {limit:?}"))))
 }
 
-/// Picks the current address, else IPv4, which most peers can reach.
+/// Picks one of the resolved addresses. Prefers `current`, then IPv4, which most peers can reach.
 fn pick(found: impl Iterator<Item = IpAddr>, current: IpAddr) -> Option<IpAddr> {
     found.min_by_key(|ip| (*ip != current, ip.is_ipv6()))
 }

@@ -78,7 +78,7 @@ pub struct Node<S: Sockets = System> {
     config: NodeConfig,
     record: Record,
     sockets: S,
-    /// Replaced when another node claims the port.
+    /// The gossip sockets. They are replaced when another node claims the port.
     port: watch::Sender<Arc<Port<S>>>,
     /// The address of `port`, for handles that must not keep the sockets open.
     local: watch::Sender<SocketAddr>,
@@ -198,7 +198,7 @@ pub struct RunningNode {
     local: watch::Receiver<SocketAddr>,
     drain: Duration,
     commands: mpsc::Sender<Command>,
-    /// Aborted on drop.
+    /// The task that runs the node. It is aborted when the handle is dropped.
     task: JoinSet<()>,
 }
 

@@ -53,7 +53,7 @@ impl<S: Sockets> Port<S> {
     }
 }
 
-/// Asks for the default seed port on a local address.
+/// Asks the node that has borrowed the default seed port on the local address `ip` to release it.
 fn claim(ip: IpAddr) {
     let from: IpAddr =
         if ip.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };

@@ -9,7 +9,8 @@ use crate::{AddressFilter, Settings};
 /// Maximum number of seed addresses considered.
 const MAX_SEEDS: usize = 16;
 
-/// Documentation addresses are unassigned, so they select the default routes.
+/// Destinations used to find the default routes. They are reserved for documentation, so no real
+/// host has them.
 const ELSEWHERE: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)),
     IpAddr::V6(Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1)),
@@ -51,7 +52,7 @@ pub(super) struct Chooser {
     allowed: AddressFilter,
     allows_ipv6: bool,
     seeds: VecDeque<IpAddr>,
-    /// A peer on another machine, for each local address that led to one.
+    /// Maps a local address to a peer on another machine that is reached from that address.
     peers: BTreeMap<IpAddr, IpAddr>,
 }
 

@@ -37,7 +37,7 @@ pub(crate) struct Counters {
     pub(crate) datagram_bytes_received: u64,
     /// Packets addressed to another identity, such as an earlier generation.
     pub(crate) misdirected: u64,
-    /// Indexed like [`Rejected::ALL`].
+    /// Rejected messages per reason, in the order of [`Rejected::ALL`].
     rejected: [u64; Rejected::ALL.len()],
     /// Records that were fetched over TCP.
     pub(crate) records_pulled: u64,

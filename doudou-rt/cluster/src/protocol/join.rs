@@ -33,7 +33,7 @@ const PARALLEL: usize = 3;
 /// Requests older than this no longer count towards [`PARALLEL`].
 const SLOW: Duration = Duration::from_secs(4);
 
-/// Maximum addresses tried per attempt while isolated. The next limit applies otherwise.
+/// Maximum addresses tried per attempt while isolated. Otherwise `MAX_CONTACTS` applies.
 const MAX_CONTACTS_ALONE: usize = 12;
 const MAX_CONTACTS: usize = 3;
 
@@ -50,7 +50,7 @@ pub(super) struct Joining {
     pub(super) at: Duration,
     /// Consecutive attempts that found no peer.
     failures: u32,
-    /// Candidates of this attempt. At most `left` more are contacted.
+    /// Addresses not yet contacted in this attempt. At most `left` more are contacted.
     waiting: VecDeque<SocketAddr>,
     left: usize,
     /// The hosts that are looked up in this attempt.
@@ -242,7 +242,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.joining.at = self.clock.now() + pause;
     }
 
-    /// Retries immediately, or with backoff after repeated failures.
+    /// Schedules the next join attempt immediately, or with backoff after repeated failures.
     pub(super) fn attempt_again(&mut self) {
         let pause = if self.joining.failures > 8 { self.backoff() } else { Duration::ZERO };
         self.attempt_in(pause);

@@ -18,13 +18,13 @@ use crate::{Event, EventKind, OnConflict};
 
 const TARGET: &str = "doudou_rt::registry::core::names";
 
-/// Lifetime of the result of a holder check.
+/// Time for which the result of a liveness check of a name's holder stays valid.
 const CHECK_LIFETIME: Duration = Duration::from_secs(10);
 
-/// Maximum concurrent holder checks.
+/// Maximum concurrent liveness checks of the holders of contested names.
 const CHECKS: usize = 256;
 
-/// Minimum interval between claims.
+/// Minimum interval between this node's claims to its name.
 const CLAIM: Duration = Duration::from_secs(1);
 
 /// Time for which a node stays passive after its name was rejected as a duplicate.
@@ -63,7 +63,7 @@ struct Check {
     found: Option<Found>,
 }
 
-/// The responder at the holder's address.
+/// The result of contacting a name's holder: no response, or the identity that responded.
 #[derive(Debug)]
 enum Found {
     Silent,
@@ -343,8 +343,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.roster.active_len() > 0 && self.names.renewals.len() >= MAX_RENEWALS
     }
 
-    /// Handles a report of this node's death while renewals back off, and returns whether it did.
-    /// foca would stop responding until the renewal, so all other peers would confirm the death.
+    /// Delays the reaction to a report of this node's death while generation changes back off, and
+    /// returns whether it was delayed. Otherwise foca would stop responding until the next
+    /// generation, and all other peers would confirm the death.
     pub(super) fn defers_own_death(&mut self) -> bool {
         let defers = self.is_renewing_often();
         if defers {

@@ -15,7 +15,7 @@ use crate::syntax::{is_host_name, is_root_path};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Record {
-    /// `GDD_SERVICE_NAME`, or the names of the services.
+    /// The value of `GDD_SERVICE_NAME`, or the names of the node's services if it is not set.
     pub service: String,
     /// Services offered by the node, in routing order.
     pub services: Vec<ServedService>,
@@ -27,7 +27,7 @@ pub struct Record {
     pub port: u16,
     /// Port of `/go-doudou/`, or `None` if the management pages are disabled.
     pub manage_port: Option<u16>,
-    /// `GDD_ROUTE_ROOT_PATH`: `/api`, or empty.
+    /// Path prefix of the services (`GDD_ROUTE_ROOT_PATH`), such as `/api`. Empty if not set.
     pub root_path: String,
     /// Relative share of requests (`GDD_WEIGHT` or `GDD_MEM_WEIGHT`).
     pub weight: u32,

@@ -29,7 +29,7 @@ pub(super) struct Records {
 pub(super) struct Held {
     pub(super) digest: Digest,
     pub(super) bytes: Arc<[u8]>,
-    /// `None` if the record is invalid.
+    /// The decoded record, or `None` if it is invalid.
     pub(super) record: Option<Arc<Record>>,
     since: Duration,
 }
@@ -46,13 +46,13 @@ struct Wanted {
 /// The result of receiving a digest or record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Received {
-    /// Not newer than the known version.
+    /// The received version is not newer than the known one.
     Old,
-    /// Stored.
+    /// The received version was stored.
     Taken,
-    /// Newer, and queued for fetching.
+    /// The announced record is newer and was queued for fetching.
     Missing,
-    /// Newer, but invalid.
+    /// The received record is newer, but invalid.
     Refused,
 }
 

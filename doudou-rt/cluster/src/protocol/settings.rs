@@ -11,7 +11,7 @@ use crate::syntax::is_host_name;
 /// The protocol settings of a node, fixed at startup.
 #[derive(Clone)]
 pub struct Settings {
-    /// `GDD_MEM_NAME`: at most 63 bytes.
+    /// `GDD_MEM_NAME`: the name of the node, at most 63 bytes long.
     pub name: Arc<str>,
     /// `GDD_MEM_CLUSTER`: packets with a different label are rejected.
     pub cluster: String,
@@ -21,7 +21,7 @@ pub struct Settings {
     pub allowed: AddressFilter,
     /// `GDD_MEM_SEED`: nodes to join. A seed that resolves to this node is skipped.
     pub seeds: Vec<Seed>,
-    /// `GDD_MEM_ON_CONFLICT`.
+    /// `GDD_MEM_ON_CONFLICT`: the action to take when a live node already has this name.
     pub on_conflict: OnConflict,
     /// Protocol intervals and counts.
     pub timing: Timing,
@@ -176,7 +176,7 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Detects a failure within seconds.
+    /// Timing for a local network. Detects a failure within seconds.
     pub const LAN: Self = Self {
         probe_interval: Duration::from_secs(1),
         probe_timeout: Duration::from_millis(500),
@@ -192,7 +192,8 @@ impl Timing {
         drain: Duration::from_secs(1),
     };
 
-    /// go-doudou's values. Detects a failure within one or two minutes.
+    /// Timing for a wide-area network, as in go-doudou. Detects a failure within one or two
+    /// minutes.
     pub const WAN: Self = Self {
         probe_interval: Duration::from_secs(5),
         probe_timeout: Duration::from_secs(3),

@@ -51,7 +51,7 @@ impl Timers {
 }
 
 impl Ord for Entry {
-    /// Reversed, so that the max-heap yields the earliest timer.
+    /// Compares in reverse order, so that the max-heap yields the earliest timer.
     fn cmp(&self, other: &Self) -> Ordering {
         let order = other.at.cmp(&self.at);
         order.then_with(|| other.timer.cmp(&self.timer)).then(other.sequence.cmp(&self.sequence))

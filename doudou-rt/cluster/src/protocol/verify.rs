@@ -106,7 +106,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Returns `false` if too many checks are pending.
+    /// Starts checking over TCP whether a member is alive. Returns `false` if too many checks are
+    /// pending.
     fn check_over_tcp(&mut self, id: &Id) -> bool {
         let (now, span) = (self.clock.now(), self.settings.timing.tcp_timeout);
         let is_check = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));

@@ -11,7 +11,8 @@ use crate::table::Shape;
 use crate::value::Bound;
 
 impl Session<'_> {
-    /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`.
+    /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`. On
+    /// SQLite, uses them to find the name of a violated foreign key.
     pub(super) async fn write(
         &mut self,
         statement: Statement,

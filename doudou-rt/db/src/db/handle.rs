@@ -1,4 +1,4 @@
-//! The handle, and how it gets a connection.
+//! The `Db` handle, and how it gets a connection.
 
 use std::fmt;
 use std::pin::Pin;
@@ -15,7 +15,8 @@ use crate::sql::{Backend, Dialect, Statement};
 use crate::value::Row;
 
 tokio::task_local! {
-    /// Identities of the handles that are outside the transactions whose closures are running.
+    /// Identities of the handles on which the running transactions were begun. Using one inside the
+    /// transaction's closure fails with `Error::Outside`.
     pub(super) static OUTSIDE: Vec<usize>;
 }
 
@@ -51,7 +52,8 @@ impl Db {
         Self::connect_with(Options::new(url)?).await
     }
 
-    /// Connects. Fails at once with [`Error::Connection`] if the database is not reachable.
+    /// Connects with the given options. Fails at once with [`Error::Connection`] if the database is
+    /// not reachable.
     pub async fn connect_with(options: Options) -> Result<Self> {
         let (pool, dialect) = Box::pin(Pool::open(&options)).await?;
         Ok(Self::new(Arc::new(pool), dialect, options))

@@ -7,7 +7,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 use crate::driver::Connection;
 use crate::error::{Error, Result};
 
-/// The connection of a transaction or of `Db::connection`. It is empty after the end.
+/// The connection of a transaction or of `Db::connection`. It is `None` once the transaction ends.
 pub(super) type Slot = Arc<Mutex<Option<Lease>>>;
 
 pub(super) enum Lease {

@@ -135,7 +135,8 @@ impl Db {
     }
 }
 
-/// MySQL sorts by the first 1,024 bytes only, but compares whole values, and so would skip rows.
+/// Returns whether two values share a prefix so long that MySQL may sort them as equal. It sorts by
+/// the first 1,024 bytes only, but compares whole values, so a cursor could skip rows.
 fn share_sorted_prefix(one: Bound, other: Bound) -> bool {
     match (one, other) {
         (Bound::Text(a), Bound::Text(b)) => {

@@ -1,4 +1,4 @@
-//! Reads.
+//! Operations that read rows.
 
 use std::collections::HashMap;
 

@@ -31,7 +31,7 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    /// Uses the server's isolation level and no retries.
+    /// Creates settings with the server's isolation level and no retries.
     pub const fn new() -> Self {
         Self { isolation: None, retries: 0 }
     }
@@ -58,7 +58,7 @@ impl Transaction {
 /// An open transaction. Dropping it releases the connection, even if clones of its handle live on.
 struct Open {
     slot: Slot,
-    /// The depth of the handle that began it.
+    /// The transaction depth of the handle that began this transaction.
     depth: usize,
 }
 
@@ -99,7 +99,7 @@ impl Db {
         self.attempt(Transaction::new(), body, &mut false).await
     }
 
-    /// Like [`transaction`](Self::transaction), with an isolation level or retries.
+    /// Runs a closure in a [`transaction`](Self::transaction) with an isolation level or retries.
     pub async fn transaction_with<T, E, F>(
         &self,
         settings: Transaction,

@@ -1,4 +1,4 @@
-//! Updates and deletes.
+//! Operations that update or delete rows.
 
 use std::slice;
 
@@ -61,13 +61,14 @@ impl Db {
         self.change_row("delete", Kind::Delete, shape, T::bind_key(key), mark(shape)).await
     }
 
-    /// Deletes or marks the matching rows, like [`delete`](Self::delete). Returns their number.
+    /// Deletes the matching rows and returns their number. If the table has a `#[dd(deleted)]`
+    /// column, the rows are only marked as deleted.
     pub async fn delete_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
         let rows = Rows { with_deleted: false, ..condition.0 };
         self.change_rows("delete_where", rows, mark(T::shape())).await
     }
 
-    /// Removes the matching rows for good, marked or not. Returns their number.
+    /// Permanently removes the matching rows, including soft-deleted ones. Returns their number.
     pub async fn purge_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
         self.change_rows("purge_where", condition.0.with_deleted(), None).await
     }
@@ -80,7 +81,8 @@ impl Db {
         Ok(self.session("execute").await?.run(statement, false).await?.affected)
     }
 
-    /// Like [`Self::change_rows`], for the row with this key.
+    /// Updates the row with this key, or deletes it if `changes` is `None`. Fails with
+    /// `Error::NotFound` if there is no such row.
     async fn change_row(
         &self,
         operation: &'static str,

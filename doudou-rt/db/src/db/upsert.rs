@@ -1,4 +1,4 @@
-//! Upserts.
+//! Upserts: inserting a row, or updating it if it exists.
 
 use doudou_ddl::model::IndexKind;
 
@@ -11,7 +11,7 @@ use crate::sql::tree::{Change, Changes, Rows, Select};
 use crate::table::{Shape, Table};
 use crate::value::{Bound, Row};
 
-/// Repetitions after a deadlock, outside a transaction.
+/// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
 const RETRIES: u32 = 10;
 
 /// Reads the primary key of a whole row.
@@ -49,6 +49,7 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Inserts a row, or updates the one that has its values in `index`. A plain
     /// `ON DUPLICATE KEY UPDATE` would react to every unique index, and could change a wrong row.
     async fn upsert(
         &mut self,

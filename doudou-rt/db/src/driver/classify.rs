@@ -109,7 +109,7 @@ fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) -> Error {
     })
 }
 
-/// Keeps a name for the life of the process. The schema bounds their number.
+/// Interns a name for the life of the process. The schema limits the number of names.
 fn intern(name: &str) -> &'static str {
     static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);

@@ -13,9 +13,9 @@ use crate::sql::Statement;
 use crate::value::Row;
 
 pub(crate) struct Connection {
-    /// `None` only while it is dropped.
+    /// The driver's connection. It is `None` only while this value is being dropped.
     link: Option<Link>,
-    /// 0 outside a transaction, 1 inside, and one more for each savepoint.
+    /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
     /// Whether the open transaction was begun as `SERIALIZABLE`, where reads take shared locks.
     pub(crate) reads_lock: bool,
@@ -138,7 +138,7 @@ impl Connection {
         }))
     }
 
-    /// Runs transaction control, which leads to `depth`.
+    /// Runs a statement such as `BEGIN` or `COMMIT`. On success, the transaction depth is `depth`.
     async fn control(&mut self, sql: String, depth: usize) -> Result<()> {
         let result = match self.start()? {
             Link::Sqlite(link) => link.execute(AssertSqlSafe(sql)).await.map(drop),

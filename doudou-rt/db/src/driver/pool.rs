@@ -15,7 +15,7 @@ use crate::error::{Error, Result};
 use crate::options::{Options, Target};
 use crate::sql::{Backend, Dialect, decimal};
 
-/// Strict mode makes MySQL reject the values that it would otherwise truncate.
+/// Sets up a MySQL session. Strict mode rejects values that MySQL would otherwise truncate.
 const SESSION: &str = "SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, \
                        sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')";
 

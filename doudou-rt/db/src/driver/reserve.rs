@@ -30,7 +30,7 @@ pub(super) struct Reserve {
 struct State {
     /// The connections, each with the time at which it left sqlx's pool.
     idle: Vec<(Link, Instant)>,
-    /// The runtime of the task that will return them, while there is one.
+    /// The runtime of the task that will return the idle connections to sqlx's pool, if one runs.
     timer: Option<Handle>,
     disabled: bool,
 }

@@ -1,4 +1,4 @@
-//! Comparisons.
+//! Column expressions, and the conditions and sort orders built from them.
 
 use std::marker::PhantomData;
 
@@ -18,7 +18,7 @@ use crate::value::{Field, Value};
 pub struct Expr<T, V>(pub(super) Term, Marker<(T, V)>);
 wrapper!(Expr<T, V>: Copy);
 
-/// Defines a condition and its optional form.
+/// Defines each comparison method and its `…_some` variant, which takes an `Option`.
 macro_rules! conditions {
     ($($(#[$doc:meta])* $name:ident, $optional:ident($($bound:tt)*) => |$term:ident, $value:ident| $node:expr;)*) => {$(
         $(#[$doc])*
@@ -52,30 +52,31 @@ impl<T, V> Expr<T, V> {
 
 impl<T: Table, V: Field> Expr<T, V> {
     conditions! {
-        /// Equal to the value.
+        /// Matches rows where this expression equals the value.
         eq, eq_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::Equal, value.into_right());
-        /// Not equal to the value.
+        /// Matches rows where this expression does not equal the value.
         ne, ne_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::NotEqual, value.into_right());
-        /// Less than the value.
+        /// Matches rows where this expression is less than the value.
         lt, lt_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::SmallerThan, value.into_right());
-        /// Less than or equal to the value.
+        /// Matches rows where this expression is less than or equal to the value.
         le, le_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::SmallerThanOrEqual, value.into_right());
-        /// Greater than the value.
+        /// Matches rows where this expression is greater than the value.
         gt, gt_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::GreaterThan, value.into_right());
-        /// Greater than or equal to the value.
+        /// Matches rows where this expression is greater than or equal to the value.
         ge, ge_some(Operand<T, V::Plain>)
             => |term, value| Node::Compare(term, BinOper::GreaterThanOrEqual, value.into_right());
-        /// Equal to one of the values. An empty list matches no row.
+        /// Matches rows where this expression equals one of the values. An empty list matches no
+        /// row.
         is_in, is_in_some(IntoIterator<Item: Operand<T, V::Plain>>)
             => |term, values| Node::In(term, values.into_iter().map(Operand::into_right).collect());
     }
 
-    /// Between the two values, including both.
+    /// Matches rows where this expression is between the two values, including both.
     pub fn between(
         &self,
         low: impl Operand<T, V::Plain>,
@@ -86,17 +87,17 @@ impl<T: Table, V: Field> Expr<T, V> {
 }
 
 impl<T: Table, V: Value> Expr<T, Option<V>> {
-    /// Is `NULL`.
+    /// Matches rows where this expression is `NULL`.
     pub fn is_null(&self) -> Condition<T> {
         Filter::new(Node::IsNull(self.0, true))
     }
 
-    /// Is not `NULL`.
+    /// Matches rows where this expression is not `NULL`.
     pub fn is_not_null(&self) -> Condition<T> {
         Filter::new(Node::IsNull(self.0, false))
     }
 
-    /// Equal to the value, where `None` matches `NULL`.
+    /// Matches rows where this expression equals the value. `None` matches `NULL`.
     pub fn is(&self, value: impl Maybe<Item: Operand<T, V>>) -> Condition<T> {
         match value.into_iter().next() {
             // The null test makes `not()` match `NULL`.
@@ -108,14 +109,16 @@ impl<T: Table, V: Value> Expr<T, Option<V>> {
 
 impl<T: Table, V: Field<Plain: AsRef<str>>> Expr<T, V> {
     conditions! {
-        /// Contains the text, ignoring case (on SQLite, of ASCII letters). It has no wildcards.
+        /// Matches values that contain the text, ignoring case (on SQLite, only of ASCII letters).
+        /// The text has no wildcards.
         contains, contains_some(AsRef<str>)
             => |term, text| Node::Matches(term, Pattern::Contains, text.as_ref().to_owned());
-        /// Ends with the text, compared as in [`contains`](Self::contains).
+        /// Matches values that end with the text, ignoring case as [`contains`](Self::contains)
+        /// does.
         ends_with, ends_with_some(AsRef<str>)
             => |term, text| Node::Matches(term, Pattern::EndsWith, text.as_ref().to_owned());
-        /// Starts with the text, which has no wildcards. Case counts as in [`like`](Self::like),
-        /// so that MySQL can use an index.
+        /// Matches values that start with the text, which has no wildcards. Case is treated as in
+        /// [`like`](Self::like), so that MySQL can use an index.
         starts_with, starts_with_some(AsRef<str>)
             => |term, text| Node::Matches(term, Pattern::StartsWith, text.as_ref().to_owned());
         /// Matches a pattern: `%` is any text, `_` one character, and a backslash escapes.

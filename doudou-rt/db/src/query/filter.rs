@@ -24,13 +24,13 @@ pub type Condition<T> = Filter<T, Required>;
 #[derive(Debug)]
 pub enum Optional {}
 
-/// Marks a [`Condition`].
+/// Marks a filter without optional parts, which is a [`Condition`].
 #[derive(Debug)]
 pub enum Required {}
 
-/// [`Optional`] or [`Required`].
+/// A marker for whether a filter may have optional parts: [`Optional`] or [`Required`].
 pub trait Presence {
-    /// The marker of a combination: `Required` only if both sides are.
+    /// The marker of two combined filters. It is `Required` only if both are `Required`.
     type With<Other: Presence>: Presence;
 }
 
@@ -104,7 +104,7 @@ impl<T> From<Condition<T>> for Filter<T> {
     }
 }
 
-/// `None` is an omitted condition.
+/// Converts an optional condition to a filter. `None` omits the condition.
 impl<T: Table> From<Option<Condition<T>>> for Filter<T> {
     fn from(condition: Option<Condition<T>>) -> Self {
         condition.map_or_else(|| Self::new(Node::Absent), Self::from)

@@ -16,13 +16,13 @@ impl<T> Order<T> {
         Self(Sort { term, descending }, PhantomData)
     }
 
-    /// Returns the opposite direction.
+    /// Returns the same sort key with the opposite direction.
     pub const fn reverse(self) -> Self {
         Self::new(self.0.term, !self.0.descending)
     }
 }
 
-/// Lets a single order stand for a list.
+/// Lets a single order be passed where a list of orders is expected.
 impl<T> IntoIterator for Order<T> {
     type Item = Self;
     type IntoIter = std::iter::Once<Self>;

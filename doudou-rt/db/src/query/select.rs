@@ -18,18 +18,18 @@ use crate::value::{Field, Read};
 pub struct Query<T, R = T>(Select, Marker<(T, R)>);
 wrapper!(Query<T, R>);
 
-/// A [`Filter`] or a [`Query`].
+/// A value that read operations accept as a query: a [`Filter`] or a [`Query`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a query",
     note = "start with a table's `all()` or with a comparison such as `user::NAME.eq(…)`"
 )]
 pub trait IntoQuery {
-    /// The table.
+    /// The table that the query reads.
     type Table: Table;
     /// The type of the result rows.
     type Row: Read;
 
-    /// Returns the query.
+    /// Converts this value to a query.
     fn into_query(self) -> Query<Self::Table, Self::Row>;
 }
 
@@ -84,7 +84,7 @@ impl<T, R> Query<T, R> {
         Ok(Dialect::new(backend, "").select(&self.clone().finish())?.into_sql())
     }
 
-    /// Returns the untyped query with its total order.
+    /// Returns the untyped query, with the extra sort keys that break ties.
     pub(crate) fn finish(mut self) -> Select {
         self.0.sorts = self.0.total_order();
         self.0
@@ -110,37 +110,38 @@ impl<T: Table> Query<T> {
 }
 
 impl<T: Table, P> Filter<T, P> {
-    /// See [`Query::sort`].
+    /// Creates a query that sorts the matching rows. See [`Query::sort`].
     pub fn sort(self, orders: impl IntoIterator<Item = Order<T>>) -> Query<T> {
         self.into_query().sort(orders)
     }
 
-    /// See [`Query::limit`].
+    /// Creates a query that returns at most this many rows. See [`Query::limit`].
     pub fn limit(self, rows: u32) -> Query<T> {
         self.into_query().limit(rows)
     }
 
-    /// See [`Query::offset`].
+    /// Creates a query that skips this many rows. See [`Query::offset`].
     pub fn offset(self, rows: u64) -> Query<T> {
         self.into_query().offset(rows)
     }
 
-    /// See [`Query::for_update`].
+    /// Creates a query that locks the matching rows. See [`Query::for_update`].
     pub fn for_update(self) -> Query<T> {
         self.into_query().for_update()
     }
 
-    /// See [`Query::join`].
+    /// Creates a query that pairs each row with the row that `column` refers to. See
+    /// [`Query::join`].
     pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
         self.into_query().join(column)
     }
 
-    /// See [`Query::select`].
+    /// Creates a query that returns only the given values. See [`Query::select`].
     pub fn select<S: Selection<T>>(self, selection: S) -> Query<T, S::Row> {
         self.into_query().select(selection)
     }
 
-    /// See [`Query::to_sql`].
+    /// Returns the statement that `Db::list` runs for this filter. See [`Query::to_sql`].
     pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
         self.clone().into_query().to_sql(backend)
     }

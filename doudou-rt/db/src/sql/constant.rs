@@ -33,7 +33,8 @@ impl Dialect {
         Some(self.bind(shape, self.constants(shape, kind).next()?, changes, key))
     }
 
-    /// Binds a constant. Columns that `changes` lacks have `on_update` and get the current time.
+    /// Binds the new values and the key to a generated statement. Columns missing from `changes`
+    /// are `on_update` columns and get the current time.
     pub(super) fn bind(
         &self,
         shape: &'static Shape,

@@ -11,7 +11,8 @@ use super::dialect::{Dialect, to_bound};
 use crate::error::{Error, Result};
 use crate::value::Bound;
 
-/// A stored value is cut to the precision of its column. A compared value keeps its own.
+/// Whether a value is encoded to be stored or compared. Only a stored value is reduced to the
+/// precision of its column.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Store,

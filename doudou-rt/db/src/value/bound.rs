@@ -1,4 +1,4 @@
-//! Values on their way to the database.
+//! Statement arguments, before they are encoded for a specific database.
 
 use std::fmt::Display;
 
@@ -8,7 +8,7 @@ use chrono::{NaiveDate, NaiveDateTime};
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Bound {
-    /// `NULL`.
+    /// The SQL value `NULL`.
     Null,
     /// An integer within the range of `i64` or `u64`. Booleans are 0 and 1.
     Integer(i128),
@@ -16,7 +16,7 @@ pub enum Bound {
     Float(f64),
     /// An exact number in plain notation, such as `-12.50`.
     Decimal(String),
-    /// A text.
+    /// A character string.
     Text(String),
     /// Binary data.
     Bytes(Vec<u8>),
@@ -63,7 +63,7 @@ impl Bound {
         }
     }
 
-    /// Reverses [`Self::to_tagged`].
+    /// Parses the text that [`Self::to_tagged`] returns.
     pub(crate) fn from_tagged(tagged: &str) -> Option<Self> {
         Some(match tagged.split_at_checked(1)? {
             ("n", "") => Self::Null,

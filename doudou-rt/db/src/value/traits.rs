@@ -35,7 +35,7 @@ pub trait Value: Sized {
     /// Converts the value to a statement argument.
     fn to_bound(&self) -> Bound;
 
-    /// Like [`to_bound`](Self::to_bound), but may reuse the value's memory.
+    /// Converts the value to a statement argument, and may reuse the value's memory.
     fn into_bound(self) -> Bound {
         self.to_bound()
     }
@@ -93,7 +93,7 @@ impl<V: Value> Field for Option<V> {
 
 /// A numeric [`Value`].
 pub trait Number: Value {
-    /// The type of a sum.
+    /// The result type of SQL's `SUM` over values of this type.
     type Sum: Value;
 }
 

@@ -25,13 +25,13 @@ pub(super) struct PickContext<'a, E: Environment> {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Availability {
     Ready,
-    /// In slow start, with this fraction of its share.
+    /// The node is in slow start and gets this fraction of its share of requests.
     SlowStart(f64),
     /// The ejection has expired and a trial request is due.
     Trial {
         ejected_until: u64,
     },
-    /// Ejected, at its limit, or already tried for this request.
+    /// The node is ejected, at its concurrency limit, or was already tried for this request.
     Unavailable,
 }
 

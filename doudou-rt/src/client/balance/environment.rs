@@ -9,7 +9,7 @@ pub(crate) trait Environment: Clone + Send + Sync + 'static {
     /// Returns monotonic nanoseconds since an arbitrary origin. Never 0.
     fn now(&self) -> u64;
 
-    /// Converts an `Instant` to the same scale.
+    /// Converts an `Instant` to nanoseconds since the origin that `now` uses.
     fn at(&self, moment: Instant) -> u64;
 
     /// Returns 64 fast, non-cryptographic random bits.

@@ -9,9 +9,9 @@ pub(super) const ROUTES: usize = 64;
 const OLD_WEIGHT: f64 = 15.0 / 16.0;
 /// An estimate is stale after this multiple of itself, so that slower nodes get fewer probes.
 const LIFETIME: f64 = 20.0;
-/// Bounds of that time, in nanoseconds.
+/// Minimum and maximum time until an estimate is stale, in nanoseconds.
 const LIFETIME_BOUNDS: (f64, f64) = (0.1e9, 2e9);
-/// A node is skipped at least this often between probes, so that they are few at any call rate.
+/// Minimum number of times a node is skipped between probes. It keeps probes rare at any call rate.
 const MIN_SKIPS: u32 = 8;
 
 /// Assigns each route hash an index below [`ROUTES`], by open addressing.
@@ -35,11 +35,11 @@ impl Routes {
 /// The peak EWMA of one route on one node. Concurrent samples may overwrite each other.
 #[derive(Default)]
 pub(super) struct Estimate {
-    /// Nanoseconds, stored as `f64` bits.
+    /// The estimated latency in nanoseconds, stored as `f64` bits.
     latency: AtomicU64,
     sampled_at: AtomicU64,
     probed_at: AtomicU64,
-    /// Lost comparisons since the last probe.
+    /// Number of times another node was preferred since the last probe.
     skips: AtomicU32,
     pub(super) in_flight: AtomicU32,
 }
@@ -64,14 +64,15 @@ impl Estimate {
         self.sampled_at.store(now, Relaxed);
     }
 
-    /// Records a lower bound, from a request that failed or was cancelled.
+    /// Records a lower bound of the latency, from a request that failed or was cancelled.
     pub(super) fn raise(&self, nanos: u64, now: u64) {
         if nanos as f64 > self.latency() {
             self.record(nanos, now);
         }
     }
 
-    /// Counts a lost comparison. Returns whether the node gets the request anyway, as a probe.
+    /// Records that another node was preferred. Returns whether this node gets the request anyway,
+    /// as a probe.
     pub(super) fn claim_probe(&self, now: u64) -> bool {
         let skips = self.skips.load(Relaxed);
         if skips < MIN_SKIPS {

@@ -206,7 +206,7 @@ impl<E: Environment> Shared<E> {
         request: &PickRequest<'_>,
         is_counted: bool,
     ) -> Result<Pick<E>, NoNode> {
-        /// Retries when another thread takes a node's last free slot.
+        /// Maximum picks per request. Another thread may take the picked node's last free slot.
         const ATTEMPTS: usize = 4;
         let context = PickContext::new(request, self);
         for _ in 0..ATTEMPTS {

@@ -47,7 +47,7 @@ pub(super) struct Node<E: Environment> {
     /// Length of the slow-start period, in nanoseconds.
     slow_start: u64,
     failures_in_a_row: AtomicU32,
-    /// Moving average, scaled to [`FULL_RATE`].
+    /// Moving average of the failure rate, where [`FULL_RATE`] is 100 %.
     failure_rate: AtomicU32,
     /// The next ejection lasts 2^level seconds.
     level: AtomicU32,
@@ -113,7 +113,6 @@ impl<E: Environment> Node<E> {
         self.penalized_until.fetch_max(until, Ordering::Relaxed);
     }
 
-    /// Records a success.
     pub(super) fn note_success(&self) {
         if self.failures_in_a_row.load(Ordering::Relaxed) != 0 {
             self.failures_in_a_row.store(0, Ordering::Relaxed);

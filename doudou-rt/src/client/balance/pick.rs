@@ -49,7 +49,7 @@ pub(crate) struct Pick<E: Environment = System> {
 }
 
 impl<E: Environment> Pick<E> {
-    /// The caller must already have counted the request and taken any trial slot.
+    /// Creates a pick. The caller must already have counted the request and taken any trial slot.
     pub(super) fn new(
         node: Arc<Node<E>>,
         route: usize,

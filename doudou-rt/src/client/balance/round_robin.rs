@@ -72,7 +72,8 @@ fn gcd(mut a: u64, mut b: u64) -> u64 {
     a
 }
 
-/// Each turn credits every node with its weight, picks the highest credit, and subtracts the total.
+/// Builds a smooth schedule. Each turn credits every node with its weight, picks the node with the
+/// highest credit, and subtracts the total weight from that credit.
 fn smooth(weights: &[u64], turns: u64) -> Box<[u32]> {
     let mut credits: Vec<i64> = vec![0; weights.len()];
     (0..turns)

@@ -23,7 +23,7 @@ const ALL: u64 = 1 << 32;
 
 /// One version of the endpoint list. Only its statistics change.
 pub(super) struct Snapshot<E: Environment> {
-    /// Has seen this version, so `has_changed` detects a newer one.
+    /// A receiver that has seen this version of the list, so `has_changed` detects a newer one.
     endpoints: watch::Receiver<Endpoints>,
     /// Whether the provider is gone, so that no newer version can arrive.
     is_final: bool,

@@ -36,7 +36,7 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 /// without sending anything.
 #[must_use = "a request does nothing until it is sent"]
 pub struct Request {
-    /// Boxed, because every builder method moves it.
+    /// The request's state. It is boxed because every builder method moves the request.
     inner: Box<Inner>,
 }
 
@@ -180,7 +180,7 @@ impl Request {
         self
     }
 
-    /// Adds a header; a list becomes several lines of it.
+    /// Adds a header. A list adds one header line per item.
     pub fn header<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let result = text::write(value, &mut |text, in_list| self.push_header(name, text, in_list));
         self.note(Place::Header, name, result);

@@ -56,7 +56,7 @@ pub(super) async fn announce(
 /// The data registered for a node.
 #[derive(Debug, PartialEq)]
 struct Announcement {
-    /// In lower case, and as written if the keys are case-sensitive.
+    /// Service names in lower case, and also as written if the keys are case-sensitive.
     services: BTreeSet<String>,
     node: String,
     endpoint: Endpoint,
@@ -64,7 +64,8 @@ struct Announcement {
 }
 
 impl Announcement {
-    /// Returns `None` if the node has not started, is draining or has no services.
+    /// Builds the announcement of the local node. Returns `None` if the node has not started, is
+    /// draining or has no services.
     fn of(members: &Members, format: EtcdFormat) -> Option<Self> {
         let node = members.get(&members.this)?;
         let record = node.record.as_ref().filter(|record| !record.draining)?;

@@ -161,7 +161,7 @@ async fn first_responding(members: &[String], options: &ConnectOptions) -> Resul
     Err(errors.join("; "))
 }
 
-/// Returns whether another member might succeed.
+/// Returns whether the request might succeed on another etcd member.
 fn is_outage(error: &Error) -> bool {
     match error {
         // `CANCELLED`, `UNKNOWN`, `DEADLINE_EXCEEDED`, `INTERNAL` and `UNAVAILABLE`.

@@ -73,7 +73,7 @@ struct Follower {
 }
 
 impl Follower {
-    /// Lists and watches until an error occurs.
+    /// Lists the service's nodes, then watches for changes until an error occurs.
     async fn listen(&mut self, connected: &Connected) -> Result<Infallible, String> {
         loop {
             let revision = self.list(connected).await?;
@@ -215,7 +215,7 @@ async fn at(moment: Option<Instant>) {
     }
 }
 
-/// The nodes by their names.
+/// The known nodes of one service, by node name.
 #[derive(Debug)]
 struct View {
     /// Time that a node has to register again after an etcd outage.

@@ -34,7 +34,7 @@ pub struct Etcd {
     settings: Arc<Settings>,
     connection: Arc<Connection>,
     watched: Watched,
-    /// Unions of the two spellings of a case-sensitive name.
+    /// Watches that merge the endpoints under a service's name as written and in lower case.
     merged: Watched,
 }
 
@@ -82,7 +82,7 @@ struct Settings {
     user: Option<(String, String)>,
     #[cfg(feature = "etcd-tls")]
     tls: Tls,
-    /// Begins and ends with a slash. `None` selects the format's default.
+    /// The key prefix, which begins and ends with a slash. `None` selects the format's default.
     prefix: Option<String>,
     format: EtcdFormat,
     lease: Duration,
@@ -93,7 +93,7 @@ struct Settings {
 #[derive(Clone, Default)]
 struct Tls {
     authority: String,
-    /// A certificate and its key.
+    /// The client certificate and its private key.
     identity: Option<(String, String)>,
 }
 
@@ -126,7 +126,8 @@ impl Etcd {
         }))
     }
 
-    /// Like [`new`](Self::new), for addresses read from a variable. Errors name the variable.
+    /// Creates a provider from addresses that were read from `variable`, without connecting. Errors
+    /// name the variable.
     pub fn from_variable(variable: &str, endpoints: &[String]) -> Result<Self, EtcdError> {
         if endpoints.is_empty() {
             return Err(EtcdError(format!(
@@ -149,7 +150,7 @@ impl Etcd {
         self.settings.lease
     }
 
-    /// Sets the login.
+    /// Sets the user name and password for etcd.
     #[must_use]
     pub fn with_user(self, user: &str, password: &str) -> Self {
         let user = Some((user.to_owned(), password.into()));

@@ -109,7 +109,8 @@ struct Registrar {
     value: String,
     /// Id of the current lease.
     lease: Option<i64>,
-    /// Whether the key was written under that lease. Until then it may hold a predecessor's value.
+    /// Whether the key was written under the current lease. Until then it may hold the value of an
+    /// earlier process.
     is_written: bool,
     status: watch::Sender<bool>,
 }
@@ -210,7 +211,8 @@ impl Registrar {
         }
     }
 
-    /// Writes the key once per lease. After that, only recreates it, so a successor's value stays.
+    /// Writes the key once per lease, and later only if it is missing, so that the value of a newer
+    /// process is not overwritten.
     async fn ensure_key(&mut self) -> Result<(), String> {
         let Some(lease) = self.lease else { return Ok(()) };
         let options = PutOptions::new().with_lease(lease);

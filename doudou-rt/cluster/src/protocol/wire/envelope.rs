@@ -36,16 +36,16 @@ pub(crate) const OVERHEAD: usize = SEALED_HEAD + TAG;
 pub(crate) enum Kind {
     Datagram,
     Request,
-    /// Bound to the nonce of its request to prevent replay.
+    /// A TCP response. It is bound to the nonce of its request to prevent replay.
     Answer,
 }
 
 /// The reason an incoming message was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rejected {
-    /// A different protocol.
+    /// The message belongs to a different protocol.
     Protocol,
-    /// An unknown version or flag.
+    /// The message has an unknown version or flag.
     Version,
     /// Authentication failed: wrong key, wrong cluster label or modified content.
     Auth,

@@ -87,7 +87,7 @@ pub(crate) enum Purpose {
 pub(crate) enum Verdict {
     /// Accepted. The response carries the receiver's state.
     Welcome,
-    /// The states are equal.
+    /// The sender and the receiver already have the same state.
     Same,
     /// The node contacted itself.
     Yourself,

@@ -23,7 +23,8 @@ pub(crate) struct Id {
 }
 
 impl Id {
-    /// Returns `None` if the name is invalid or the address is not a usable unicast address.
+    /// Creates an identity. Returns `None` if the name is invalid or the address is not a usable
+    /// unicast address.
     pub(crate) fn new(name: &str, addr: SocketAddr, generation: u64) -> Option<Self> {
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
         let is_name =
@@ -67,7 +68,8 @@ impl foca::Identity for Id {
         self.key
     }
 
-    /// Must be a strict total order, or two nodes with one name would keep replacing each other.
+    /// Returns whether this identity replaces another with the same name. The order must be strict
+    /// and total, or the two nodes would keep replacing each other.
     fn win_addr_conflict(&self, other: &Self) -> bool {
         (self.generation, self.addr) > (other.generation, other.addr)
     }

@@ -18,7 +18,7 @@ const CLIENT_FUNCTIONS: [&str; 7] =
 /// Names of schemas that every document has.
 const OWN_SCHEMAS: [&str; 1] = ["Problem"];
 
-/// Whether the server and the client of a service are generated.
+/// Whether the server, the client and the mock of a service are generated.
 #[derive(Clone, Copy)]
 pub(crate) struct Sides {
     pub(crate) server: bool,

@@ -77,6 +77,12 @@ impl Body {
         body.map_or_else(Self::empty, Self::stream)
     }
 
+    /// Whether the body is bytes in memory.
+    #[inline]
+    pub(crate) fn is_in_memory(&self) -> bool {
+        matches!(self.0, Kind::Full(_))
+    }
+
     /// Unwraps a body received by the server. Returns any other body as the error.
     pub(crate) fn into_incoming(self) -> Result<Incoming, Self> {
         match self.0 {

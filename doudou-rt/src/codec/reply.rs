@@ -2,12 +2,22 @@
 
 use super::{Rejection, failed};
 use crate::{Body, Problem, ProblemType, Response};
+use bytes::Bytes;
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde::Serialize;
+use std::cell::Cell;
 
-/// Initial capacity of a JSON response buffer, in bytes.
-const FIRST_CAPACITY: usize = 128;
+/// Initial capacity of the JSON buffer, in bytes.
+const FIRST_CAPACITY: usize = 1024;
+
+/// Maximum capacity in bytes of a JSON buffer that is reused.
+const MAX_REUSED: usize = 16 * 1024;
+
+thread_local! {
+    /// An empty buffer. Copying a small body out of it is cheaper than growing a new one.
+    static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
 
 /// Encodes the result of a method as JSON. The response reuses the allocation of the request's
 /// header map, which is left empty.
@@ -59,9 +69,27 @@ fn reply_with<T: Serialize + ?Sized>(
     headers: HeaderMap,
     value: &T,
 ) -> Result<Response, Rejection> {
-    let mut body = Vec::with_capacity(FIRST_CAPACITY);
+    let mut body = take_buffer();
     let written = serde_json::to_writer(&mut body, value);
     json(status, headers, body, written)
+}
+
+fn take_buffer() -> Vec<u8> {
+    let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
+    buffer.reserve(FIRST_CAPACITY);
+    buffer
+}
+
+/// Returns the content of a buffer, and keeps a small buffer for the next response.
+fn finish_buffer(mut buffer: Vec<u8>) -> Bytes {
+    if buffer.capacity() > MAX_REUSED {
+        return buffer.into();
+    }
+    let bytes = Bytes::copy_from_slice(&buffer);
+    buffer.clear();
+    // The thread-local is unavailable while the thread exits.
+    let _ = BUFFER.try_with(|kept| kept.set(buffer));
+    bytes
 }
 
 fn json(
@@ -74,7 +102,7 @@ fn json(
         return Err(Problem::internal(&error).into());
     }
     let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
-    let mut response = Response::new(Body::from(body));
+    let mut response = Response::new(Body::from(finish_buffer(body)));
     *response.status_mut() = status;
     *response.headers_mut() = headers;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -110,6 +138,19 @@ mod tests {
         assert_eq!(response.headers()[CONTENT_TYPE], "application/json");
         let body = response.into_body().collect().await.unwrap().to_bytes();
         assert_eq!(body, r#"["a","b"]"#);
+    }
+
+    #[tokio::test]
+    async fn only_small_buffers_are_reused_and_without_their_content() {
+        reply(200, &("partial", HashMap::from([(vec![1], 1)]))).unwrap_err();
+        for length in [5000, 1, MAX_REUSED, 2] {
+            let text = "x".repeat(length);
+            let body = reply(200, &text).unwrap().into_body().collect().await.unwrap();
+            assert_eq!(body.to_bytes(), format!("{text:?}"));
+            let kept = BUFFER.take();
+            assert_eq!(kept.capacity() > 0, length < MAX_REUSED);
+            BUFFER.set(kept);
+        }
     }
 
     #[test]

@@ -54,8 +54,8 @@ pub(super) fn split(text: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
 
 /// Decodes a name or a value. Returns `None` if it isn't UTF-8.
 pub(super) fn decode(bytes: &[u8]) -> Option<Cow<'_, str>> {
-    if !bytes.contains(&b'+') {
-        return percent_decode(bytes).decode_utf8().ok();
+    if !bytes.iter().any(|byte| matches!(byte, b'+' | b'%')) {
+        return str::from_utf8(bytes).ok().map(Cow::Borrowed);
     }
     let mut decoded = Vec::with_capacity(bytes.len() + 1);
     for word in bytes.split(|&byte| byte == b'+') {

@@ -26,7 +26,7 @@ use super::activity::Activity;
 use super::event_streams::{StreamStop, is_event_stream};
 use super::head::HeadLimit;
 use super::intercept::Intercept;
-use super::outgoing::{InFlight, Outgoing, Path};
+use super::outgoing::{InFlight, LogContext, Outgoing, Path};
 use super::panic::{HANDLER_PANICKED, catch_panic_now};
 use super::pipeline::{Front, ID_NAME};
 use super::root_path::RootStripper;
@@ -445,16 +445,18 @@ fn answer<S: Stack>(
             let length = if has_body { response.body().size_hint().exact() } else { Some(0) };
             response.body_mut().watch = arrival.watch(status, response.headers(), length);
         }
+        if !response.body().is_in_memory() {
+            input.release_large_body();
+            let request = LogContext { current: arrival.current.clone(), method, path, input };
+            response.body_mut().request = Some(Box::new(request));
+        }
         let headers = response.headers_mut();
-        if let Some(id) = &arrival.current.id
+        if let Some(id) = arrival.current.id
             && !headers.keys().any(|name| *name == ID_NAME)
         {
             // Fails only if the header map is full.
-            let _ = headers.try_append(X_REQUEST_ID, id.clone());
+            let _ = headers.try_append(X_REQUEST_ID, id);
         }
-        input.release_large_body();
-        response.body_mut().input = input;
-        response.body_mut().request = Some((arrival.current, method, path));
         Ok(response)
     }
 }

@@ -1,5 +1,6 @@
 //! The body of a response on its way to the client.
 
+use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -72,6 +73,14 @@ impl Drop for InFlight {
     }
 }
 
+/// The request of a response, kept for the log in case the body fails or panics.
+pub(super) struct LogContext {
+    pub(super) current: Current,
+    pub(super) method: Method,
+    pub(super) path: Path,
+    pub(super) input: Input,
+}
+
 pin_project! {
     /// A response's body, which keeps its request in flight until it has been sent or dropped.
     pub(super) struct Outgoing<B> {
@@ -80,9 +89,8 @@ pin_project! {
         pub(super) watch: Option<Box<Watch>>,
         // Set for an event stream.
         pub(super) stop: Option<Box<StreamStop>>,
-        // Identifies the request in the log if the body panics.
-        pub(super) request: Option<(Current, Method, Path)>,
-        pub(super) input: Input,
+        // Set unless the body is in memory. Boxed, because hyper moves a response many times.
+        pub(super) request: Option<Box<LogContext>>,
         pub(super) in_flight: InFlight,
     }
 }
@@ -92,16 +100,34 @@ where
     B: Body<Data = Bytes, Error: Into<BoxError>>,
 {
     pub(super) fn new(body: Either<B, crate::Body>, in_flight: InFlight) -> Self {
-        Self { body, watch: None, stop: None, request: None, input: Input::default(), in_flight }
+        Self { body, watch: None, stop: None, request: None, in_flight }
+    }
+
+    /// Whether the body is known to be bytes in memory, so that polling it runs no user code.
+    pub(super) fn is_in_memory(&self) -> bool
+    where
+        B: 'static,
+    {
+        let body = match &self.body {
+            Either::Left(body) => (body as &dyn Any).downcast_ref(),
+            Either::Right(body) => Some(body),
+        };
+        body.is_some_and(crate::Body::is_in_memory)
+    }
+
+    fn swap_input(self: Pin<&mut Self>) {
+        if let Some(request) = self.project().request {
+            request.input.swap();
+        }
     }
 
     /// Logs a panic of the body and returns the error that aborts the response.
     #[cold]
     fn panicked(&self, error: &str) -> BoxError {
         const MESSAGE: &str = "a response body panicked";
-        if let Some((current, method, path)) = &self.request {
+        if let Some(LogContext { current, method, path, input }) = self.request.as_deref() {
             let front = &self.in_flight.connection.shared.front;
-            front.log_failure(current, method, path.as_str(), MESSAGE, &self.input.loggable(error));
+            front.log_failure(current, method, path.as_str(), MESSAGE, &input.loggable(error));
         }
         MESSAGE.into()
     }
@@ -149,7 +175,7 @@ where
     ) -> Poll<Option<Result<Frame<Chunk>, BoxError>>> {
         // A frame counts as waiting until hyper polls for the next one.
         self.as_mut().project().in_flight.offer(false);
-        self.as_mut().project().input.swap();
+        self.as_mut().swap_input();
         let frame = catch_panic_now(|| {
             if self.watch.is_some() || self.stop.is_some() {
                 self.as_mut().poll_watched(context)
@@ -157,7 +183,7 @@ where
                 self.as_mut().project().body.poll_frame(context)
             }
         });
-        self.as_mut().project().input.swap();
+        self.as_mut().swap_input();
         let frame =
             frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
         let this = self.project();

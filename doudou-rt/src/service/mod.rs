@@ -160,4 +160,11 @@ pub trait Service: Clone + Send + Sync + 'static {
     /// Takes `self` by value so that the future borrows nothing. Dropping the future cancels the
     /// work at its current await point.
     fn call(self, request: http::Request<Body>) -> impl Future<Output = Response> + Send;
+
+    /// Like [`call`](Self::call), for a request that [`route`](Self::route) has matched. A tuple
+    /// then need not search its remaining services again at every level.
+    #[doc(hidden)]
+    fn call_matched(self, request: http::Request<Body>) -> impl Future<Output = Response> + Send {
+        self.call(request)
+    }
 }

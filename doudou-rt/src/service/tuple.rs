@@ -15,7 +15,7 @@ const METHODS: [Method; 6] =
 /// Routes a request to the first service that matches it.
 ///
 /// Unmatched requests are answered here, because the `allow` header depends on both services. A
-/// request costs one more look-up than with a single service, and nothing is boxed.
+/// request costs at most two more look-ups per service of a flat tuple, and nothing is boxed.
 impl<A: Service, B: Service> Service for (A, B) {
     fn descriptions() -> impl Iterator<Item = Description> {
         A::descriptions().chain(B::descriptions())
@@ -36,13 +36,21 @@ impl<A: Service, B: Service> Service for (A, B) {
     fn call(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
         let (method, path) = (request.method(), request.uri().path());
         if A::route(method, path).is_some() {
-            return Either::Left(self.0.call(request));
+            return Either::Left(self.0.call_matched(request));
         }
         Either::Right(if B::route(method, path).is_some() {
-            Either::Left(self.1.call(request))
+            Either::Left(self.1.call_matched(request))
         } else {
             Either::Right(ready(unmatched::<Self>(method, path)))
         })
+    }
+
+    fn call_matched(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
+        if A::route(request.method(), request.uri().path()).is_some() {
+            Either::Left(self.0.call_matched(request))
+        } else {
+            Either::Right(self.1.call_matched(request))
+        }
     }
 }
 
@@ -78,6 +86,15 @@ macro_rules! longer {
                 let ($first, $($other),+) = self;
                 ($first, ($($other),+)).call(request)
             }
+
+            fn call_matched(
+                self,
+                request: Request<Body>,
+            ) -> impl Future<Output = Response> + Send {
+                #[allow(non_snake_case)]
+                let ($first, $($other),+) = self;
+                ($first, ($($other),+)).call_matched(request)
+            }
         }
     };
 }
@@ -88,3 +105,41 @@ longer!(A B C D E);
 longer!(A B C D E F);
 longer!(A B C D E F G);
 longer!(A B C D E F G H);
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    thread_local! {
+        static LOOKUPS: Cell<usize> = const { Cell::new(0) };
+    }
+
+    #[derive(Clone, Copy)]
+    struct Counted<const MATCHES: bool>;
+
+    impl<const MATCHES: bool> Service for Counted<MATCHES> {
+        fn descriptions() -> impl Iterator<Item = Description> {
+            std::iter::empty()
+        }
+
+        fn route(_: &Method, _: &str) -> Option<usize> {
+            LOOKUPS.set(LOOKUPS.get() + 1);
+            MATCHES.then_some(0)
+        }
+
+        fn call(self, _: Request<Body>) -> impl Future<Output = Response> + Send {
+            assert!(MATCHES);
+            ready(Response::default())
+        }
+    }
+
+    #[tokio::test]
+    async fn lookups_grow_linearly_with_the_services() {
+        let no = Counted::<false>;
+        let services = (no, no, no, no, no, no, no, Counted::<true>);
+        assert_eq!(services.call(Request::default()).await.status(), 200);
+        assert!(LOOKUPS.get() <= 2 * 8, "{}", LOOKUPS.get());
+    }
+}

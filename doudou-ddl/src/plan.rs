@@ -176,7 +176,7 @@ pub struct Kept {
 }
 
 impl Kept {
-    pub(crate) fn undeclared_index(name: &str) -> String {
-        format!("no struct declares the index `{name}`; `doudou-ddl sync` would drop it")
+    pub(crate) fn undeclared(kind: &str, name: &str) -> String {
+        format!("no struct declares the {kind} `{name}`; `doudou-ddl sync` would drop it")
     }
 }

@@ -100,7 +100,7 @@ pub(super) fn indexes(
         if let Some(kept) = &mut kept
             && old.columns().all(|name| pair.desired.column(name).is_some())
         {
-            kept.push(Kept::undeclared_index(&old.name));
+            kept.push(Kept::undeclared("index", &old.name));
             clauses.extend(revalidated(pair, old, &format!("index `{}`", old.name)));
             if remade(old) {
                 clauses.extend([drop(old), add(pair, old)]);

@@ -16,6 +16,7 @@ mod statements;
 mod table;
 #[cfg(test)]
 mod tests;
+mod undeclared;
 
 use std::collections::BTreeMap;
 
@@ -33,8 +34,9 @@ pub struct Options {
     pub ignore_order: bool,
     /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
-    /// Whether to leave indexes that no struct declares. They are listed in [`Plan::kept`].
-    pub keep_indexes: bool,
+    /// Whether to leave indexes, checks and foreign keys that no struct declares. They are listed
+    /// in [`Plan::kept`].
+    pub keep_undeclared: bool,
 }
 
 /// A problem that prevents planning.

@@ -8,7 +8,7 @@ use super::keys::{describe, same_foreign_key};
 use super::renames::{self, Rename};
 use super::statements::{add_key, create, drop_key, drop_keys_to, drops, object, rename_table};
 use super::table::{self, Clause, Delta, Group, Pair};
-use super::{Conflict, Options};
+use super::{Conflict, Options, undeclared};
 use crate::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::plan::{Change, Kept, Plan, Risk, Sign};
 
@@ -81,13 +81,21 @@ pub(super) fn plan(
                 let table = desired.name.clone();
                 plan.kept.extend(done.map(|reason| Kept { table, reason }));
                 let actual = renames::renamed(current, &renames);
-                let pair = Pair { declared, desired, actual, original, renames, server };
+                let mut pair = Pair { declared, desired, actual, original, renames, server };
+                if options.keep_undeclared {
+                    undeclared::keep_checks(&mut pair, &mut plan.kept);
+                }
                 let delta = table::delta(&pair, options);
                 tables.push(TablePlan::Existing(Box::new(pair), delta));
             }
         }
     }
     follow_column_renames(&mut tables);
+    for entry in tables.iter_mut().filter(|_| options.keep_undeclared) {
+        if let TablePlan::Existing(pair, _) = entry {
+            undeclared::keep_foreign_keys(pair, &mut plan.kept);
+        }
+    }
 
     // The remaining tables have no struct.
     let outside: Vec<&Table> = actual.values().map(|(current, _)| current).collect();

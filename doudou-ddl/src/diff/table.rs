@@ -133,7 +133,7 @@ pub(super) struct Delta {
 
 /// Compares the two versions of a table, excluding foreign keys.
 pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
-    let Options { ignore_order, keep_indexes, .. } = *options;
+    let Options { ignore_order, keep_undeclared, .. } = *options;
     let mut delta = Delta::default();
     // Fast path: most tables are unchanged.
     if pair.renames.is_empty() && pair.desired == pair.actual {
@@ -168,7 +168,11 @@ pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
         }
         previous = Some(desired);
     }
-    delta.clauses.extend(keys::indexes(pair, &recreated, keep_indexes.then_some(&mut delta.kept)));
+    delta.clauses.extend(keys::indexes(
+        pair,
+        &recreated,
+        keep_undeclared.then_some(&mut delta.kept),
+    ));
     delta.clauses.extend(keys::checks(pair, &recreated));
     delta.clauses.extend(options::clauses(pair, &mut delta.kept));
     split_fulltext(pair, &mut delta);

@@ -4,7 +4,7 @@ use super::catalog::{Actual, Catalog};
 use super::convert::{convert, zero};
 use super::error::{Error, conflict};
 use super::tokens::{clauses, identifier, string, tokens};
-use super::write;
+use super::{undeclared, write};
 use crate::model::{Column, Index, IndexKind, Schema, Table};
 use crate::{Allow, AtStake, Change, Kept, Options, Plan, Risk, Sign, Statement};
 
@@ -134,12 +134,12 @@ fn alter(
     options: &Options,
     kept: &mut Vec<Kept>,
 ) -> Result<Option<Statement>, Error> {
-    let new = write::clauses(table)?;
+    let mut new = write::clauses(table)?;
     let old = clauses(&actual.sql);
     let mut changes = Vec::new();
     let mut copied = Vec::new();
     for (column, definition) in table.columns.iter().zip(&new) {
-        let value = compare_column(actual, &old, column, definition, &mut changes);
+        let value = compare_column(actual, &old, column, definition, options, &mut changes);
         copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, generated) in &actual.columns {
@@ -157,9 +157,18 @@ fn alter(
     if !options.ignore_order && !positions.is_sorted() {
         changes.push(change(Sign::Change, "columns", "new order", Risk::Rebuild));
     }
-    let constraints = new.iter().skip(table.columns.len()).map(|clause| tokens(clause));
-    if !constraints.eq(old.iter().skip(actual.columns.len()).cloned()) {
+    let declared: Vec<_> = new.iter().skip(table.columns.len()).map(|it| tokens(it)).collect();
+    let mut existing: Vec<_> = old.iter().skip(actual.columns.len()).cloned().collect();
+    let extra = options.keep_undeclared.then(|| {
+        let inline = undeclared::of_columns(table, actual, &declared, &old);
+        inline.into_iter().chain(undeclared::extract(table, actual, &declared, &mut existing))
+    });
+    if declared != existing {
         changes.push(change(Sign::Change, "constraints", "keys or checks differ", Risk::Rebuild));
+    }
+    for (sql, reason) in extra.into_iter().flatten() {
+        new.push(sql);
+        kept.push(Kept { table: table.name.clone(), reason });
     }
 
     let rebuilds = !changes.is_empty();
@@ -185,8 +194,8 @@ fn alter(
             let name = token.trim_matches(['"', '`', '[', ']']);
             actual.position(name).is_some() && table.column(name).is_none()
         });
-        if options.keep_indexes && !is_replaced && !loses_column {
-            kept.push(Kept { table: table.name.clone(), reason: Kept::undeclared_index(name) });
+        if options.keep_undeclared && !is_replaced && !loses_column {
+            kept.push(Kept { table: table.name.clone(), reason: Kept::undeclared("index", name) });
             // The line break ends a trailing comment.
             steps.extend(rebuilds.then(|| format!("{old}\n")));
         } else {
@@ -221,6 +230,7 @@ fn compare_column(
     old: &[Vec<&str>],
     column: &Column,
     definition: &str,
+    options: &Options,
     changes: &mut Vec<Change>,
 ) -> Option<String> {
     let (name, ty) = (identifier(&column.name), &column.ty);
@@ -248,7 +258,8 @@ fn compare_column(
         // Behind a type comment, the check is part of the type.
         let is_lost =
             if keyword == "CHECK" { comment.is_none() } else { !mentions(&tokens(definition)) };
-        if is_lost && mentions(old) {
+        let is_kept = options.keep_undeclared && matches!(keyword, "REFERENCES" | "CHECK");
+        if is_lost && !is_kept && mentions(old) {
             let object = format!("{keyword} clause of `{}`", column.name);
             changes.push(change(
                 Sign::Remove,

@@ -11,6 +11,7 @@ mod diff;
 mod error;
 mod run;
 mod tokens;
+mod undeclared;
 mod write;
 
 pub use describe::describe;

@@ -20,9 +20,9 @@ fn failed(error: impl std::fmt::Display) -> Error {
 impl Db {
     /// Compares the tables with the structs and acts as [`Options::sync`] says.
     ///
-    /// It never drops a table, a column or an undeclared index, and never cuts a value.
+    /// It never drops a table, a column or an undeclared index or constraint, and never cuts a value.
     /// Differences that remain are an [`Error::Schema`] that names the command to run. The order of
-    /// columns is ignored, and undeclared indexes are only logged.
+    /// columns is ignored, and undeclared indexes, checks and foreign keys are only logged.
     pub async fn sync(&self, tables: Tables) -> Result<()> {
         if self.pinned.is_some() {
             return Err(Error::Unsupported(
@@ -40,7 +40,7 @@ impl Db {
     async fn sync_schema(&self, schema: &Schema) -> Result<()> {
         let mut options = doudou_ddl::Options::default();
         (options.prefix, options.ignore_order) = (self.dialect().prefix.clone(), true);
-        options.keep_indexes = true;
+        options.keep_undeclared = true;
         if let Target::MySql(target) = &self.shared.options.target {
             let mut link = connect_mysql(target).await?;
             if self.should_apply(

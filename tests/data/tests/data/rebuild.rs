@@ -171,9 +171,27 @@ async fn undeclared_indexes_follow_renames_and_are_kept_only_on_request() {
     let renamed =
         "#[dd(rename_from = \"t\")] struct U { #[dd(unique, rename_from = \"a\")] c: u8 }";
     for (keep, expected) in [(true, "own u.c_idx"), (false, "u.c_idx")] {
-        db.1.keep_indexes = keep;
+        db.1.keep_undeclared = keep;
         assert!(db.sync(renamed, &[Allow::Drop]).await);
         let indexes = "SELECT name FROM sqlite_schema WHERE type = 'index' ORDER BY name";
         assert_eq!(db.run(indexes).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_kept_check_goes_when_it_is_edited_or_loses_its_column() {
+    let mut db = Database::new(
+        r#"struct T { #[dd(check = "a <> 71")] a: u8, #[dd(check = "b <> 72")] b: u8 }"#,
+        "",
+    )
+    .await;
+    db.1.keep_undeclared = true;
+    for (structs, expected) in [
+        (r#"struct T { #[dd(check = "a <> 73")] a: u8, b: u8 }"#, [false, true, true]),
+        ("struct T { a: u8 }", [false, false, true]),
+    ] {
+        assert!(db.sync(structs, &[Allow::Drop]).await);
+        let sql = db.run("SELECT sql FROM sqlite_schema WHERE name = 't'").await;
+        assert_eq!(["71", "72", "73"].map(|number| sql.contains(number)), expected, "{sql}");
     }
 }

@@ -68,6 +68,30 @@ async fn sync_leaves_undeclared_indexes_and_repairs_declared_ones() {
 }
 
 #[tokio::test]
+async fn sync_leaves_undeclared_checks_and_foreign_keys() {
+    let (urls, _guard) = urls().await;
+    let add = [
+        "ALTER TABLE user DROP score; ALTER TABLE user ADD score INTEGER \
+         REFERENCES own (n) ON DELETE SET NULL DEFAULT NULL CHECK (score >= 1.5)",
+        "ALTER TABLE user ADD FOREIGN KEY (score) REFERENCES own (n), ADD CHECK (score >= 1.5)",
+    ];
+    for (url, add) in urls.iter().zip(add) {
+        let db = start(url, &[]).await.unwrap();
+        for sql in ["CREATE TABLE own (n int PRIMARY KEY)", "INSERT INTO own VALUES (1), (2)"] {
+            db.execute(sql, ()).await.unwrap();
+        }
+        for change in [add, "ALTER TABLE user DROP COLUMN updated_at"] {
+            db.execute(change, ()).await.unwrap();
+            db.sync(dao::TABLES).await.unwrap();
+            let db = start(url, &[("DB_SYNC", "check")]).await.unwrap();
+            fails!(db.insert(named("a").with(user::SCORE.set(1))), Error::Invalid { .. });
+            fails!(db.insert(named("a").with(user::SCORE.set(3))), Error::ForeignKey { .. });
+        }
+        db.insert(named("a").with(user::SCORE.set(2))).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn bad_settings_and_unavailable_databases_are_typed_errors() {
     let ([file, server], _guard) = urls().await;
     assert!(options(&[]).unwrap_err().to_string().contains("DATABASE_URL"));
@@ -127,6 +151,8 @@ async fn statements_are_measured_and_logged_without_values() {
     assert!(log.contains("`school` = ?") && !log.contains("private"), "{log}");
     assert_eq!(["{\"school\"}", "{\"email\"}"].map(|set| log.matches(set).count()), [1, 0]);
 
+    let check = "ALTER TABLE user DROP score; ALTER TABLE user ADD score INTEGER CHECK (score)";
+    db.execute(check, ()).await.unwrap();
     db.execute("CREATE INDEX by_hand ON user (score)", ()).await.unwrap();
     db.sync(dao::TABLES).await.unwrap();
     db.insert(named("a")).await.unwrap();
@@ -134,6 +160,7 @@ async fn statements_are_measured_and_logged_without_values() {
     db.delete::<User>(1).await.unwrap();
     let log = std::fs::read_to_string(&file).unwrap();
     assert!(log.contains("no struct declares the index `by_hand`"), "{log}");
+    assert!(log.contains("no struct declares the check `CHECK (score)`"), "{log}");
     // These statements are literals of the generated code.
     let generated = include_str!(concat!(env!("OUT_DIR"), "/domain.tables.rs"));
     for operation in ["insert", "get", "update", "delete"] {

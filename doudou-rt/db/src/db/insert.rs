@@ -19,10 +19,11 @@ const MAX_ARGUMENTS: usize = 32_766;
 /// Returns the values of a new row. An `auto` column that is 0 is left to the database.
 pub(super) fn values<I: IntoInsert>(row: I) -> Changes {
     let (mut changes, columns) = (row.into_insert().0, I::Table::shape().columns());
-    changes.0.retain(|(column, change)| {
-        !(columns[*column].auto_increment
-            && matches!(change, Change::To(Bound::Integer(0) | Bound::Null)))
-    });
+    if let Some(at) = changes.0.iter().position(|(column, _)| columns[*column].auto_increment)
+        && matches!(changes.0[at].1, Change::To(Bound::Integer(0) | Bound::Null))
+    {
+        changes.0.remove(at);
+    }
     changes
 }
 
@@ -69,8 +70,11 @@ fn batches(rows: &mut [Changes], max_bytes: usize) -> Vec<&mut [Changes]> {
         let mut bytes = 0;
         let most = MAX_ARGUMENTS.checked_div(first.0.len()).unwrap_or(1).min(1000);
         let fitting = rest.iter().take(most).take_while(|row| {
-            bytes += row.0.iter().map(size).sum::<usize>();
-            bytes <= max_bytes && row.0.iter().map(kind).eq(first.0.iter().map(kind))
+            let is_alike = row.0.iter().zip(&first.0).all(|(own, first)| {
+                bytes += size(own);
+                kind(own) == kind(first)
+            });
+            is_alike && row.0.len() == first.0.len() && bytes <= max_bytes
         });
         let count = fitting.count().max(1);
         let (batch, later) = rest.split_at_mut(count);

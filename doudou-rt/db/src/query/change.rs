@@ -29,16 +29,17 @@ wrapper!(Insert<T>);
 impl<T> Insert<T> {
     /// Creates a row from values. Unlike the table's `New`, it does not check for missing columns.
     pub fn new(sets: impl IntoIterator<Item = Set<T>>) -> Self {
-        Self(Changes::default(), PhantomData).with(sets)
+        let sets = sets.into_iter();
+        // The spare room saves a reallocation in most calls of `with`.
+        Self(Changes(Vec::with_capacity(sets.size_hint().0 + 3)), PhantomData).with(sets)
     }
 
     /// Sets further columns.
+    #[inline]
     pub fn with(mut self, sets: impl IntoIterator<Item = Set<T>>) -> Self {
         let sets = sets.into_iter();
         self.0.0.reserve(sets.size_hint().0);
-        for (column, change) in sets.filter_map(|set| set.0) {
-            self.0.set(column, change);
-        }
+        sets.filter_map(|set| set.0).for_each(|(column, change)| self.0.set(column, change));
         self
     }
 }

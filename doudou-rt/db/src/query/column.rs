@@ -100,12 +100,12 @@ impl<T, V: Field, R> Column<T, V, R> {
 impl<T, V: Field<Plain: Number>, R> Column<T, V, R> {
     /// Adds to the stored value atomically. `NULL` stays `NULL`.
     pub fn increase(self, amount: V::Plain) -> Set<T> {
-        self.change(Some(Change::By(BinOper::Add, amount.into_bound())))
+        self.change(Some(Change::By(Box::new((BinOper::Add, amount.into_bound())))))
     }
 
     /// Subtracts from the stored value atomically. `NULL` stays `NULL`.
     pub fn decrease(self, amount: V::Plain) -> Set<T> {
-        self.change(Some(Change::By(BinOper::Sub, amount.into_bound())))
+        self.change(Some(Change::By(Box::new((BinOper::Sub, amount.into_bound())))))
     }
 
     /// The sum, or zero without values.

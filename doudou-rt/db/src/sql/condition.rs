@@ -322,7 +322,8 @@ impl Scope<'_> {
                 self.dialect.encode(value, definition, Purpose::Store).map(Expr::Value)
             }
             Change::Now => self.now(definition, Purpose::Store),
-            Change::By(operator, value) => {
+            Change::By(step) => {
+                let (operator, value) = &**step;
                 let (old, amount) =
                     (self.column(column), self.value(value, definition, Purpose::Store)?);
                 let is_single =

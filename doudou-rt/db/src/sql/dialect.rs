@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use sea_query::{DynIden, Value};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
+use super::cache::Texts;
 use crate::error::Index;
 use crate::table::Shape;
 use crate::value::Bound;
@@ -38,6 +39,7 @@ pub(crate) struct Dialect {
     pub(crate) returning: bool,
     /// Maximum size of a statement with its arguments, in bytes, if it is known.
     pub(crate) max_packet: Option<usize>,
+    pub(super) texts: Texts,
 }
 
 impl Dialect {
@@ -47,6 +49,7 @@ impl Dialect {
             prefix: prefix.to_owned(),
             returning: backend == Backend::Sqlite,
             max_packet: None,
+            texts: Texts::default(),
         }
     }
 

@@ -4,7 +4,7 @@ use std::mem::take;
 
 use doudou_ddl::model::{ColumnType, same_name};
 use doudou_ddl::sql::identifier;
-use sea_query::{Expr, Query};
+use sea_query::{Expr, Query, Value};
 
 use super::dialect::{Dialect, Statement};
 use super::encode::Purpose;
@@ -87,7 +87,7 @@ impl Dialect {
         shape: &'static Shape,
         rows: &mut [Changes],
     ) -> Result<Statement> {
-        use ColumnType::{Char, Enum, Json, Text, Varchar};
+        use ColumnType::{Char, Decimal, Enum, Json, Text, Varchar};
         let Statement { text, mut values, .. } = self.insert(shape, &rows[0], false)?;
         let (text, rest, columns) = (text.as_str(), &mut rows[1..], shape.columns());
         // Further rows repeat the placeholders of the first, which is cheaper than building them.
@@ -102,15 +102,30 @@ impl Dialect {
             })
             .collect();
         values.reserve(values.len() * rest.len());
-        for (column, change) in rest.iter_mut().flat_map(|row| &mut row.0) {
-            values.push(match change {
-                Change::To(Bound::Text(text)) if movable[*column] => take(text).into(),
-                Change::To(value) => self.encode(value, Some(&columns[*column]), Purpose::Store)?,
-                _ => match self.scope(shape, None).change(*column, change)? {
-                    Expr::Value(value) => value,
-                    _ => continue,
-                },
-            });
+        let is_plain = |column: usize| !matches!(columns[column].ty, Decimal { .. });
+        for row in rest {
+            for (column, change) in &mut row.0 {
+                values.push(match change {
+                    // The most common values need no conversion.
+                    Change::To(Bound::Integer(number))
+                        if is_plain(*column)
+                            && let Ok(number) = i64::try_from(*number) =>
+                    {
+                        Value::BigInt(Some(number))
+                    }
+                    Change::To(Bound::Float(number)) if is_plain(*column) && number.is_finite() => {
+                        Value::Double(Some(*number))
+                    }
+                    Change::To(Bound::Text(text)) if movable[*column] => take(text).into(),
+                    Change::To(value) => {
+                        self.encode(value, Some(&columns[*column]), Purpose::Store)?
+                    }
+                    _ => match self.scope(shape, None).change(*column, change)? {
+                        Expr::Value(value) => value,
+                        _ => continue,
+                    },
+                });
+            }
         }
         Ok(Statement::new(shape, text, values))
     }

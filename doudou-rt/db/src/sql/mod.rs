@@ -1,5 +1,6 @@
 //! Turns untyped queries into SQL with bound values, using sea-query.
 
+mod cache;
 mod condition;
 mod constant;
 pub(crate) mod decimal;

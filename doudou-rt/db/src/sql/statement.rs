@@ -51,13 +51,15 @@ impl Dialect {
     }
 
     pub(crate) fn select(&self, select: &Select) -> Result<Statement> {
-        Ok(self.build_select(select, &self.windowed(select, true)?))
+        self.cached(select, false, || Ok(self.build_select(select, &self.windowed(select, true)?)))
     }
 
     /// Selects a page, with the total of all pages as the last column of each row.
     pub(crate) fn page(&self, select: &Select) -> Result<Statement> {
-        let total = self.total(select)?;
-        Ok(self.build_select(select, self.windowed(select, true)?.expr(total)))
+        self.cached(select, true, || {
+            let total = self.total(select)?;
+            Ok(self.build_select(select, self.windowed(select, true)?.expr(total)))
+        })
     }
 
     fn build_select(&self, select: &Select, query: &SelectStatement) -> Statement {
@@ -93,11 +95,12 @@ impl Dialect {
 
     fn windowed(&self, select: &Select, with_content: bool) -> Result<SelectStatement> {
         let mut query = self.source(select, with_content)?;
-        if select.is_limited() {
-            query.limit(Ord::min(select.limit.unwrap_or(UNLIMITED), UNLIMITED));
+        let [limit, offset] = window(select);
+        if let Some(limit) = limit {
+            query.limit(limit);
         }
-        if select.offset > 0 {
-            query.offset(Ord::min(select.offset, UNLIMITED));
+        if let Some(offset) = offset {
+            query.offset(offset);
         }
         // A transaction on SQLite holds the write lock from its start.
         if select.for_update && !self.is_sqlite() {
@@ -205,6 +208,13 @@ impl Dialect {
                 .limit(1),
         ))
     }
+}
+
+/// Returns the arguments of `LIMIT` and `OFFSET`.
+pub(super) fn window(select: &Select) -> [Option<u64>; 2] {
+    let limit = Ord::min(select.limit.unwrap_or(UNLIMITED), UNLIMITED);
+    let offset = Ord::min(select.offset, UNLIMITED);
+    [select.is_limited().then_some(limit), (offset > 0).then_some(offset)]
 }
 
 fn count_of(query: SelectStatement) -> SelectStatement {

@@ -180,10 +180,14 @@ impl Select {
     ///
     /// They follow the direction of the last sort, so that one index can serve the whole order.
     pub(crate) fn total_order(&self) -> Vec<Sort> {
-        let key = || self.rows.shape.key().iter().copied().map(Term::column).collect();
+        let groups = self.groups();
+        let key = if groups.is_some() { &[] } else { self.rows.shape.key() };
         let descending = self.sorts.last().is_some_and(|sort| sort.descending);
-        let rest =
-            self.groups().unwrap_or_else(key).into_iter().map(|term| Sort { term, descending });
+        let rest = groups
+            .into_iter()
+            .flatten()
+            .chain(key.iter().copied().map(Term::column))
+            .map(|term| Sort { term, descending });
         let mut sorts: Vec<Sort> = Vec::new();
         for sort in self.sorts.iter().copied().chain(rest) {
             if sorts.iter().all(|earlier| earlier.term != sort.term) {
@@ -199,8 +203,8 @@ impl Select {
 pub enum Change {
     To(Bound),
     Now,
-    /// Adds to or subtracts from the current value.
-    By(BinOper, Bound),
+    /// Adds to or subtracts from the current value. The box halves the size of every change.
+    By(Box<(BinOper, Bound)>),
 }
 
 /// Changes of distinct columns, ordered by position.
@@ -209,10 +213,16 @@ pub(crate) struct Changes(pub(crate) Vec<(usize, Change)>);
 
 impl Changes {
     /// Sets a column, replacing an earlier change of it.
+    #[inline]
     pub(crate) fn set(&mut self, column: usize, change: Change) {
         if self.0.last().is_none_or(|(last, _)| *last < column) {
-            return self.0.push((column, change));
+            self.0.push((column, change));
+        } else {
+            self.set_earlier(column, change);
         }
+    }
+
+    fn set_earlier(&mut self, column: usize, change: Change) {
         match self.0.binary_search_by_key(&column, |(column, _)| *column) {
             Ok(at) => self.0[at].1 = change,
             Err(at) => self.0.insert(at, (column, change)),

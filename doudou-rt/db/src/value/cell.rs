@@ -1,6 +1,7 @@
 //! Values on their way from the database.
 
 use std::borrow::Cow;
+use std::str::FromStr;
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime};
 use sqlx::mysql::MySqlValueRef;
@@ -79,19 +80,26 @@ impl<'a> Cell<'a> {
     }
 
     /// Returns an integer.
+    #[inline]
     pub fn integer(self) -> Result<i128, BoxError> {
         match self.0 {
             Content::Signed(number) => Ok(number.into()),
             Content::Unsigned(number) => Ok(number.into()),
-            _ => Ok(self.number()?.parse()?),
+            _ => self.parse(),
         }
     }
 
+    #[inline]
     pub(super) fn float(self) -> Result<f64, BoxError> {
         match self.0 {
             Content::Float(number) => Ok(number),
-            _ => Ok(self.number()?.parse()?),
+            _ => self.parse(),
         }
+    }
+
+    #[cold]
+    fn parse<N: FromStr<Err: Into<BoxError>>>(self) -> Result<N, BoxError> {
+        self.number()?.parse::<N>().map_err(Into::into)
     }
 
     /// Returns any number as text.

@@ -69,6 +69,7 @@ impl<'a> Cells<'a> {
     }
 
     /// Blames the column that was read last.
+    #[cold]
     fn error(&self, reason: BoxError) -> Error {
         let name = match self.row {
             Row::Sqlite(row) => row.columns().get(self.position - 1).map(Column::name),
@@ -103,6 +104,7 @@ pub trait Read: Sized {
 impl<V: Value> Read for V {
     const WIDTH: usize = 1;
 
+    #[inline]
     fn read(cells: &mut Cells<'_>) -> Result<Self> {
         cells.next().and_then(V::from_cell).map_err(|reason| cells.error(reason))
     }

@@ -14,6 +14,7 @@ use crate::error::BoxError;
 macro_rules! value {
     ($ty:ty, |$value:ident| $bind:expr, |$cell:ident| $read:expr $(, owned: $variant:path)?) => {
         impl Value for $ty {
+            #[inline]
             fn to_bound(&self) -> Bound {
                 let $value = self;
                 $bind
@@ -23,6 +24,7 @@ macro_rules! value {
                 $variant(self)
             })?
 
+            #[inline]
             fn from_cell($cell: Cell<'_>) -> Result<Self, BoxError> {
                 let value = $read;
                 Ok(value)

@@ -1,4 +1,4 @@
-//! SeaORM, on a pool like that of handwritten sqlx.
+//! `SeaORM`, on a pool like that of handwritten sqlx.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{NotSet, QueryOrder as _, Set};

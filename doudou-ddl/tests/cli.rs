@@ -37,7 +37,7 @@ fn run(arguments: &str) -> Run {
 }
 
 #[test]
-fn help_teaches() {
+fn help_includes_examples_exit_codes_and_variables() {
     for command in ["", "sync", "plan", "check", "inspect", "lock-status"] {
         let help = run(&format!("{command} --help"));
         assert_eq!((help.code, &*help.err), (Some(0), ""), "{help:?}");
@@ -109,7 +109,7 @@ fn a_folder_of_structs_is_needed() {
 }
 
 #[test]
-fn wrong_structs_are_drawn_before_anybody_connects() {
+fn struct_errors_are_reported_before_connecting() {
     let wrong = "#[derive(Table)]\npub struct User { #[dd(pk, autto)] pub id: u64, a: Vec<i8> }\n";
     let folder = Folder::new().with("src/domain/mod.rs", wrong).with("Cargo.toml", "");
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -151,7 +151,7 @@ fn no_password_is_shown() {
 }
 
 #[test]
-fn a_server_that_isnt_there_is_one_sentence() {
+fn an_unreachable_server_gives_a_one_line_error() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
     let (_socket, address) = closed_port();
     let error = folder.run("check", &[("DATABASE_URL", &format!("mysql://jo:x@{address}/shop"))]);

@@ -161,7 +161,7 @@ mod tests {
     type Seen = (String, Option<String>, Option<String>, Option<String>);
 
     #[tokio::test]
-    async fn a_request_comes_as_out_of_a_connection() {
+    async fn in_memory_requests_have_host_length_and_peer() {
         let client = client(Mirror::<true>);
         let request = client.request(Method::POST).literal("/a").path("b", "ü/").query("c", "d e");
         let (uri, host, length, peer): Seen =
@@ -173,14 +173,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_request_doesnt_have_isnt_there() {
+    async fn an_empty_request_has_no_content_length_or_unrequested_peer() {
         let request = client(Mirror::<false>).request(Method::GET);
         let (uri, _, length, peer): Seen = request.send::<_, Error>().await.unwrap();
         assert_eq!((uri.as_str(), length, peer), ("/", None, None));
     }
 
     #[tokio::test]
-    async fn a_head_has_the_length_of_what_isnt_sent() {
+    async fn a_head_response_has_a_content_length_and_no_body() {
         let request = client(Mirror::<false>).request(Method::HEAD);
         let call = request.send_with::<_, Error>(|answer| {
             let length: usize = answer.header("content-length")?;
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn problems_and_redirects_are_answers() {
+    async fn problems_and_redirects_are_returned_as_problem_errors() {
         let answer = async |path: &str| {
             let request = client(Mirror::<false>).request(Method::GET).literal(path);
             match request.send_empty::<Error>().await.unwrap_err() {

@@ -432,7 +432,7 @@ async fn events_come_one_by_one_up_to_the_error() {
 }
 
 #[tokio::test]
-async fn a_stream_that_nobody_reads_any_more_is_dropped_by_the_service() {
+async fn the_server_drops_a_stream_when_the_client_does() {
     let server = Running::start().await;
     let request = server.client().request(Method::GET).literal("/endless");
     let mut events = request.send_events::<u32, Error>().await.unwrap();
@@ -481,7 +481,7 @@ async fn events_are_the_same_wherever_the_connection_cuts_them() {
 }
 
 #[tokio::test]
-async fn a_stream_that_breaks_off_and_an_answer_that_is_none_are_errors() {
+async fn truncated_streams_and_wrong_content_types_are_errors() {
     let head = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\
                 Transfer-Encoding: chunked\r\n\r\n9\r\ndata: 1\n\n\r\n5\r\nda";
     let request = pieces(vec![head.into()]).await.request(Method::GET);

@@ -111,7 +111,7 @@ fn a_document_is_compatible_with_itself() {
 }
 
 #[test]
-fn without_its_paths_a_document_has_lost_each_of_them() {
+fn every_removed_path_is_reported() {
     for (path, text) in golden() {
         let mut bare: Value = serde_json::from_str(&text).unwrap();
         let paths = std::mem::replace(&mut bare["paths"], json!({}));
@@ -124,7 +124,7 @@ fn without_its_paths_a_document_has_lost_each_of_them() {
 }
 
 #[test]
-fn a_change_says_where_it_is_and_whose_it_is() {
+fn a_change_includes_its_location_and_operation() {
     let schemas = |required: &[&str]| {
         let user = json!({ "type": "object", "properties": { "a/b": { "type": "string" } }, "required": required });
         json!({ "components": { "schemas": { "User": user } } })
@@ -147,7 +147,7 @@ fn a_change_says_where_it_is_and_whose_it_is() {
 }
 
 #[test]
-fn what_is_no_document_is_refused_with_its_side() {
+fn errors_say_which_document_is_invalid() {
     let good = document("3.0.3", &json!({}), &json!({}));
     let error = |old: &str, new: &str| compat(old, new).unwrap_err().to_string();
     assert!(error("{", &good).starts_with("the old document isn't JSON: "));
@@ -257,7 +257,7 @@ fn no_document_makes_the_comparison_panic_and_none_differs_from_itself() {
 }
 
 #[test]
-fn schemas_that_are_made_to_confuse_end_in_time() {
+fn pathological_schemas_are_compared_in_bounded_time() {
     let started = Instant::now();
     let reference = |name: &str| json!({ "$ref": format!("#/components/schemas/{name}") });
     let with = |schemas: &serde_json::Map<String, Value>| {

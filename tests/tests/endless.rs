@@ -1,7 +1,7 @@
 //! The generator terminates on sources whose expansion is infinite or huge.
 
 #[test]
-fn nothing_that_is_written_makes_the_generator_hang() {
+fn pathological_sources_do_not_hang_the_generator() {
     let doubling = |first: &str, next: &str, levels: usize| {
         let more = (1..levels).map(|level| {
             next.replace("{n}", &level.to_string()).replace("{m}", &(level - 1).to_string())

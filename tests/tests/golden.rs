@@ -195,7 +195,7 @@ fn a_second_run_rewrites_nothing() {
 }
 
 #[test]
-fn what_cannot_be_parsed_leaves_the_last_good_output() {
+fn a_syntax_error_keeps_the_last_good_output() {
     let out = Scratch::new("last-good");
     let home = Scratch::new("last-good-source");
     let write = |text: &str| std::fs::write(home.0.join("svc.rs"), text).unwrap();

@@ -70,7 +70,7 @@ fn routes(style: RouteStyle, names: &[&str]) -> Vec<[String; 3]> {
 }
 
 #[test]
-fn the_names_of_methods_lead_where_they_lead_in_go_doudou() {
+fn method_names_map_to_the_same_routes_as_in_go_doudou() {
     // Names with the same route would conflict, so each gets its own service.
     for (go, name, verb, words, method) in VECTORS {
         for (style, path) in [(RouteStyle::Words, words), (RouteStyle::Method, method)] {

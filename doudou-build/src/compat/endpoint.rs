@@ -48,7 +48,7 @@ mod tests {
     use super::without_names;
 
     #[test]
-    fn the_names_of_parameters_are_not_on_the_wire() {
+    fn path_comparison_ignores_parameter_names() {
         assert_eq!(without_names("/a/{b}/c/{d}"), "/a/{}/c/{}");
         assert_eq!(without_names("/a/{b"), "/a/{b");
         assert_eq!(without_names("}/{"), "}/{");

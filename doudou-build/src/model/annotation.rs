@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn other_annotations_are_anything() {
+    fn only_known_annotations_are_validated() {
         assert_eq!(refusal("audit", "soon"), None);
         assert_eq!(refusal("idempotent", "yes"), Some("`true` or `false`"));
         assert!(refusal("timeout", "soon").is_some());

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn security_is_a_choice() {
+    fn security_alternatives_parse_and_invalid_attributes_are_rejected() {
         let parsed = read("#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]").unwrap();
         let key = Scheme::ApiKey { place: "header", name: "X-Api-Key".into() };
         assert_eq!(parsed.security, Some(vec![Scheme::Basic, Scheme::Bearer, key]));

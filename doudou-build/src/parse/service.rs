@@ -310,7 +310,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_says_verb_and_path() {
+    fn the_method_name_determines_verb_and_path() {
         for (name, verb, words, method) in [
             ("get_books", Verb::Get, "/books", "/usersvc/books"),
             ("page_users", Verb::Post, "/page/users", "/usersvc/pageusers"),

@@ -326,12 +326,12 @@ mod tests {
     }
 
     #[test]
-    fn the_definition_holds_together() {
+    fn the_clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn a_prefix_stands_before_or_behind_the_command_or_is_left_to_the_environment() {
+    fn the_prefix_flag_takes_an_optional_value_in_any_position() {
         for (line, pre) in [
             ("sync", None),
             ("--pre sync", Some(None)),
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn reverse_means_the_same_wherever_it_stands() {
+    fn the_reverse_flag_works_in_any_position() {
         for line in
             ["sync -r", "-r sync", "-r", "--pre=biz_ --domain=domain -r", "-r --pre", "-r sync -r"]
         {
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_sql_are_known() {
+    fn algorithm_and_lock_flags_are_parsed() {
         let Some(Command::Sync(sync)) =
             read("sync --algorithm nocopy --lock shared").unwrap().command
         else {

@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_file_comes_whole() {
+    fn the_diff_of_a_new_file_shows_every_line() {
         assert_eq!(drawn("", "a\nb\n"), "      + a\n      + b\n");
         assert_eq!(drawn("a\n", "a\n"), "");
     }

@@ -107,12 +107,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_terminal_obeys_a_comment() {
+    fn terminal_control_characters_are_replaced() {
         assert_eq!(tame("a\x1b[31mb\nc\td\u{9b}"), "a␛[31mb\nc d\u{fffd}");
     }
 
     #[test]
-    fn urls_lose_their_accounts() {
+    fn url_credentials_are_redacted() {
         assert_eq!(
             without_accounts("unknown 'mysql://jo:p@ s/s@h/s'\nhttp://h/@"),
             "unknown 'mysql://…@h/s'\nhttp://…@"

@@ -79,7 +79,7 @@ ALTER TABLE `biz_user`
     }
 
     #[test]
-    fn no_reason_ends_its_comment() {
+    fn a_newline_in_a_reason_cannot_escape_its_sql_comment() {
         let mut example = text::tests::example();
         example.kept[0].reason = "a\nDROP TABLE b;".to_owned();
         assert!(plan(&example).contains("-- kept: biz_old: a DROP TABLE b;\n"));

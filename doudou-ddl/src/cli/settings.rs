@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn the_argument_wins_over_the_url_and_that_over_the_parts() {
+    fn precedence_is_url_flag_then_database_url_then_db_variables() {
         let file = "DATABASE_URL=mysql://u:p@file/s\nDB_HOST=h\nDB_USER=u\nDB_SCHEMA=s\n";
         let all = variables(&[("DATABASE_URL", "mysql://u:p@process/s")], file);
         assert_eq!(connect("--url mysql://u:p@argument/s", &all).unwrap().host, "argument");
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn errors_name_the_missing_variables() {
         let none = connect("", &variables(&[], "")).unwrap_err();
         assert!(none.starts_with("no database is named: set DATABASE_URL, or DB_HOST"), "{none}");
         let some = connect("", &variables(&[("DB_HOST", "h")], "")).unwrap_err();
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn tls_is_asked_for_beside_any_url() {
+    fn tls_flags_override_the_url() {
         let url = variables(&[("DATABASE_URL", "mysql://u@h/s?tls=disabled")], "");
         let options = connect("--tls verify_identity --tls-ca ca.pem", &url).unwrap();
         assert_eq!(options.tls, Tls::VerifyIdentity);

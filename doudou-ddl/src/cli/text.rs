@@ -296,7 +296,7 @@ kept as it is:
     }
 
     #[test]
-    fn a_refusal_names_the_rows_and_the_way_out() {
+    fn a_refusal_includes_the_row_count_and_the_fix() {
         assert_eq!(
             refusals(&example(), &[Allow::DataLoss]),
             [

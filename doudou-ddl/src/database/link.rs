@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packets_hold_as_much_as_the_server_takes() {
+    fn statements_are_batched_up_to_the_packet_limit() {
         let statements: Vec<String> =
             ["aaaa", "bbbb", "cc", "a very long statement", "d"].map(str::to_owned).into();
         assert_eq!(packet_length(&statements, 24), 2);

@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_says_everything() {
+    fn all_url_options_are_parsed() {
         let options = read(
             "mariadb://j%40o:p:%2F@[::1]:3307/my%20shop?ssl-mode=VERIFY_CA&tls_ca=%2Fca.pem\
              &lock-wait-timeout=3&socket=/run/my.sock",
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_url_leaves_out_is_the_default() {
+    fn omitted_url_parts_use_defaults() {
         let options = read("mysql:///shop").unwrap();
         assert_eq!(options, ConnectOptions { schema: "shop".to_owned(), ..Default::default() });
         assert_eq!(options.to_string(), "root@localhost:3306/shop");

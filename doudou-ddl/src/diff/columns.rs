@@ -282,7 +282,7 @@ mod tests {
     use super::longest_increasing;
 
     #[test]
-    fn as_few_as_possible_move() {
+    fn the_longest_increasing_subsequence_is_found() {
         assert_eq!(longest_increasing(&[0, 1, 2]), [0, 1, 2]);
         assert_eq!(longest_increasing(&[2, 0, 1]), [1, 2]);
         assert_eq!(longest_increasing(&[1, 0, 3, 2]).len(), 2);

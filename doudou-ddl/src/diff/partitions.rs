@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn commas_in_values_divide_nothing() {
+    fn quoted_commas_do_not_split_partitions() {
         let list = "PARTITION BY LIST COLUMNS (c) (PARTITION a VALUES IN ('x,(y'), PARTITION b VALUES IN ('z'))";
         assert_eq!(definitions(list).map(|(_, parts)| parts.len()), Some(2));
         assert_eq!(definitions("PARTITION BY HASH (id) PARTITIONS 4"), None);

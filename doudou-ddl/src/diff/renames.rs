@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_is_renamed_at_once_and_once() {
+    fn chained_renames_apply_together_and_only_once() {
         let desired = [("b", Some("a")), ("c", Some("b"))];
         assert_eq!(pending(&desired, &["a", "b"]), [pair("b", "c"), pair("a", "b")]);
         assert_eq!(pending(&desired, &["b", "c"]), []);
@@ -236,12 +236,12 @@ mod tests {
     }
 
     #[test]
-    fn only_capitals_are_a_rename_too() {
+    fn a_case_change_is_a_rename() {
         assert_eq!(pending(&[("Name", None)], &["name"]), [pair("name", "Name")]);
     }
 
     #[test]
-    fn names_in_expressions_follow_and_texts_stay() {
+    fn renames_change_identifiers_but_not_string_literals() {
         let rename = [Rename { from: "a".into(), to: "z".into() }];
         assert_eq!(
             rename_in_sql("`a` + length('`a`''`a`') + `ab`", &rename),

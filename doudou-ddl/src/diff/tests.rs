@@ -25,7 +25,7 @@ fn statements(before: &[&str], after: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn equal_tables_need_nothing() {
+fn equal_tables_produce_no_statements() {
     let table = "CREATE TABLE `t` (`id` int NOT NULL, `a` varchar(9), PRIMARY KEY (`id`))";
     assert_eq!(statements(&[table], &[table]), [""; 0]);
 }
@@ -58,7 +58,7 @@ fn joined_columns_widen_together() {
 }
 
 #[test]
-fn a_ring_of_tables_is_made_and_dropped() {
+fn tables_with_cyclic_foreign_keys_are_created_and_dropped() {
     let cycle = [
         "CREATE TABLE `a` (`id` int NOT NULL, `b` int, PRIMARY KEY (`id`), KEY `fa` (`b`), CONSTRAINT `fa` FOREIGN KEY (`b`) REFERENCES `b` (`id`))",
         "CREATE TABLE `b` (`id` int NOT NULL, `a` int, PRIMARY KEY (`id`), KEY `fb` (`a`), CONSTRAINT `fb` FOREIGN KEY (`a`) REFERENCES `a` (`id`))",
@@ -94,7 +94,7 @@ fn full_text_indexes_come_one_by_one() {
 }
 
 #[test]
-fn a_computed_column_that_is_to_be_stored_is_made_anew_with_its_index() {
+fn virtual_to_stored_recreates_the_column_and_its_index() {
     let table = |kind: &str| {
         format!(
             "CREATE TABLE `t` (`a` int, `v` int GENERATED ALWAYS AS (`a` + 1) {kind}, KEY `i` (`v`))"
@@ -108,7 +108,7 @@ fn a_computed_column_that_is_to_be_stored_is_made_anew_with_its_index() {
 }
 
 #[test]
-fn narrowing_is_a_loss_and_says_how_many_rows_to_count() {
+fn narrowing_is_data_loss_and_has_a_row_count_query() {
     let table = |ty: &str| format!("CREATE TABLE `t` (`a` {ty})");
     let plan = plan_on(&mariadb1011(), &[&table("varchar(80)")], &[&table("varchar(40)")]);
     let change = plan.changes().next().unwrap();

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_one_has_a_line_for_each_item() {
+    fn a_long_attribute_has_one_line_per_item() {
         let items = [
             Item::text("default", "'手手手手手手手手手手手手手手手手手手手手手手手手手手手手手手'"),
             Item::plain("pk"),

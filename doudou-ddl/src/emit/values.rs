@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_of_rust_are_told() {
+    fn plain_number_literals_are_recognised() {
         for number in ["0", "-1", "12.50", "18446744073709551615"] {
             assert!(is_number(number), "{number}");
         }

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn names_follow_from_what_they_name() {
+    fn index_and_foreign_key_names_derive_from_their_columns() {
         assert_eq!(index_name(["a"]), "a_idx");
         assert_eq!(index_name(["a", "b"]), "a_b_idx");
         let (columns, references) = (["dept_id".to_owned()], ["id".to_owned()]);

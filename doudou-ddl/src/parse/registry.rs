@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_name_stands_once() {
+    fn attribute_names_are_unique() {
         for (i, spec) in ATTRIBUTES.iter().enumerate() {
             assert!(ATTRIBUTES[..i].iter().all(|other| other.name != spec.name), "{}", spec.name);
             assert!(spec.form.contains(spec.name), "{}", spec.name);
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_has_a_line_for_each() {
+    fn the_table_has_one_row_per_attribute() {
         assert_eq!(attributes_table().lines().count(), ATTRIBUTES.len() + 2);
     }
 }

@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn spellings_are_one() {
+    fn equivalent_expressions_have_one_canonical_form() {
         same(&["A>0", "(`A` > 0)", " (( A\n> (0) )) "], "`A` > 0");
         same(&["a != 'it\\'s'", "(`a` <> _utf8mb4'it''s')", "`a`<>\"it's\""], "`a` <> 'it''s'");
         same(&["a LIKE 'x\\_%' AND b IS NOT NULL"], "`a` like 'x\\\\_%' and `b` is not null");
@@ -482,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_sql_comes_back() {
+    fn invalid_sql_is_passed_through() {
         assert_eq!(canonical_expression(" a > 'x "), "a > 'x");
         assert_eq!(canonical_expression(""), "");
         assert_eq!(canonical_expression("()"), "");

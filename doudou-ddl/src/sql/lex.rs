@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_quoted_is_read_back() {
+    fn quoted_strings_and_identifiers_round_trip() {
         for text in
             ["", "it's", "\\", "a\\'b", "中\n\0\r\t\u{1a}\u{8}\"x\"", "`", "a``b", "\\%_\\_"]
         {
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_told_apart() {
+    fn token_kinds_are_distinguished() {
         use Token::{Bits, Hex, Name, Number, Symbol, Text, Word};
         assert_eq!(
             kinds(r#"a 1.5e-3 .5 0x4A X'4a' b'01' 0b1 N'x' "y""z" 2fa `a``b` <=> - 1"#),

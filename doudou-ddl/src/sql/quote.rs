@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_texts_stay_what_they_are() {
+    fn identifiers_and_strings_are_escaped() {
         assert_eq!(identifier("a`b"), "`a``b`");
         assert_eq!(string("it's \\ \"x\"\n"), r#"'it''s \\ "x"\n'"#);
     }

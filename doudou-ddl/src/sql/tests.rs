@@ -92,7 +92,7 @@ const PIECES: [&str; 40] = [
 ];
 
 #[test]
-fn what_is_written_is_read_back() {
+fn random_strings_identifiers_and_enums_round_trip() {
     let mut random = Random(1);
     for _ in 0..20_000 {
         let text = random.text(&CHARACTERS, 8);

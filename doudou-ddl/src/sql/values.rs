@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_has_many_names() {
+    fn current_timestamp_synonyms_are_recognised() {
         for (text, digits) in [
             ("CURRENT_TIMESTAMP", 0),
             ("current_timestamp()", 0),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_an_expression() {
+    fn non_literal_defaults_are_expressions() {
         for text in [
             "jack",
             "now",
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_sql_is_refused() {
+    fn invalid_default_values_are_rejected() {
         for text in
             ["", "  ", "()", "'a", "(1", "1)", "a, b int", "1; drop table x", "now(7)", "now(x"]
         {

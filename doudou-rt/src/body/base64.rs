@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_bytes_is_text() {
+    fn all_byte_types_round_trip_as_base64() {
         let bytes = || vec![0, 251, 255];
         let all = All {
             a: bytes().into(),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_base64_says_so() {
+    fn invalid_base64_is_rejected() {
         for json in [r#""AP_-""#, r#""AA""#, r#""A""#, r#""AB==""#, r#""AAAA ""#, "[1]", "null"] {
             assert!(serde_json::from_str::<Base64>(json).is_err(), "{json}");
         }

@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_small_stays_in_memory_and_the_rest_is_in_a_file() {
+    async fn content_over_the_memory_limit_is_spooled_to_a_file() {
         for (size, in_memory) in [
             (0, true),
             (1, true),

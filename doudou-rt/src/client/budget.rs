@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_added_is_a_share_of_the_requests() {
+    fn retries_are_limited_to_a_percentage_of_requests() {
         let retries = Retries { per_second: 0, ..Retries::default() };
         let share = added(retries, 1000, 60);
         assert!((11_000..=12_000).contains(&share), "{share}");
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn few_requests_are_tried_again_all_the_same() {
+    fn the_per_second_allowance_permits_retries_at_low_traffic() {
         assert_eq!(added(Retries::default(), 10, 60), 600);
         let bounded = added(Retries { percent: 0, ..Retries::default() }, 1000, 60);
         assert!((300..=650).contains(&bounded), "{bounded}");

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_tried_again_if_it_may_pass() {
+    fn only_transient_statuses_are_retryable() {
         for status in [502, 503, 504] {
             assert_eq!(of_answer(status, None), Some(Failure::Unavailable(None)));
         }
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_idempotent_by_http_is() {
+    fn idempotent_methods_follow_the_http_spec() {
         let is = |method: &str| is_idempotent(&method.parse().unwrap());
         assert!(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"].into_iter().all(is));
         assert!(!["POST", "PATCH", "CONNECT", "WHATEVER"].into_iter().any(is));

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_counts_below_the_upper_bound_of_its_bucket_and_not_far_below() {
+    fn bucket_upper_bounds_are_within_25_percent_of_the_latency() {
         for micros in [66, 100, 128, 999, 1_000, 50_000, 1_000_000, 100_000_000] {
             let time = Duration::from_micros(micros);
             let upper = upper(bucket(time));
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_estimate_is_that_of_what_came_of_late() {
+    fn the_p95_estimate_follows_recent_samples() {
         let latencies = Latencies::new();
         let add = |count: u64, millis: u64| {
             for index in 0..count {

@@ -304,7 +304,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_ending_has_the_place_of_its_name() {
+    fn result_discriminants_match_their_label_indexes() {
         for (index, (outcome, _)) in CallResult::ALL.into_iter().enumerate() {
             assert_eq!(outcome as usize, index);
         }

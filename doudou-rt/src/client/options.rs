@@ -46,7 +46,7 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn a_key_has_one_number_for_ever_and_keys_have_different_ones() {
+    fn key_hashes_are_stable_and_well_distributed() {
         assert_eq!(hash("ann"), 0xa99f_7273_9e68_1ca8);
         let numbers: HashSet<u64> = (0..100_000_u64).map(|key| hash(&key)).collect();
         assert_eq!(numbers.len(), 100_000);

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_a_line_and_a_list_is_several() {
+    fn a_list_writes_one_header_line_per_element() {
         assert_eq!(lines(&7).unwrap(), ["7"]);
         assert_eq!(lines(&"jürgen, x").unwrap(), ["jürgen, x"]);
         assert_eq!(lines(&["a", "b"]).unwrap(), ["a", "b"]);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_a_header_is_a_500() {
+    fn an_invalid_header_value_is_a_500() {
         for value in ["a\nb", " a", "a "] {
             assert_eq!(lines(&value).unwrap_err(), 500, "{value:?}");
         }

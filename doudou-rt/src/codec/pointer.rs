@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_has_a_meaning_in_pointers_is_escaped() {
+    fn json_pointer_segments_are_escaped() {
         let mut pointer = String::new();
         for segment in ["a", "~/~1", "", "0"] {
             push(&mut pointer, segment);

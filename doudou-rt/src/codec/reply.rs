@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_sent_without_a_content_type() {
+    fn an_empty_response_has_no_headers() {
         let response = empty(204).unwrap();
         assert_eq!((response.status().as_u16(), response.headers().len()), (204, 0));
         assert_eq!(empty(1).unwrap_err().into_response().status(), 500);

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_has_the_addresses_that_begin_alike() {
+    fn networks_match_addresses_by_cidr_prefix() {
         for (network, inside, outside) in [
             ("192.168.1.1", "192.168.1.1", "192.168.1.2"),
             ("192.168.0.0/16", "192.168.255.1", "192.169.0.0"),

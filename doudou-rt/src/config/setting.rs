@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_reads_back_as_the_value() {
+    fn displayed_durations_and_sizes_round_trip() {
         for millis in [0, 1, 900, 1_000, 90_000, 90_500] {
             let duration = Duration::from_millis(millis);
             assert_eq!(parse::duration(&duration.show().unwrap()), Some(duration));
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_that_is_named_like_a_secret_is_one() {
+    fn password_secret_and_token_variables_are_marked_secret() {
         let secret = ["PASS", "SECRET", "TOKEN"];
         for variable in
             VARIABLES.iter().filter(|it| secret.iter().any(|word| it.name.contains(word)))

@@ -31,7 +31,7 @@ fn all_wrong_values_are_reported_with_what_is_accepted() {
 }
 
 #[test]
-fn a_wrong_root_path_is_told_what_a_root_path_is() {
+fn an_invalid_root_path_error_states_the_expected_format() {
     let config = read(&[("GDD_ROUTE_ROOT_PATH", "/api/")]).unwrap();
     assert_eq!(config.route_root_path.as_str(), "/api");
     for wrong in ["api", "/api?x=1", "/go-doudou"] {
@@ -43,7 +43,7 @@ fn a_wrong_root_path_is_told_what_a_root_path_is() {
 }
 
 #[test]
-fn a_wrong_key_is_told_how_to_make_one_and_is_not_shown() {
+fn an_invalid_key_error_has_a_hint_and_hides_the_key() {
     for wrong in ["hunter2", "aHVudGVyMg==", &format!("{KEY},hunter2"), &format!("{KEY},")] {
         assert_eq!(
             read(&[("GDD_MEM_SECRET_KEY", wrong)]).unwrap_err().to_string(),
@@ -112,7 +112,7 @@ fn nonsense_about_the_cluster_is_refused_rather_than_ignored() {
 }
 
 #[test]
-fn what_a_program_fills_in_is_held_against_the_same_rules() {
+fn cluster_settings_set_in_code_are_validated() {
     let config = Config {
         mem_secret_key: "hunter2".into(),
         mem_probe_interval: Some(Duration::ZERO),

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_is_told_what_was_meant() {
+    fn misspelled_variables_get_a_suggestion() {
         let names = ["GDD_PROT", "PATH", "GDD_PORT", "GDD_NACOS_ADDR", "GDD_LOGLEVEL", "GDD_PROT"];
         let shown: Vec<String> =
             unknown(names.map(str::to_owned).into_iter()).iter().map(ToString::to_string).collect();

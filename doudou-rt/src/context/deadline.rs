@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_says_nothing() {
+    fn invalid_timeout_headers_are_ignored() {
         for values in [&[][..], &[""], &["-1"], &["1.5"], &["2s"], &[" 1 2"], &["1", "1"]] {
             assert_eq!(left(values), None, "{values:?}");
         }

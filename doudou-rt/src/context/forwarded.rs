@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn two_stories_that_differ_are_none() {
+    fn conflicting_forwarding_headers_are_ignored() {
         let both = |standard, usual| client(&[("forwarded", standard), ("x-forwarded-for", usual)]);
         assert_eq!(both("for=1.1.1.1", "6.6.6.6, 1.1.1.1"), "1.1.1.1:0");
         assert_eq!(both("for=6.6.6.6", "1.1.1.1"), "10.0.0.1:5000 hidden");
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_of_others_are_removed() {
+    fn forwarding_headers_from_untrusted_peers_are_removed() {
         let lines = [
             ("forwarded", "for=1.1.1.1"),
             ("x-forwarded-for", "1.1.1.1"),
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn random_lines_are_read_without_a_panic_and_nothing_trusted_is_a_client_before_another() {
+    fn random_headers_do_not_panic_and_trusted_hops_are_skipped() {
         let pieces = [
             "for=", "1.1.1.1", "10.2.2.2", "\"", "\\", ",", ";", " ", "=", "proto=", "https",
             "host=", "[::1]", "[", "]:", "unknown", "é", "_x", "\t", ":80",

@@ -146,14 +146,14 @@ mod tests {
     }
 
     #[test]
-    fn digits_are_those_of_the_number() {
+    fn hex_matches_standard_formatting() {
         for number in [0, 9, 10, 0xdead_beef, 0x0123_4567, 0x89ab_cdef, u32::MAX] {
             assert_eq!(hex(number), *format!("{number:08x}").as_bytes());
         }
     }
 
     #[test]
-    fn an_id_of_the_clients_counts_if_it_can_do_no_harm() {
+    fn a_client_request_id_is_kept_only_if_valid() {
         let ids = RequestIds::new();
         let settle = |values: &[&[u8]]| {
             let mut headers = HeaderMap::new();
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_take_turns_in_the_same_memory() {
+    fn request_ids_reuse_their_buffers() {
         let mut places = HashSet::new();
         for _ in 0..100 * IDS_PER_BLOCK {
             let id = hold(&[b'x'; LENGTH]).unwrap();

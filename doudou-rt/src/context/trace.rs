@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn what_differs_from_the_form_in_anything_is_no_trace() {
+    fn a_malformed_traceparent_is_ignored() {
         let (zero_trace, zero_parent) = ("0".repeat(32), "0".repeat(16));
         for wrong in [
             String::new(),
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn random_bytes_are_read_without_a_panic_and_what_is_valid_is_of_the_form() {
+    fn mutated_trace_headers_are_parsed_correctly_or_ignored() {
         let form = format!("00-{TRACE}-{PARENT}-01");
         for round in 0..20_000_u64 {
             let mut bytes = form.clone().into_bytes();

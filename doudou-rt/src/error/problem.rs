@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_named_like_one_of_the_rfc_keeps_out_of_its_way() {
+    fn extension_members_do_not_overwrite_standard_members() {
         let problem = Problem::new(404).with_code("Gone").with("status", 7).with("code", "x");
         assert_eq!(problem.get::<u8>("status"), Some(7));
         assert_eq!(problem.get::<String>("code").as_deref(), Some("x"));
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_is_no_status_is_a_500() {
+    fn an_invalid_status_code_becomes_500() {
         assert_eq!(Problem::new(7).status, 500);
     }
 }

@@ -307,7 +307,7 @@ mod tests {
     const SECOND: u64 = 1_000_000_000;
 
     #[test]
-    fn a_rate_lets_as_many_come_as_it_says_and_no_more() {
+    fn admitted_requests_match_the_rate_and_burst() {
         let rate = Rate::per_second(10).burst(3);
         let mut busy = 0;
         let mut came = 0;
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_as_long_as_told_is_let_in_and_who_comes_earlier_is_not() {
+    fn the_reported_wait_time_is_exact() {
         for rate in [Rate::per_second(3), Rate::per_minute(7).burst(4), Rate::new(1, Duration::MAX)]
         {
             let mut busy = 0;
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_are_as_good_as_new_take_no_memory() {
+    fn idle_keys_are_evicted() {
         let rate = Rate::per_second(1);
         let mut shard = Shard::default();
         for key in 0..100 * MIN_SWEEP_SIZE {

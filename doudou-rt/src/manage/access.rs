@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_password_only_loopback_peers_may_ask() {
+    fn without_a_password_only_loopback_peers_are_allowed() {
         let access = Access::new("", "");
         for (peer, expected) in [
             ("127.0.0.1", 200),
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn with_one_both_must_be_right_wherever_the_peer_is() {
+    fn with_a_password_every_peer_needs_valid_credentials() {
         let basic = |text: &str| format!("Basic {}", BASE64_STANDARD.encode(text));
         let access = Access::new("admin", "secret");
         assert_eq!(status(&access, Some(&basic("admin:secret")), FAR), 200);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_password_a_proxy_and_a_foreign_name_are_not_this_machine() {
+    fn without_a_password_proxied_requests_and_foreign_hosts_are_rejected() {
         let access = Access::new("", "");
         let here = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let is_refused = |name: &'static str, value: &'static str| {
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn no_service_asks_in_the_realm_of_the_management() {
+    fn services_and_management_use_different_auth_realms() {
         let realm = |challenge: &HeaderValue| {
             challenge.to_str().unwrap().split('"').nth(1).unwrap().to_owned()
         };
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_is_equal_to_the_last_byte() {
+    fn equal_compares_the_length_and_every_byte() {
         for (given, expected, is_equal) in [
             ("ab", "ab", true),
             ("abab", "ab", false),

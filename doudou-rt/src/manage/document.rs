@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_the_yaml_that_the_build_script_writes() {
+    fn runtime_yaml_matches_the_build_script_output() {
         let as_yaml = |json: &str| yaml::from_json(json.as_bytes()).unwrap();
         let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/cases");
         let mut count = 0;

@@ -126,7 +126,7 @@ mod tests {
     use crate::manage::document;
 
     #[test]
-    fn what_a_browser_cannot_reach_is_not_tried_out() {
+    fn try_it_out_is_disabled_on_a_separate_management_port() {
         let (name, openapi) = ("Users", Some("{}"));
         let services = [Description { name, routes: &[], openapi, peer: false }];
         let documents = document::all(&services, &RootPath::default(), false);

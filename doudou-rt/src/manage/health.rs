@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_those_who_may_hear_why() {
+    async fn check_errors_are_shown_only_to_authorised_callers() {
         let health = health(vec![check("database", || async { Err("at 10.0.0.7".to_owned()) })]);
         let (status, body) = ask(&health, false).await;
         assert_eq!(status, 503);
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn those_who_ask_at_once_share_a_round_and_a_second_later_there_is_another() {
+    async fn concurrent_requests_share_one_cached_check_run() {
         let runs = Arc::new(AtomicUsize::new(0));
         let counted = runs.clone();
         let health = Arc::new(health(vec![check("database", move || {

@@ -152,7 +152,7 @@ mod tests {
     const ESCAPED: &str = "&lt;b a=&quot;x&quot;&gt;&#39;é&#39; &amp; c&lt;/b&gt;";
 
     #[test]
-    fn texts_mean_themselves_wherever_they_stand() {
+    fn text_is_escaped_in_every_element() {
         assert_eq!(Html::text(MARKUP).to_string(), ESCAPED);
         let pieces = [
             Html::text(MARKUP),

@@ -331,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_page_counts_as_its_route() {
+    fn page_paths_map_to_their_routes() {
         for (path, expected) in [
             ("/go-doudou", Some("GetOverview")),
             ("/go-doudou/", Some("GetOverview")),

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_told_in_its_two_largest_units() {
+    fn durations_are_formatted_with_their_two_largest_units() {
         for (seconds, expected) in [
             (0, "0 seconds"),
             (1, "1 second"),
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_those_of_the_calendar() {
+    fn timestamps_are_formatted_as_utc_dates() {
         for (seconds, expected) in [
             (0, "1970-01-01 00:00:00"),
             (951_782_399, "2000-02-28 23:59:59"),

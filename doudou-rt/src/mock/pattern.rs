@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_expression_finds_itself_in_its_text() {
+    fn generated_text_matches_its_pattern() {
         for pattern in [
             "^[A-Z]{2}$",
             "a|bc",
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_text_of_its_own_has_none() {
+    fn invalid_or_unsupported_patterns_generate_no_text() {
         for pattern in ["(", r"a\bb", "a^b", "a$b", "(a{1000}){1000}", r"[^\s\S]"] {
             assert_eq!(text(pattern, &mut Random::new(1)), None, "{pattern}");
         }

@@ -41,14 +41,14 @@ mod tests {
     use super::Random;
 
     #[test]
-    fn it_is_split_mix_64() {
+    fn output_matches_the_splitmix64_reference() {
         let mut random = Random::new(1_234_567);
         let expected = [6_457_827_717_110_365_317, 3_203_168_211_198_807_973];
         assert_eq!([random.next(), random.next()], expected);
     }
 
     #[test]
-    fn places_part() {
+    fn different_paths_give_different_random_values() {
         let at = |names: &[&str]| {
             names.iter().fold(Random::new(0), |random, name| random.at(name)).next()
         };

@@ -99,7 +99,7 @@ fn lists_are_as_long_as_they_may_be() {
 }
 
 #[test]
-fn what_serde_does_not_read_is_left_out() {
+fn read_only_properties_are_omitted() {
     let schema = json!({
         "type": "object",
         "properties": {
@@ -164,7 +164,7 @@ fn examples_win() {
 }
 
 #[test]
-fn maps_are_empty_and_anything_is_something() {
+fn maps_are_empty_and_untyped_schemas_get_varied_values() {
     let map = json!({"type": "object", "additionalProperties": {"type": "integer"}});
     assert!(some(&map).iter().all(|value| *value == json!({})));
     let found = some(&json!({}));
@@ -172,7 +172,7 @@ fn maps_are_empty_and_anything_is_something() {
 }
 
 #[test]
-fn types_that_contain_themselves_end() {
+fn recursive_types_produce_finite_values() {
     let reference = |name: &str| json!({"$ref": format!("#/components/schemas/{name}")});
     let nullable = json!({"type": "object", "nullable": true, "allOf": [reference("Tree")]});
     let schemas = json!({
@@ -221,7 +221,7 @@ fn types_that_are_all_linked_with_each_other_stay_small() {
 }
 
 #[test]
-fn a_type_without_an_end_is_refused_with_its_name() {
+fn errors_name_infinitely_recursive_types() {
     let reference = json!({"$ref": "#/components/schemas/Loop"});
     let array = json!({"type": "array", "items": reference, "minItems": 1});
     for endless in [

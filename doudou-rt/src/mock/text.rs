@@ -286,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_is_reached_and_every_kind_is_a_text() {
+    fn every_known_name_and_format_generates_text() {
         for (number, (name, kind)) in NAMES.iter().enumerate() {
             let reached = of_name(name, &mut Random::new(number as u64)).unwrap();
             assert_eq!(reached, text(*kind, &mut Random::new(number as u64)), "{name}");
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_told_by_their_last_words() {
+    fn field_names_are_classified_by_their_last_words() {
         let text = |name| of_name(name, &mut Random::new(1));
         assert!(text("workEmail").unwrap().ends_with("@example.com"));
         assert!(text("emails").unwrap().ends_with("@example.com"));

@@ -73,7 +73,7 @@ mod tests {
     use super::normalised;
 
     #[test]
-    fn a_path_and_its_normal_form_name_the_same() {
+    fn normalisation_preserves_the_decoded_path() {
         for (path, normal) in [
             ("/%41%7a%30%2D%2e%5F%7e", "/Az0-._~"),
             ("/a%2fb%c3%A9", "/a%2Fb%C3%A9"),

@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_says_what_the_settings_and_the_documents_say() {
+    fn the_record_reflects_the_settings_and_openapi_documents() {
         let config = Config {
             route_root_path: "/api".parse().unwrap(),
             tls_cert: "x".into(),
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_names_of_the_services_stand_in_for_that_of_the_service() {
+    fn the_service_name_defaults_to_the_served_service_names() {
         let posts = Description { name: "Posts", ..USERS };
         let config = Config { mem_host: "10.0.0.1".to_owned(), ..Config::default() };
         assert_eq!(record(&config, &[USERS, posts]).service, "Users, Posts");

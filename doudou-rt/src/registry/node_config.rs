@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_listens_everywhere_unless_it_is_reached_here_only() {
+    fn the_bind_address_follows_the_advertised_and_service_hosts() {
         let at = |ip: &str| Advertised::Address(ip.parse().unwrap());
         let ip = |ip: &str| ip.parse::<IpAddr>().unwrap();
         for (mem_host, service, advertised, listens) in [
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dot_in_front_stands_for_the_name_of_the_host() {
+    fn a_leading_dot_prepends_the_host_name() {
         let name = format!("{}.nodes.svc", host_name());
         assert_eq!(node(".nodes.svc", None).0, Advertised::Name(name));
     }

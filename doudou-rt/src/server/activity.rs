@@ -474,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_takes_nothing_is_dropped_and_one_that_takes_a_little_is_not() {
+    fn the_write_timeout_drops_stalled_readers_but_not_slow_ones() {
         let (activity, at) = connection();
         activity.received();
         activity.begin();
@@ -499,7 +499,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_of_http2_are_no_head() {
+    fn http2_bytes_do_not_start_the_header_timeout() {
         let (activity, at) = connection();
         activity.multiplex();
         assert_eq!(at(4), Verdict::Keep);
@@ -508,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_to_a_ping_is_no_progress_but_a_part_of_a_response_is() {
+    fn response_data_resets_the_idle_timeout_but_ping_acks_do_not() {
         let (activity, at) = connection();
         activity.multiplex();
         assert_eq!(at(3), Verdict::Keep);
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_makes_no_room_for_its_responses_is_dropped_and_one_that_makes_some_is_not() {
+    fn an_http2_client_is_dropped_only_if_flow_control_stalls() {
         let (activity, at) = connection();
         activity.multiplex();
         activity.begin();

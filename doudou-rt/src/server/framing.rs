@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn one_host_and_one_coding_at_most() {
+    fn http1_1_requires_one_host_and_allows_only_chunked_coding() {
         let host = ("host", "x");
         let one = |headers: &[(&str, &str)]| status(Version::HTTP_11, headers, "x");
         assert_eq!(one(&[host]), None);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn other_versions_have_their_own_ways() {
+    fn http1_0_and_http2_need_no_host_header() {
         assert_eq!(status(Version::HTTP_10, &[], ""), None);
         assert_eq!(status(Version::HTTP_2, &[], "x"), None);
     }

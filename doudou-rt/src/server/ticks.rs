@@ -47,7 +47,7 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn ticks_come_to_all_who_wait_until_nobody_does() {
+    async fn ticks_reach_all_waiters_and_stop_after_the_last_drop() {
         let read_timeout = Duration::from_millis(10);
         let ticks = Ticks::start(&Config { read_timeout, ..Config::default() }).unwrap();
         let other = ticks.clone();

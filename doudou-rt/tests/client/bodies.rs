@@ -52,7 +52,7 @@ async fn an_upload_that_is_sent_again_is_sent_whole() {
 }
 
 #[tokio::test]
-async fn only_the_head_of_a_download_is_asked_for_again() {
+async fn downloads_are_retried_only_before_the_body_starts() {
     let (unwell, breaks) =
         (Node::start(|_| Act::Answer(503, 0)).await, Node::start(|_| Act::BreakOff).await);
     let client = round_robin([unwell.endpoint(), breaks.endpoint()]);

@@ -156,7 +156,7 @@ async fn relay(client: &Client, how: &str, time: Option<Duration>) -> Relayed {
 }
 
 #[tokio::test]
-async fn what_is_left_of_a_call_goes_from_service_to_service() {
+async fn the_deadline_propagates_between_services() {
     let last = Running::start(Tells).await;
     for of_nodes in [false, true] {
         let second = match of_nodes {
@@ -183,7 +183,7 @@ async fn what_is_left_of_a_call_goes_from_service_to_service() {
 }
 
 #[tokio::test]
-async fn a_handler_whose_time_is_over_runs_on_but_calls_nobody() {
+async fn a_handler_past_its_deadline_continues_but_its_calls_fail() {
     let node = Node::answering(1).await;
     let second = round_robin([node.endpoint()]).build().unwrap();
     let one = Client::new(&format!("http://{}", node.address)).unwrap();

@@ -30,7 +30,7 @@ async fn a_call_waits_until_the_provider_knows_something() {
 }
 
 #[tokio::test]
-async fn without_a_node_an_error_says_who_was_asked_and_what_to_look_at() {
+async fn the_no_node_error_names_the_provider_and_has_a_hint() {
     let client = Client::builder("numbers").discover(Manual::of([])).build().unwrap();
     let error = get(&client).await.unwrap_err();
     let ClientError::NoNode { service, .. } = &error else { panic!("{error:?}") };
@@ -123,7 +123,7 @@ async fn one_call_too_many_is_refused() {
 }
 
 #[tokio::test]
-async fn what_is_no_url_is_a_dead_node() {
+async fn an_endpoint_with_an_invalid_url_is_skipped() {
     let node = Node::answering(1).await;
     let client = round_robin([Endpoint::new("nonsense"), node.endpoint()]).build().unwrap();
     for _ in 0..4 {

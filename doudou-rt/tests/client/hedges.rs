@@ -9,7 +9,7 @@ use crate::node::{AMPLE_RETRIES, Act, Node, get, post, round_robin, until};
 const HEDGE: Hedge = Hedge::After(Duration::from_millis(20));
 
 #[tokio::test]
-async fn the_answer_of_the_second_node_counts_and_the_first_request_is_given_up() {
+async fn a_winning_hedge_cancels_the_first_request() {
     let (slow, fast) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
     let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(HEDGE).build().unwrap();
     for _ in 0..6 {
@@ -20,7 +20,7 @@ async fn the_answer_of_the_second_node_counts_and_the_first_request_is_given_up(
 }
 
 #[tokio::test]
-async fn a_second_node_that_fails_leaves_the_first_one_its_time() {
+async fn a_failed_hedge_does_not_cancel_the_first_request() {
     let slow = Node::start(|_| Act::After(Duration::from_millis(300), 1)).await;
     let broken = Node::start(|_| Act::Answer(503, 0)).await;
     let client = round_robin([slow.endpoint(), broken.endpoint()]).hedge(HEDGE).build().unwrap();
@@ -31,7 +31,7 @@ async fn a_second_node_that_fails_leaves_the_first_one_its_time() {
 }
 
 #[tokio::test]
-async fn what_mustnt_be_repeated_is_asked_once() {
+async fn non_idempotent_calls_are_not_hedged() {
     let slow = Node::start(|_| Act::After(Duration::from_millis(100), 1)).await;
     let other = Node::start(|_| Act::After(Duration::from_millis(100), 1)).await;
     let client = round_robin([slow.endpoint(), other.endpoint()]).hedge(HEDGE).build().unwrap();
@@ -42,7 +42,7 @@ async fn what_mustnt_be_repeated_is_asked_once() {
 }
 
 #[tokio::test]
-async fn second_nodes_take_from_the_budget() {
+async fn hedges_consume_the_retry_budget() {
     let slow = || Node::start(|_| Act::After(Duration::from_millis(40), 1));
     let (one, two) = (slow().await, slow().await);
     let retries = Retries { per_second: 0, ..Retries::default() };
@@ -58,7 +58,7 @@ async fn second_nodes_take_from_the_budget() {
 }
 
 #[tokio::test]
-async fn a_slow_answer_is_known_by_those_before() {
+async fn the_p95_hedge_delay_is_learned_from_earlier_calls() {
     let slow = Node::start(|nth| if nth < 100 { Act::Answer(200, 1) } else { Act::Wait }).await;
     let fast = Node::answering(1).await;
     let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(Hedge::P95);

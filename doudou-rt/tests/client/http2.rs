@@ -72,7 +72,7 @@ async fn a_refused_stream_is_sent_again_whatever_its_method() {
 }
 
 #[tokio::test]
-async fn a_stream_that_may_have_been_read_is_not() {
+async fn a_post_that_may_have_been_processed_is_not_retried() {
     let (endpoint, mut seen) = refusing(true, usize::MAX).await;
     let client =
         round_robin([endpoint]).http2(true).timeout(Duration::from_secs(10)).build().unwrap();

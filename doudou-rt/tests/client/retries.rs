@@ -20,7 +20,7 @@ async fn no_call_fails_because_of_a_dead_node() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_unwell_sends_only_what_may_be_repeated_on() {
+async fn only_idempotent_calls_are_retried_after_502_503_or_504() {
     for status in [502, 503, 504] {
         let unwell = Node::start(move |_| Act::Answer(status, 0)).await;
         let node = Node::answering(1).await;
@@ -39,7 +39,7 @@ async fn a_node_that_is_unwell_sends_only_what_may_be_repeated_on() {
 }
 
 #[tokio::test]
-async fn what_a_node_may_have_read_is_sent_once_if_it_mustnt_be_repeated() {
+async fn a_post_is_not_retried_after_the_connection_breaks() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
         let (node, other) = (Node::start(act).await, Node::start(act).await);
         let client = round_robin([node.endpoint(), other.endpoint()]).build().unwrap();
@@ -52,7 +52,7 @@ async fn what_a_node_may_have_read_is_sent_once_if_it_mustnt_be_repeated() {
 }
 
 #[tokio::test]
-async fn an_answer_that_breaks_off_is_asked_for_elsewhere() {
+async fn an_interrupted_get_is_retried_on_another_node() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
         let (broken, node) = (Node::start(act).await, Node::answering(1).await);
         let client = round_robin([broken.endpoint(), node.endpoint()]).build().unwrap();
@@ -77,7 +77,7 @@ async fn a_call_says_itself_whether_it_may_be_repeated() {
 }
 
 #[tokio::test]
-async fn any_time_may_be_allowed() {
+async fn huge_timeouts_do_not_overflow() {
     let node = Node::answering(1).await;
     for time in [Duration::MAX, Duration::from_secs(u64::MAX / 2)] {
         let client = round_robin([node.endpoint()])
@@ -100,7 +100,7 @@ async fn the_only_node_is_asked_again_after_a_pause() {
 }
 
 #[tokio::test]
-async fn a_node_that_says_when_to_come_again_is_asked_then_if_there_is_time() {
+async fn retry_after_is_honoured_if_the_deadline_allows() {
     for status in [429, 503] {
         let again = move |nth| match nth {
             0 => Act::RetryAfter(status, 1),

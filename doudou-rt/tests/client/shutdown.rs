@@ -79,7 +79,7 @@ impl Customers {
 
 /// `GOAWAY` identifies the requests that were not processed.
 #[tokio::test]
-async fn nodes_that_speak_http2_end_without_a_word_before_and_no_order_is_lost() {
+async fn unannounced_shutdown_of_http2_nodes_loses_no_request() {
     let (orders, told) = (Orders::default(), Manual::nothing());
     let client = Client::builder("orders").discover(told.clone()).http2(true).build().unwrap();
     let customers = Customers::of(&client);
@@ -98,7 +98,7 @@ async fn nodes_that_speak_http2_end_without_a_word_before_and_no_order_is_lost()
 
 /// HTTP/1 has no such signal, so nodes must drain before closing idle connections.
 #[tokio::test]
-async fn nodes_say_that_they_are_about_to_end_and_no_order_is_lost() {
+async fn shutdown_of_draining_nodes_loses_no_request() {
     let (orders, told) = (Orders::default(), Manual::nothing());
     let client = Client::builder("orders").discover(told.clone()).build().unwrap();
     let customers = Customers::of(&client);

@@ -17,7 +17,7 @@ fn told(node: &Node, index: usize) -> Option<String> {
 }
 
 #[tokio::test]
-async fn its_calls_are_sent_once_and_without_a_time_that_nobody_said() {
+async fn a_single_url_client_has_no_retries_or_timeout_header_by_default() {
     let node = Node::start(|nth| Act::Answer(if nth == 0 { 503 } else { 200 }, 1)).await;
     let client = client(&node);
     assert_eq!(get(&client).await.unwrap_err().status().unwrap().as_u16(), 503);
@@ -26,7 +26,7 @@ async fn its_calls_are_sent_once_and_without_a_time_that_nobody_said() {
 }
 
 #[tokio::test]
-async fn a_user_in_a_base_url_is_who_calls_and_isnt_shown() {
+async fn url_credentials_are_sent_as_basic_auth_and_redacted() {
     let node = Node::start(|_| Act::HangUp).await;
     let url = format!("http://ann:hunter%32@{}", node.address);
     let one = Client::new(&url).unwrap();

@@ -233,7 +233,7 @@ async fn a_restart_of_etcd_is_survived_by_registrations_and_watchers() {
 }
 
 #[tokio::test]
-async fn an_etcd_that_has_lost_its_data_is_told_anew_and_no_node_is_missed() {
+async fn nodes_register_again_after_etcd_loses_its_data() {
     let mut process = Process::start().await;
     let etcd = etcd(&process.address);
     let mut receiver = etcd.watch("users");
@@ -333,7 +333,7 @@ async fn a_watch_that_would_begin_in_a_compacted_past_begins_with_a_new_list() {
 }
 
 #[tokio::test]
-async fn a_connection_on_which_nothing_moves_any_more_is_noticed() {
+async fn a_stalled_watch_connection_is_replaced() {
     let process = Process::start().await;
     let proxy = Proxy::to(process.address).await;
     let reader = etcd(&proxy.address);

@@ -19,7 +19,7 @@ fn logged() -> Config {
 }
 
 #[tokio::test]
-async fn a_request_is_a_line_with_what_operators_ask_for() {
+async fn each_request_logs_one_line_with_the_standard_fields() {
     let log = Log::collect(Level::INFO);
     let config = Config { route_root_path: "/api".parse().unwrap(), ..logged() };
     let server = Running::start(config).await;

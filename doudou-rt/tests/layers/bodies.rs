@@ -56,7 +56,7 @@ async fn only_the_beginning_of_a_long_body_is_logged() {
 }
 
 #[tokio::test]
-async fn of_what_is_no_text_the_size_is_logged() {
+async fn binary_bodies_are_logged_by_size_only() {
     for content_type in ["application/octet-stream", "multipart/form-data; boundary=x"] {
         let (request, response) = logged(content_type, "s3cret").await;
         assert_eq!((request.get("body"), &request["bytes"]), (None, &6.into()));
@@ -77,7 +77,7 @@ async fn a_share_of_the_requests_is_logged() {
 }
 
 #[tokio::test]
-async fn no_body_is_logged_unless_it_is_asked_for_and_the_level_lets_it() {
+async fn body_logging_needs_the_setting_and_the_debug_level() {
     for (level, log_bodies) in [(Level::DEBUG, 0.0), (Level::INFO, 1.0)] {
         let log = Log::collect(level);
         let server = Running::start(Config { log_bodies, ..config() }).await;

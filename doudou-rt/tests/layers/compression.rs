@@ -28,7 +28,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_text_is_compressed_as_the_client_likes_it() {
+async fn text_is_compressed_according_to_accept_encoding() {
     let (_server, mut client) = client(config()).await;
     let plain = client.get("/text/application-json/5000", &[]).await;
     assert_eq!((plain.header("content-encoding"), plain.body.len()), (None, 5000));
@@ -54,7 +54,7 @@ async fn a_text_is_compressed_as_the_client_likes_it() {
 }
 
 #[tokio::test]
-async fn what_gains_nothing_is_left_alone() {
+async fn small_binary_and_event_stream_responses_are_not_compressed() {
     let (_server, mut client) = client(config()).await;
     for path in [
         "/text/text-plain/1000",
@@ -75,7 +75,7 @@ async fn what_gains_nothing_is_left_alone() {
 }
 
 #[tokio::test]
-async fn a_bomb_is_a_413() {
+async fn a_decompression_bomb_is_a_413() {
     let bomb = gzip(&vec![0; 50 << 20]);
     let (server, mut client) = client(config()).await;
     assert!(bomb.len() < LIMIT as usize);
@@ -92,7 +92,7 @@ async fn a_bomb_is_a_413() {
 }
 
 #[tokio::test]
-async fn what_came_is_held_to_its_own_limit() {
+async fn the_body_limit_applies_to_the_compressed_size() {
     let (_server, mut client) = client(Config { body_limit: 100, ..config() }).await;
     let noise: Vec<u8> =
         (0..500_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 13) as u8).collect();

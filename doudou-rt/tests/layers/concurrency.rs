@@ -42,7 +42,7 @@ async fn a_request_counts_until_its_response_has_ended() {
 }
 
 #[tokio::test]
-async fn a_handler_that_panics_or_is_dropped_gives_its_place_back() {
+async fn a_panicked_or_cancelled_handler_releases_its_permit() {
     let limit = layer::concurrency_limit(1);
     let server = Server::new(Shown::default())
         .layer(layer::timeout(std::time::Duration::ZERO))

@@ -27,7 +27,7 @@ async fn every_request_has_an_id_that_its_service_and_its_client_see() {
 }
 
 #[tokio::test]
-async fn an_id_of_the_clients_is_kept_unless_it_could_do_harm() {
+async fn a_client_request_id_is_kept_only_if_valid() {
     let server = Running::start(config()).await;
     let mut client = server.client().await;
     let longest = "x".repeat(128);
@@ -46,7 +46,7 @@ async fn an_id_of_the_clients_is_kept_unless_it_could_do_harm() {
 }
 
 #[tokio::test]
-async fn whatever_is_answered_has_an_id() {
+async fn every_response_has_a_request_id() {
     let config = doudou_rt::Config {
         route_root_path: "/api".parse().unwrap(),
         manage_enable: true,
@@ -68,7 +68,7 @@ async fn whatever_is_answered_has_an_id() {
 }
 
 #[tokio::test]
-async fn what_is_logged_of_a_failure_has_the_id() {
+async fn failure_logs_include_the_request_id() {
     let log = Log::collect(Level::INFO);
     let server = Running::start(config()).await;
     let mut client = server.client().await;
@@ -120,7 +120,7 @@ impl Service for Blind {
 }
 
 #[tokio::test]
-async fn a_new_id_is_among_the_headers_of_a_request_if_a_method_or_a_layer_may_look() {
+async fn a_generated_id_is_added_to_request_headers_only_when_observable() {
     let server = Running::serve(Server::new(Blind).config(config())).await;
     let mut client = server.client().await;
     let answer = client.get("/look", &[]).await;

@@ -27,7 +27,7 @@ async fn a_trusted_proxy_is_believed() {
 }
 
 #[tokio::test]
-async fn others_are_not_believed_and_their_headers_are_gone() {
+async fn forwarding_headers_from_untrusted_peers_are_removed() {
     let server = Running::start(behind(&["10.0.0.0/8"])).await;
     let mut client = server.client().await;
     let headers = [

@@ -13,7 +13,7 @@ fn two() -> Rate {
 }
 
 #[tokio::test]
-async fn what_comes_too_often_is_told_when_to_try_again() {
+async fn excess_requests_get_a_429_with_retry_after() {
     let server = Server::new(Shown::default()).layer(layer::rate_limit(two())).config(config());
     let server = Running::serve(server).await;
     let (mut one, mut other) = (server.client().await, server.client().await);
@@ -28,7 +28,7 @@ async fn what_comes_too_often_is_told_when_to_try_again() {
 }
 
 #[tokio::test]
-async fn who_waits_is_let_in_again() {
+async fn requests_are_admitted_again_after_waiting() {
     let rate = Rate::new(10, Duration::from_secs(1));
     let server = Server::new(Shown::default()).layer(layer::rate_limit(rate)).config(config());
     let server = Running::serve(server).await;
@@ -63,7 +63,7 @@ async fn every_client_has_a_rate_of_its_own() {
 }
 
 #[tokio::test]
-async fn every_key_has_a_rate_of_its_own_and_what_has_none_has_no_limit() {
+async fn limits_are_per_key_and_requests_without_a_key_are_unlimited() {
     let limit =
         layer::rate_limit_per(two(), |request| Some(request.headers().get("x-tenant")?.clone()));
     let server = Running::serve(Server::new(Shown::default()).layer(limit).config(config())).await;

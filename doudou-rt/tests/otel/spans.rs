@@ -71,7 +71,7 @@ async fn a_request_without_a_valid_trace_begins_one() {
 }
 
 #[tokio::test]
-async fn what_isnt_sampled_isnt_recorded_and_is_passed_on() {
+async fn unsampled_traces_are_propagated_but_not_recorded() {
     let sampler = Sampler::ParentBased(Box::new(Sampler::AlwaysOff));
     let recorder = Recorder::with_sampler(sampler);
     let server = start(&recorder).await;
@@ -126,7 +126,7 @@ async fn a_span_has_the_name_and_the_attributes_of_the_conventions() {
 }
 
 #[tokio::test]
-async fn a_proxy_is_believed_about_the_client_and_what_it_asked_for() {
+async fn span_attributes_use_headers_from_a_trusted_proxy() {
     let recorder = Recorder::default();
     let trusted_proxies = vec!["127.0.0.1".parse().unwrap()];
     let server = serve(&recorder, Config { trusted_proxies, ..config() }).await;
@@ -144,7 +144,7 @@ async fn a_proxy_is_believed_about_the_client_and_what_it_asked_for() {
 }
 
 #[tokio::test]
-async fn what_is_no_route_or_no_method_makes_no_name_of_its_own() {
+async fn unknown_routes_and_methods_get_generic_span_names() {
     let recorder = Recorder::default();
     let server = start(&recorder).await;
     let mut client = server.client().await;
@@ -179,7 +179,7 @@ async fn a_failure_of_the_server_is_the_status_of_the_span() {
 }
 
 #[tokio::test]
-async fn the_last_layer_sees_what_the_others_refuse_and_the_first_is_cancelled_by_them() {
+async fn layer_order_decides_whether_a_timeout_span_is_504_or_cancelled() {
     let recorder = Recorder::default();
     let timeout = || layer::timeout(Duration::ZERO);
     let last = Server::new(Shown::default()).layer(timeout()).layer(layer::otel(recorder.tracer()));

@@ -55,7 +55,7 @@ async fn a_node_that_vanishes_is_taken_for_dead_and_may_come_back() {
 }
 
 #[tokio::test]
-async fn seeds_that_lead_nowhere_are_tried_until_they_do() {
+async fn unreachable_seeds_are_retried() {
     // Find a free port for the node that starts later.
     let place = Node::start(config("place", &[])).await;
     let seed = place.gossip().await;

@@ -96,7 +96,7 @@ async fn junk_changes_nothing_is_counted_and_others_join_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flood_of_junk_keeps_a_node_from_nothing() {
+async fn a_node_keeps_working_during_a_flood_of_invalid_packets() {
     let a = Node::start(config("a", &[])).await;
     let gossip = a.gossip().await;
     let flood = tokio::spawn(async move {

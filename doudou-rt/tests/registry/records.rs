@@ -13,7 +13,7 @@ async fn record_of(node: &Node, name: &str) -> Record {
 }
 
 #[tokio::test]
-async fn what_a_node_says_of_itself_arrives_small_or_large() {
+async fn small_and_large_records_propagate() {
     let a = Node::start(config("a", &[])).await;
     let seeds = [a.gossip().await];
     let small = json!({ "colour": "green" });
@@ -39,7 +39,7 @@ async fn what_a_node_says_of_itself_arrives_small_or_large() {
 }
 
 #[tokio::test]
-async fn a_name_is_what_the_others_reach_a_node_by() {
+async fn node_urls_use_the_advertised_host_name() {
     let a = Node::start(config("a", &[])).await;
     let named = Config {
         host: "127.0.0.1".to_owned(),
@@ -69,7 +69,7 @@ async fn data_that_is_too_large_fails_the_start_and_says_so() {
 }
 
 #[tokio::test]
-async fn a_weight_that_is_to_be_computed_is_told() {
+async fn a_computed_weight_is_advertised() {
     let a = Node::start(config("a", &[])).await;
     let seeds = [a.gossip().await];
     let fixed = Config { weight: 0, ..config("b", &seeds) };

@@ -63,7 +63,7 @@ async fn a_name_that_is_in_use_gets_a_suffix_where_that_is_asked_for() {
 }
 
 #[tokio::test]
-async fn another_key_or_another_cluster_is_not_heard_and_keys_can_be_exchanged() {
+async fn wrong_keys_and_clusters_are_rejected_and_keys_can_be_rotated() {
     let keyed = |name: &str, keys: &[&str], cluster: &str, seeds: &[_]| Config {
         mem_secret_key: keys.join(",").into(),
         mem_cluster: cluster.to_owned(),

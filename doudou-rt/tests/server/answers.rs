@@ -69,7 +69,7 @@ async fn http2_with_prior_knowledge_answers_on_the_same_port() {
 }
 
 #[tokio::test]
-async fn what_no_route_takes_is_a_problem() {
+async fn unmatched_requests_get_a_404_or_405_problem() {
     let server = Running::start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
     let answer = wire.get("/nowhere").await;

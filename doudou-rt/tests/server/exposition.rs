@@ -128,7 +128,7 @@ fn quoted(text: &str) -> Option<(String, &str)> {
 }
 
 #[test]
-fn what_is_not_the_format_is_noticed() {
+fn the_parser_rejects_invalid_exposition_text() {
     let good = "# HELP a b\n# TYPE a counter\na{x=\"\\\"\\n\"} 1\na 2\n";
     assert_eq!(Exposition::parse(good).value("a", &[("x", "\"\n")]), 1.0);
     for bad in [

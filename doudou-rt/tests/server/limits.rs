@@ -82,7 +82,7 @@ async fn pings_do_not_keep_an_idle_connection_of_http2_open() {
 }
 
 #[tokio::test]
-async fn a_client_of_http2_that_makes_no_room_for_its_response_is_cut_off() {
+async fn an_http2_client_with_a_zero_window_is_disconnected() {
     let server = Running::start(Config { write_timeout: SHORT, ..config() }).await;
     let mut frames = Frames::connect(&server.address, 0).await;
     assert!(frames.get(1, "/ping").await);
@@ -99,7 +99,7 @@ async fn a_client_of_http2_that_makes_no_room_for_its_response_is_cut_off() {
 }
 
 #[tokio::test]
-async fn a_client_of_http2_that_takes_a_little_now_and_then_is_not_cut_off() {
+async fn a_slow_http2_reader_stays_connected() {
     let (write_timeout, idle_timeout) = (SHORT * 15, SHORT * 15);
     let server = Running::start(Config { write_timeout, idle_timeout, ..config() }).await;
     let room: u32 = 1_000;
@@ -246,7 +246,7 @@ async fn pipelined_requests_are_answered_in_order() {
 }
 
 #[tokio::test]
-async fn a_connection_is_kept_as_its_client_wishes() {
+async fn keep_alive_follows_the_http_version_and_connection_header() {
     let server = Running::start(config()).await;
     for (version, header, kept) in [
         ("1.1", "", true),
@@ -268,7 +268,7 @@ async fn a_connection_is_kept_as_its_client_wishes() {
 }
 
 #[tokio::test]
-async fn a_client_that_leaves_cancels_its_request_only_if_that_is_wished() {
+async fn a_disconnect_cancels_the_handler_only_if_configured() {
     for cancel in [false, true] {
         // Shutdown waits for the handler, unless the client's disconnect cancelled it.
         let grace_timeout = if cancel { PATIENCE / 2 } else { SHORT };

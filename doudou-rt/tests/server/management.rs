@@ -124,7 +124,7 @@ async fn this_machine_needs_no_password_when_none_is_set() {
 
 /// The pages are read-only, so cross-site request forgery has no effect.
 #[tokio::test]
-async fn nothing_can_be_changed_for_only_reading_is_allowed() {
+async fn management_allows_only_get_and_head() {
     let server = Running::start(managed()).await;
     let mut wire = Wire::connect(&server.address).await;
     let closed = CLOSED.iter().map(|place| format!("/go-doudou/{place}"));
@@ -379,7 +379,7 @@ async fn the_documentation_page_loads_only_from_the_server() {
 }
 
 #[tokio::test]
-async fn requests_that_are_tried_out_carry_cookies_only_where_a_service_knows_callers_by_them() {
+async fn try_it_out_sends_cookies_only_with_cookie_authentication() {
     for (cookies, expected) in [(true, "same-origin"), (false, "omit")] {
         let server = if cookies {
             Running::serve((Guarded, Echo), managed()).await
@@ -394,7 +394,7 @@ async fn requests_that_are_tried_out_carry_cookies_only_where_a_service_knows_ca
 }
 
 #[tokio::test]
-async fn everybody_may_ask_for_the_health_and_hears_no_details() {
+async fn health_endpoints_are_public_and_hide_error_details() {
     let is_well = Arc::new(AtomicBool::new(false));
     let asked = is_well.clone();
     let bound = Server::new(Echo)

@@ -83,7 +83,7 @@ async fn pipelined_requests_are_answered_in_order_by_a_core() {
 }
 
 #[tokio::test]
-async fn what_the_cores_are_answering_when_the_server_stops_is_answered_and_then_all_is_closed() {
+async fn shutdown_finishes_in_flight_requests_and_closes_connections() {
     let closed = Arc::new(AtomicUsize::new(0));
     let hook = closed.clone();
     let server = Server::new(Echo).config(config()).per_core().on_shutdown(async move {
@@ -130,7 +130,7 @@ async fn the_grace_timeout_bounds_the_end_of_the_cores() {
 }
 
 #[tokio::test]
-async fn a_server_of_cores_that_is_dropped_closes_everything() {
+async fn dropping_a_per_core_server_closes_all_sockets() {
     let server = start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.hold().await;
@@ -156,7 +156,7 @@ async fn slow_clients_are_cut_off_by_the_cores_too() {
 }
 
 #[tokio::test]
-async fn a_port_that_another_server_of_cores_has_is_refused() {
+async fn two_per_core_servers_cannot_share_a_port() {
     let first = start(config()).await;
     let port = first.handle.local_addr().unwrap().port();
     let second = Server::new(Echo).config(Config { port, ..config() }).per_core().bind().await;
@@ -183,7 +183,7 @@ async fn all_cores_together_have_one_limit_of_connections() {
 }
 
 #[tokio::test]
-async fn the_management_is_beside_the_cores() {
+async fn a_per_core_server_serves_management_on_a_separate_port() {
     let config = Config { manage_enable: true, manage_port: Some(0), ..config() };
     let mut server = start(config).await;
     let manage = server.handle.manage_addr().unwrap().to_string();

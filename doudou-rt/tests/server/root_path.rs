@@ -77,7 +77,7 @@ async fn the_root_is_taken_off_over_http2_too() {
 }
 
 #[tokio::test]
-async fn the_management_is_below_the_root_and_tells_it() {
+async fn management_pages_and_documents_use_the_root_path() {
     let server = Running::serve((Users, Posts), below("/api")).await;
     let mut wire = Wire::connect(&server.address).await;
     for (path, document) in [

@@ -136,7 +136,7 @@ async fn refusal<S: Service>(services: S) -> String {
 }
 
 #[tokio::test]
-async fn a_route_that_another_service_takes_ends_the_start() {
+async fn conflicting_routes_between_services_fail_startup() {
     assert_eq!(
         refusal((Posts, Users, Twins)).await,
         "`GET /users/{name}` of Twins is unreachable, because `GET /users/{id}` of Users takes \

@@ -46,7 +46,7 @@ async fn no_request_is_lost_when_the_server_stops() {
 }
 
 #[tokio::test]
-async fn what_is_being_answered_is_finished() {
+async fn in_flight_requests_finish_during_shutdown() {
     let mut server = Running::start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.hold().await;
@@ -200,7 +200,7 @@ async fn a_server_that_is_told_to_end_at_once_waits_for_nothing() {
 }
 
 #[tokio::test]
-async fn what_is_to_be_closed_is_closed_in_order_after_the_last_answer() {
+async fn shutdown_hooks_run_in_order_after_the_last_response() {
     let events = Arc::new(std::sync::Mutex::new(Vec::new()));
     let record = |event: &'static str| {
         let events = events.clone();
@@ -279,7 +279,7 @@ async fn a_server_that_is_dropped_before_it_serves_has_ended() {
 }
 
 #[tokio::test]
-async fn a_server_that_is_stopped_before_it_serves_ends_when_it_does() {
+async fn serve_returns_if_shutdown_was_already_requested() {
     let bound = Server::new(Echo).config(config()).bind().await.unwrap();
     bound.handle().shutdown();
     timeout(PATIENCE, bound.serve(std::future::pending())).await.unwrap().unwrap();

@@ -175,7 +175,7 @@ async fn a_response_that_refuses_a_body_arrives_over_tls() {
 }
 
 #[tokio::test]
-async fn what_is_being_answered_over_tls_when_the_server_stops_is_answered() {
+async fn in_flight_tls_requests_finish_during_shutdown() {
     for protocol in ["h2", "http/1.1"] {
         let mut server = Running::start(config()).await;
         let stream = connect(&server.address, &[protocol]).await.unwrap();

@@ -168,7 +168,7 @@ async fn the_wire_is_lower_camel_and_leaves_out_what_is_absent() {
 }
 
 #[tokio::test]
-async fn an_empty_object_asks_for_the_first_page_of_everybody() {
+async fn an_empty_query_returns_the_first_unfiltered_page() {
     let url = start().await;
     let request = reqwest::Client::new().post(format!("{url}/page/users"));
     let (status, body) = send(request.header("content-type", "application/json").body("{}")).await;
@@ -177,7 +177,7 @@ async fn an_empty_object_asks_for_the_first_page_of_everybody() {
 }
 
 #[tokio::test]
-async fn a_department_is_moved_to_by_form_or_by_query() {
+async fn the_new_department_is_read_from_the_form_or_the_query() {
     let url = start().await;
     let http = reqwest::Client::new();
     let path = format!("{url}/users/1/dept");
@@ -189,7 +189,7 @@ async fn a_department_is_moved_to_by_form_or_by_query() {
 }
 
 #[tokio::test]
-async fn what_cant_be_read_is_a_400_that_names_it() {
+async fn invalid_input_is_a_400_that_names_the_field() {
     let url = start().await;
     let http = reqwest::Client::new();
     let json = |body: &'static str| {

@@ -77,7 +77,7 @@ async fn has_next_is_true_up_to_the_page_before_the_last() {
 }
 
 #[tokio::test]
-async fn nobody_fits_on_one_page() {
+async fn an_empty_table_gives_an_empty_page() {
     let page = with(&[]).await.page_users(PageQuery::default()).await.unwrap();
     assert_eq!((page.items.len(), page.total, page.has_next), (0, 0, false));
 }
@@ -125,14 +125,14 @@ async fn every_column_sorts_both_ways() {
 }
 
 #[tokio::test]
-async fn the_second_order_decides_among_equals() {
+async fn the_second_sort_key_breaks_ties() {
     let orders = [(SortBy::Dept, Direction::Asc), (SortBy::Name, Direction::Desc)];
     let page = seeded().await.page_users(ordered(&orders)).await.unwrap();
     assert_eq!(names(&page.items), ["Radia", "Grace", "Ada", "Katherine", "Margaret"]);
 }
 
 #[tokio::test]
-async fn the_filter_counts_too() {
+async fn the_total_respects_the_filter() {
     let query = PageQuery {
         filter: Filter { name: Some("A".to_owned()), dept: Some(Dept::Engineering) },
         page: Page { size: 2, ..Page::default() },
@@ -143,7 +143,7 @@ async fn the_filter_counts_too() {
 }
 
 #[tokio::test]
-async fn a_part_of_a_name_is_text_and_no_pattern() {
+async fn name_search_treats_wildcards_literally() {
     let users = with(&["50%", "50x", "a_b", "axb", "c\\d", "O'Hara", "\"q\""]).await;
     assert_eq!(search(&users, "50%").await, ["50%"]);
     assert_eq!(search(&users, "%").await, ["50%"]);

@@ -413,7 +413,7 @@ echo! { names::svc::Names { post_names: names::svc::AllNames }
 echo! { serde_names::svc::SerdeNames { post_all: serde_names::svc::All } }
 
 #[tokio::test]
-async fn what_only_one_side_writes_is_read_by_the_other() {
+async fn renamed_read_only_and_write_only_fields_are_handled() {
     let server = Running::start(names::api::NamesServer::new(Echo)).await;
     let answer = server.raw("GET", "/words?twoWords=a+b&type=3&Own=true").send().await.unwrap();
     assert_eq!(answer.status(), 204);

@@ -160,7 +160,7 @@ async fn all_types(seed: u64) -> types::svc::All {
 }
 
 #[tokio::test]
-async fn what_serde_never_reads_is_not_made_and_what_it_never_writes_is_not_answered() {
+async fn the_mock_respects_read_only_and_write_only_fields() {
     let server = names::api::NamesServer::new(names::api::NamesMock::new().unwrap());
     let running = Running::start(server.clone()).await;
     let mock = names::api::NamesMock::new().unwrap();
@@ -180,7 +180,7 @@ async fn what_serde_never_reads_is_not_made_and_what_it_never_writes_is_not_answ
 }
 
 #[tokio::test]
-async fn nothing_is_answered_where_there_is_nothing_to_say() {
+async fn the_mock_uses_the_declared_success_status() {
     let mock = results::api::ResultsMock::new().unwrap();
     let server = Running::start(results::api::ResultsServer::new(mock)).await;
     let answer = server.raw("GET", "/nothing").send().await.unwrap();
@@ -190,7 +190,7 @@ async fn nothing_is_answered_where_there_is_nothing_to_say() {
 }
 
 #[tokio::test]
-async fn the_same_seed_gives_the_same_answer_and_another_one_another() {
+async fn the_seed_determines_mock_responses() {
     assert_eq!(all_types(0).await, all_types(0).await);
     assert_ne!(all_types(0).await, all_types(1).await);
 
@@ -212,7 +212,7 @@ async fn every_variant_of_an_enum_comes_up() {
 }
 
 #[tokio::test]
-async fn a_tree_ends() {
+async fn mocked_recursive_trees_are_finite() {
     for seed in 0..20 {
         let tree = all_types(seed).await.tree;
         assert!((1..=3).contains(&tree.children.len()), "{tree:?}");

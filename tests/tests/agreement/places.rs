@@ -76,7 +76,7 @@ fn thing(name: &str) -> Thing {
 }
 
 #[tokio::test]
-async fn the_client_writes_where_the_server_reads() {
+async fn client_and_server_agree_on_parameter_locations() {
     let (_server, client) = start().await;
     let answer = client.put_thing(
         7,
@@ -107,7 +107,7 @@ async fn the_client_writes_where_the_server_reads() {
 }
 
 #[tokio::test]
-async fn any_value_survives_in_any_place() {
+async fn random_values_round_trip_in_every_parameter_location() {
     let (_server, client) = start().await;
     let mut dice = Dice::new(11);
     let dice = &mut dice;
@@ -151,7 +151,7 @@ async fn a_form_is_read_from_the_query_as_well() {
 }
 
 #[tokio::test]
-async fn what_is_missing_or_wrong_is_named() {
+async fn errors_name_missing_and_invalid_parameters() {
     let (server, _) = start().await;
     let put = |path: &str| {
         server.raw("PUT", path).header("content-type", "application/json").body("{\"name\":\"n\"}")

@@ -64,7 +64,7 @@ async fn requests_lead_to_the_method_of_their_path() {
 }
 
 #[tokio::test]
-async fn a_path_without_that_verb_says_which_it_has() {
+async fn an_unsupported_method_gets_an_allow_header() {
     let server = Running::start(RoutesServer::new(Names)).await;
     for (method, path, status, allow) in [
         ("PATCH", "/", 405, "GET, HEAD, OPTIONS"),

@@ -423,7 +423,7 @@ async fn events_arrive_one_by_one_and_an_error_ends_them() {
 }
 
 #[tokio::test]
-async fn who_may_not_call_is_told_so_in_memory_too() {
+async fn in_memory_clients_also_get_401_and_403() {
     for it in Mirrored::both().await {
         let unknown = it.client.clone().with_bearer("guess").get_me().await.unwrap_err();
         assert_eq!(unknown.status().unwrap(), 401);

@@ -33,7 +33,7 @@ async fn refused(request: RequestBuilder, status: u16) -> (HeaderMap, Value) {
 }
 
 #[tokio::test]
-async fn credentials_let_in_by_every_scheme_of_the_method_and_no_other() {
+async fn only_the_declared_auth_schemes_are_accepted() {
     let (server, client) = start().await;
     let bearer = client.clone().with_bearer("secret");
     assert_eq!(bearer.get_me().await.unwrap().name, "ada");
@@ -63,7 +63,7 @@ async fn credentials_let_in_by_every_scheme_of_the_method_and_no_other() {
 }
 
 #[tokio::test]
-async fn roles_keep_out_who_has_none_of_them() {
+async fn a_caller_without_a_required_role_gets_a_403() {
     let (server, client) = start().await;
     let customer = client.with_api_key("customer");
     let price = Price::random(&mut Dice::new(1));
@@ -83,7 +83,7 @@ async fn roles_keep_out_who_has_none_of_them() {
 
 /// Authentication and authorization run before the parameters and the body are parsed.
 #[tokio::test]
-async fn who_may_not_call_learns_nothing_of_the_request() {
+async fn auth_is_checked_before_the_request_is_parsed() {
     let (server, _) = start().await;
     refused(server.raw("POST", "/goods").body("{"), 401).await;
     refused(server.raw("PUT", "/goods/x/price").header("X-Api-Key", "customer"), 403).await;
@@ -123,7 +123,7 @@ fn the_document_says_who_may_call() {
 }
 
 #[tokio::test]
-async fn all_that_breaks_a_rule_is_told_at_once_by_its_name_on_the_wire() {
+async fn all_violations_are_reported_with_serialised_names() {
     let (server, client) = start().await;
     let body = json!({
         "name": "",
@@ -185,7 +185,7 @@ async fn all_that_breaks_a_rule_is_told_at_once_by_its_name_on_the_wire() {
 }
 
 #[tokio::test]
-async fn what_is_larger_than_its_limit_is_a_413() {
+async fn oversized_bodies_and_parts_are_a_413() {
     let (_server, client) = start().await;
     let client = client.with_bearer("secret");
     assert_eq!(client.describe(7, "x".repeat(16 * 1024)).await.unwrap(), 16 * 1024);
@@ -278,7 +278,7 @@ async fn an_answer_has_its_status_and_headers() {
 }
 
 #[tokio::test]
-async fn what_the_caller_sends_beside_is_in_the_context() {
+async fn extra_request_headers_are_available_in_the_context() {
     let (server, _) = start().await;
     let request = server.raw("GET", "/me").bearer_auth("secret").header("from", "ada@example.com");
     let user: Value =

@@ -400,7 +400,7 @@ pub struct User {
 }
 
 #[test]
-fn what_a_build_script_needs_is_few_crates_and_none_of_a_server() {
+fn doudou_build_has_few_dependencies_and_no_server_crates() {
     let arguments = ["tree", "--package", "doudou-build", "--edges", "no-dev", "--locked"];
     let output =
         cargo(root(), &[&arguments[..], &["--prefix", "none", "--format", "{p}"]].concat());

@@ -63,7 +63,7 @@ fn a_node_that_is_killed_and_restarted_at_once_was_never_dead() {
 }
 
 #[test]
-fn a_node_that_is_held_for_less_than_the_suspicion_is_not_dead() {
+fn a_node_paused_within_the_suspicion_timeout_is_not_declared_dead() {
     let [a, b, c] = three(LONG_SUSPICION);
     b.signal("STOP");
     a.sees_as("b", "suspect");
@@ -78,7 +78,7 @@ fn a_node_that_is_held_for_less_than_the_suspicion_is_not_dead() {
 }
 
 #[test]
-fn a_node_that_is_held_for_long_is_dead_and_comes_back_by_itself() {
+fn a_node_paused_too_long_is_declared_dead_and_rejoins() {
     let [a, b, c] = three(&[]);
     b.signal("STOP");
     a.sees_as("b", "dead");

@@ -28,7 +28,7 @@ fn a_port_that_is_taken_ends_the_start_and_is_named() {
 }
 
 #[test]
-fn the_log_tells_who_comes_and_goes_unless_it_is_told_not_to() {
+fn joins_and_leaves_are_logged_unless_disabled() {
     let a = Node::start("a", &[], &[]);
     let quiet = Node::start("quiet", &[&a], &[("GDD_MEM_LOG_DISABLE", "true")]);
     let mut b = Node::start("b", &[&a], &[]);
@@ -46,7 +46,7 @@ fn the_log_tells_who_comes_and_goes_unless_it_is_told_not_to() {
 }
 
 #[test]
-fn without_a_key_a_node_that_everybody_reaches_says_so() {
+fn an_exposed_node_without_a_key_logs_a_warning() {
     let open = [("GDD_HOST", ""), ("GDD_MEM_PORT", "")];
     let warned = Node::spawn(&new_ip(), "a", "", &open);
     let key =

@@ -14,7 +14,7 @@ use crate::sync::{Outcome, left, sync};
 const AT_ONCE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_case_keeps_its_promise() {
+async fn every_case_gives_its_expected_result() {
     // Starts the private server outside of the tasks.
     servers();
     let gate = Arc::new(Semaphore::new(AT_ONCE));

@@ -65,7 +65,7 @@ async fn a_lock_timeout_names_the_holder() {
 }
 
 #[tokio::test]
-async fn a_long_select_lets_a_run_end_in_a_sentence() {
+async fn a_sync_blocked_by_a_long_select_fails_with_a_clear_error() {
     for server in servers() {
         let project = Project::new(server.database("select").await, STRUCTS);
         project.run("sync").ended(0);

@@ -113,7 +113,7 @@ async fn unsupported_tables_are_reported() {
 }
 
 #[tokio::test]
-async fn tables_that_go_while_they_are_read_are_no_trouble() {
+async fn inspection_handles_concurrently_dropped_tables() {
     for server in servers() {
         let database = server.database("come_and_go").await;
         database.run("CREATE TABLE a (id INT)").await.unwrap();

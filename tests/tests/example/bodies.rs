@@ -48,7 +48,7 @@ fn a_wrong_type_in_a_body_is_a_400_with_its_pointer() {
 }
 
 #[test]
-fn what_isnt_json_is_a_400_with_a_pointer_and_a_place() {
+fn malformed_json_is_a_400_with_pointer_line_and_column() {
     let example = Example::start();
     let mut wire = Wire::connect(&example.address);
     let deep = format!("{{\"page\":{{\"more\":{}", "[".repeat(100_000));

@@ -28,7 +28,7 @@ fn sigterm_and_sigint_end_it_with_0() {
 }
 
 #[test]
-fn what_is_being_answered_when_the_signal_comes_is_answered() {
+fn in_flight_requests_finish_after_sigterm() {
     let mut example = Example::start();
     let mut wire = Wire::connect(&example.address);
     let user = r#"{"name":"Hedy","dept":"sales"}"#;
@@ -65,7 +65,7 @@ fn a_second_signal_ends_it_at_once() {
 }
 
 #[test]
-fn the_grace_timeout_bounds_the_end() {
+fn the_grace_timeout_limits_shutdown_time() {
     let mut example = Example::start_with(&[("GDD_GRACE_TIMEOUT", "500ms")]);
     let mut wire = Wire::connect(&example.address);
     wire.send(ENDLESS);
@@ -83,7 +83,7 @@ fn the_grace_timeout_bounds_the_end() {
 }
 
 #[test]
-fn before_it_stops_it_says_that_it_is_not_ready_and_goes_on_for_the_delay() {
+fn the_shutdown_delay_fails_readiness_but_keeps_serving() {
     let mut example = Example::start_with(&[("GDD_SHUTDOWN_DELAY", "1h")]);
     let ready = |wire: &mut Wire| wire.get("/go-doudou/health/ready").status;
     let mut early = Wire::connect(&example.address);

@@ -20,7 +20,7 @@ fn the_document_is_the_generated_one() {
 }
 
 #[test]
-fn the_documentation_is_a_page_of_html_and_so_is_what_it_loads_there() {
+fn the_documentation_page_is_html_and_links_its_assets() {
     let example = Example::start();
     let mut wire = Wire::connect(&example.address);
     let page = wire.get("/go-doudou/doc");

@@ -212,7 +212,7 @@ $ curl no command
 }
 
 #[test]
-fn only_times_of_the_moment_and_what_is_left_out_may_differ() {
+fn output_comparison_ignores_current_timestamps_and_ellipses() {
     assert_eq!(without_times("[2026-01-05T09:00:00Z]"), "[2026-01-05T09:00:00Z]");
     assert_eq!(without_times("ä2026-11-22T09:46:21Z,2x"), "ä<time>,2x");
     for (text, shown, expected) in [

@@ -54,7 +54,7 @@ fn wrong_and_missing_parameters_are_400s_that_name_them() {
 }
 
 #[test]
-fn what_the_service_refuses_is_a_problem_with_the_name_and_the_fields_of_its_error() {
+fn service_errors_become_problems_with_their_code_and_fields() {
     let example = Example::start();
     let mut wire = Wire::connect(&example.address);
     let problem = wire.get("/user?id=99").problem(404);
@@ -136,7 +136,7 @@ fn wrong_methods_are_405s_that_name_the_right_ones() {
 }
 
 #[test]
-fn what_isnt_http_is_refused_and_nobody_else_notices() {
+fn malformed_http_is_rejected_without_affecting_other_connections() {
     let example = Example::start();
     let mut other = Wire::connect(&example.address);
     for bytes in [

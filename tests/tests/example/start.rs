@@ -86,7 +86,7 @@ fn without_banner_and_management_the_start_logs_how_to_enable_the_pages() {
 }
 
 #[test]
-fn a_log_for_collectors_is_a_json_object_a_line() {
+fn json_logs_have_one_object_per_line() {
     let example = Example::start_with(&[("GDD_LOG_FORMAT", "json"), ("RUST_LOG", "info,a=b")]);
     let log = example.log();
     assert!(log.contains(r#""path":"/user""#) && log.contains("ignoring `a=b`"), "{log}");
@@ -159,7 +159,7 @@ fn every_wrong_variable_is_named_with_what_it_takes() {
 }
 
 #[test]
-fn a_variable_that_nobody_knows_is_warned_of_with_the_one_that_was_meant() {
+fn unknown_variables_get_a_warning_with_a_suggestion() {
     let home = home();
     std::fs::write(home.join(".env"), "GDD_BANER=off\n").unwrap();
     std::fs::write(home.join(".env.prod"), "GDD_BANNER=off\n").unwrap();
@@ -178,14 +178,14 @@ fn a_variable_that_nobody_knows_is_warned_of_with_the_one_that_was_meant() {
 }
 
 #[test]
-fn a_key_that_is_too_short_is_told_how_to_make_one_and_is_not_shown() {
+fn a_short_key_error_has_a_hint_and_hides_the_key() {
     let errors = refusal(&[("GDD_MODE", "micro"), ("GDD_MEM_SECRET_KEY", "aHVudGVyMg==")]);
     assert!(errors.contains("GDD_MEM_SECRET_KEY") && errors.contains("openssl rand"), "{errors}");
     assert!(!errors.contains("aHVudGVyMg"), "{errors}");
 }
 
 #[test]
-fn a_cluster_that_it_cant_be_a_node_of_is_refused_with_the_reason() {
+fn a_cluster_startup_failure_reports_its_cause() {
     let errors = refusal(&[("GDD_MODE", "micro"), ("GDD_MEM_PORT", "1x")]);
     assert!(errors.contains("GDD_MEM_PORT is `1x`"), "{errors}");
     let taken = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -207,7 +207,7 @@ fn a_database_that_cant_be_opened_is_named() {
 }
 
 #[test]
-fn the_log_goes_to_a_file_too_which_a_restart_goes_on_with() {
+fn the_log_file_is_appended_to_across_restarts() {
     let home = home();
     for starts in [1, 2] {
         let folder = home.join("logs/service");
@@ -273,7 +273,7 @@ fn a_taken_port_of_the_management_is_named_by_its_variable() {
 }
 
 #[test]
-fn a_socket_that_is_none_is_refused() {
+fn listen_fds_without_a_socket_fails_startup() {
     let errors = refusal(&[("LISTEN_FDS", "1"), ("LISTEN_PID", "")]);
     assert!(errors.contains("LISTEN_FDS"), "{errors}");
 }
@@ -288,7 +288,7 @@ fn a_certificate_for_a_program_without_tls_is_refused() {
 }
 
 #[test]
-fn a_port_for_a_management_that_is_off_is_told_to_be_useless() {
+fn a_management_port_is_reported_as_unused_if_management_is_off() {
     let variables = [("GDD_MANAGE_ENABLE", "off"), ("GDD_MANAGE_PORT", "0")];
     let log = Example::start_with(&variables).log();
     assert!(log.contains("GDD_MANAGE_PORT has no effect without GDD_MANAGE_ENABLE"), "{log}");

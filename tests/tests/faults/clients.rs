@@ -55,7 +55,7 @@ fn bodies_that_come_byte_by_byte_are_a_408_and_the_end_of_their_connection() {
 }
 
 #[test]
-fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() {
+fn stalled_readers_are_dropped_and_use_bounded_memory() {
     let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
@@ -79,7 +79,7 @@ fn clients_that_take_nothing_of_an_endless_answer_are_dropped_and_cost_little() 
 }
 
 #[test]
-fn a_client_that_takes_an_endless_answer_slowly_keeps_it() {
+fn a_slow_reader_of_an_endless_response_stays_connected() {
     // Steady steps that free little of the socket buffers, and bursts with pauses above the
     // timeout.
     for (steps, pause, size) in [(40, 100, 32 << 10), (2, 2_000, 8 << 20)] {

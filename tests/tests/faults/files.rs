@@ -7,7 +7,7 @@ use crate::process::Target;
 use crate::wire::{PING, Wire};
 
 #[test]
-fn a_server_without_free_files_goes_on_says_so_and_recovers() {
+fn the_server_logs_and_survives_file_descriptor_exhaustion() {
     let start = Instant::now();
     let mut target = Target::start_with_files(Some(64), &[]);
     let mut first = Wire::connect(&target.address);

@@ -46,7 +46,7 @@ fn heads_without_an_end_are_a_431_or_a_414_and_take_no_memory() {
 }
 
 #[test]
-fn as_many_headers_as_may_be_are_read_and_one_more_is_a_431() {
+fn exceeding_the_header_count_limit_is_a_431() {
     let with = |count: usize| {
         let more: String = (1..count).map(|n| format!("X-{n}: {n}\r\n")).collect();
         format!("GET /ping HTTP/1.1\r\nHost: x\r\n{more}\r\n")
@@ -95,7 +95,7 @@ fn a_refused_head_is_explained_logged_and_counted() {
 }
 
 #[test]
-fn what_follows_a_good_request_and_isnt_one_is_a_400_after_its_answer() {
+fn garbage_after_pipelined_requests_is_a_400_after_their_responses() {
     let target = Target::start(&[]);
     for garbage in ["\0\x01\x02\x03\r\n\r\n", "nonsense\r\n\r\n", "\u{16}\u{3}\u{1}\r\n\r\n"] {
         let mut wire = Wire::connect(&target.address);

@@ -116,7 +116,7 @@ fn a_head_that_never_ends_is_refused() {
 }
 
 #[test]
-fn bodies_of_empty_frames_come_to_nothing() {
+fn a_flood_of_empty_data_frames_uses_bounded_memory() {
     let target = Target::start(&[("GDD_READ_TIMEOUT", "0")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());

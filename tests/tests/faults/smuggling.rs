@@ -170,7 +170,7 @@ fn a_chunk_whose_size_is_unclear_is_refused() {
 }
 
 #[test]
-fn extensions_of_chunks_have_an_end() {
+fn oversized_chunk_extensions_are_rejected() {
     let target = Target::start(&[]);
     let chunks = format!("5;{}\r\nhello\r\n0\r\n\r\n", "a".repeat(100_000));
     let bytes = format!("{POST}Transfer-Encoding: chunked\r\n\r\n{chunks}{HIDDEN}");
@@ -178,7 +178,7 @@ fn extensions_of_chunks_have_an_end() {
 }
 
 #[test]
-fn a_header_that_isnt_clearly_one_is_refused() {
+fn malformed_headers_are_rejected() {
     let target = Target::start(&[]);
     for header in [
         // Line folding (section 5.2) and forbidden whitespace (5.1, 2.2).
@@ -211,7 +211,7 @@ fn a_header_that_isnt_clearly_one_is_refused() {
 }
 
 #[test]
-fn a_start_line_that_isnt_clearly_one_is_refused() {
+fn malformed_request_lines_are_rejected() {
     let target = Target::start(&[]);
     for line in [
         "GET /ping\0 HTTP/1.1",

@@ -78,7 +78,7 @@ fn pictures() -> Vec<u8> {
 }
 
 #[test]
-fn memory_and_files_stay_where_they_are_however_long_it_is_used() {
+fn sustained_load_leaks_no_memory_or_file_descriptors() {
     let seconds = std::env::var("DOUDOU_SOAK").map_or(SECONDS, |text| text.parse().unwrap());
     let whole = Duration::from_secs(seconds);
     let mut target = Target::start(&[]);

@@ -42,6 +42,6 @@ fn a_rolling_restart_fails_no_call_in_a_cluster() {
 }
 
 #[test]
-fn a_rolling_restart_fails_no_call_of_those_who_have_a_list() {
+fn a_rolling_restart_fails_no_call_with_a_static_list() {
     rolling_restart("listed", |fleet| Load::on(fleet, Balance::LeastLatency));
 }

@@ -13,7 +13,7 @@ use choices::Numbers;
 pub(crate) const CASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cases");
 
 #[test]
-fn nothing_that_is_written_makes_the_generator_panic() {
+fn fuzzed_sources_do_not_panic_the_generator() {
     let mut numbers = Numbers(1);
     let inputs = 1000;
     let services = (0..inputs).filter(|_| svc::run(&numbers.bytes(24))).count();
@@ -21,7 +21,7 @@ fn nothing_that_is_written_makes_the_generator_panic() {
 }
 
 #[test]
-fn nothing_that_is_asked_makes_a_service_panic_or_fail() {
+fn fuzzed_requests_cause_no_panic_or_server_error() {
     let mut numbers = Numbers(2);
     for (number, name) in requests::NAMES.iter().enumerate() {
         let (mut good, mut refused) = (0, 0);
@@ -39,7 +39,7 @@ fn nothing_that_is_asked_makes_a_service_panic_or_fail() {
 }
 
 #[test]
-fn every_mocked_case_is_asked() {
+fn every_mocked_case_is_fuzzed() {
     let options = include_str!("../../cases/options.rs");
     let (_, mocked) = options.split_once("let mocked = [").unwrap();
     let (mocked, _) = mocked.split_once(']').unwrap();

@@ -52,7 +52,7 @@ fn a_one_sided_format_is_an_error_only_if_it_changes_the_json_type() {
 }
 
 #[test]
-fn what_generated_code_needs_is_reported_in_the_source() {
+fn missing_impls_and_private_validators_are_reported() {
     // The items are invalid until the last column replaces their `@`.
     for (signature, items, fix) in [
         (

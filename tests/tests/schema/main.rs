@@ -42,7 +42,7 @@ fn for_every_type(mut attempt: impl FnMut(&Described, &[Document], &mut Dice)) {
 }
 
 #[test]
-fn what_is_written_fits_the_schema() {
+fn serialised_values_match_the_schema() {
     for_every_type(|described, documents, dice| {
         for _ in 0..60 {
             let json = (described.write)(dice);
@@ -56,7 +56,7 @@ fn what_is_written_fits_the_schema() {
 }
 
 #[test]
-fn what_fits_the_schema_is_read_and_nothing_else() {
+fn deserialisation_accepts_exactly_the_values_that_match_the_schema() {
     let (mut read, mut refused, mut wrong) = (0, 0, BTreeMap::new());
     for_every_type(|described, documents, dice| {
         let words = Words::of(&documents[0].root);
@@ -96,7 +96,7 @@ fn what_fits_the_schema_is_read_and_nothing_else() {
 }
 
 #[test]
-fn every_excuse_is_needed() {
+fn every_allowed_schema_mismatch_still_occurs() {
     let all = types::all();
     for example in looseness::EXAMPLES {
         let described =

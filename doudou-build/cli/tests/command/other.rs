@@ -27,7 +27,7 @@ fn every_command_has_examples_and_every_option_is_documented() {
 }
 
 #[test]
-fn ddl_hands_over() {
+fn ddl_delegates_to_the_doudou_ddl_binary() {
     let folder = Folder::empty();
     folder.run(0, "doudou ddl --pre=biz_ -r && doudou ddl --help");
     folder.run(3, "FAIL=plan doudou ddl plan");

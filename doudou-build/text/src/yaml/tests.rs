@@ -8,7 +8,7 @@ fn yaml(value: Value) -> String {
 }
 
 #[test]
-fn quotes_stand_around_exactly_what_could_be_misread() {
+fn only_ambiguous_strings_are_quoted() {
     let plain = [
         "a",
         "/users/{id}",
@@ -99,14 +99,14 @@ fn quotes_stand_around_exactly_what_could_be_misread() {
 }
 
 #[test]
-fn what_cannot_be_printed_is_escaped() {
+fn unprintable_characters_are_escaped() {
     let text = "a\u{0}\u{7f}\u{85}\u{2028}\u{feff}\u{ffff}\t\r\"\\";
     let escaped = r#""a\x00\x7F\x85\u2028\uFEFF\uFFFF\t\x0D\"\\""#;
     assert_eq!(yaml(text.into()), format!("{escaped}\n"));
 }
 
 #[test]
-fn a_document_reads_as_people_write_it() {
+fn documents_use_block_style() {
     let long = "k".repeat(LONGEST_KEY + 1);
     let members = [
         ("openapi", json!("3.0.3")),
@@ -178,7 +178,7 @@ fn json_of(yaml: &Yaml) -> Value {
 }
 
 #[test]
-fn what_is_written_reads_back_as_it_was() {
+fn random_values_round_trip() {
     let mut random = Random(7);
     for _ in 0..20_000 {
         let value = random.value(3);

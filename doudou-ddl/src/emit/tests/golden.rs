@@ -97,7 +97,7 @@ fn a_second_edit_changes_nothing_and_no_plan_is_left() {
 }
 
 #[test]
-fn what_is_overwritten_is_as_from_nothing() {
+fn overwriting_is_idempotent() {
     for name in names() {
         let case = cases().join(&name);
         let (actual, server) = tables(&case);

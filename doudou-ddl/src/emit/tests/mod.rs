@@ -89,7 +89,7 @@ fn run(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<Str
 }
 
 #[test]
-fn a_default_charset_of_narrow_characters_is_said() {
+fn a_latin1_table_charset_is_always_emitted() {
     use crate::normalise::servers::{in_database, mariadb1011};
 
     let create = "CREATE TABLE `t` (`a` varchar(60000)) ENGINE=InnoDB DEFAULT CHARSET=latin1 \

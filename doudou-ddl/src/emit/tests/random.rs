@@ -239,7 +239,7 @@ fn schema(random: &mut Random, server: &Server) -> Schema {
 }
 
 #[test]
-fn structs_of_random_tables_mean_the_tables() {
+fn generated_structs_match_random_tables() {
     for seed in 0..15 {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118(), servers::mysql80()]);
@@ -254,7 +254,7 @@ fn structs_of_random_tables_mean_the_tables() {
 }
 
 #[test]
-fn edited_structs_mean_the_tables_and_keep_what_is_a_persons() {
+fn updated_structs_match_the_tables_and_keep_handwritten_code() {
     for seed in 0..30 {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118()]);

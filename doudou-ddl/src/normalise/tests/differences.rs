@@ -4,7 +4,7 @@ use super::super::servers::*;
 use super::normalised;
 
 #[test]
-fn on_every_server() {
+fn different_definitions_stay_different_on_every_server() {
     for server in all() {
         for (one, other) in [
             ("`a` varchar(9) default '009900'", "`a` varchar(9) default '9900'"),
@@ -86,7 +86,7 @@ fn on_every_server() {
 }
 
 #[test]
-fn checks_where_they_count() {
+fn different_checks_stay_different_where_supported() {
     for server in all().into_iter().filter(|server| *server != mysql57()) {
         let table = |body| normalised(&format!("CREATE TABLE t (`a` int, {body})"), &server);
         assert_ne!(table("check (a > 0)"), table("check (a >= 0)"));

@@ -18,7 +18,7 @@ fn indexes(body: &str, server: &Server) -> Vec<String> {
 }
 
 #[test]
-fn what_an_index_says_without_need() {
+fn redundant_index_options_are_removed() {
     for server in all() {
         assert_bodies(
             "`a` varchar(10), key k (a(10)) using btree",
@@ -61,7 +61,7 @@ fn methods_by_engine_and_server() {
 }
 
 #[test]
-fn mariadb_hashes_what_no_tree_can_hold() {
+fn mariadb_uses_hash_for_long_unique_keys() {
     let body = |key: &str| {
         format!(
             "CREATE TABLE t (`v` varchar(768), `w` varchar(1), `t` text, {key}) charset=utf8mb4"
@@ -82,7 +82,7 @@ fn mariadb_hashes_what_no_tree_can_hold() {
 }
 
 #[test]
-fn block_sizes_that_mean_nothing() {
+fn redundant_key_block_sizes_are_removed() {
     let declared =
         |engine: &str| format!("CREATE TABLE t (`a` int, key k (a) key_block_size=4) {engine}");
     let plain = |engine: &str| format!("CREATE TABLE t (`a` int, key k (a)) {engine}");
@@ -101,7 +101,7 @@ fn block_sizes_that_mean_nothing() {
 }
 
 #[test]
-fn restrict_and_no_action_are_what_happens_anyway() {
+fn restrict_and_no_action_equal_the_default_action() {
     for server in all() {
         assert_bodies(
             "`a` int, constraint f foreign key (a) references p (id) on delete restrict on update no action",
@@ -122,7 +122,7 @@ fn mariadb_restricts_instead_of_setting_a_default() {
 }
 
 #[test]
-fn a_foreign_key_makes_an_index_where_none_serves() {
+fn a_foreign_key_adds_an_index_unless_one_covers_it() {
     for server in all() {
         let made = |body: &str| indexes(body, &server);
         let (a, ab) =

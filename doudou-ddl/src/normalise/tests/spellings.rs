@@ -586,7 +586,7 @@ fn expressions() {
 }
 
 #[test]
-fn what_nobody_says() {
+fn implicit_column_attributes_match_each_server() {
     check(&[
         (
             "`a` timestamp not null on update current_timestamp",

@@ -10,7 +10,7 @@ fn assert_options(declared: &str, shown: &str, server: &Server) {
 }
 
 #[test]
-fn the_database_gives_what_the_table_leaves_out() {
+fn tables_inherit_the_database_charset_and_collation() {
     let of_polish = |server| in_database(server, "utf8mb4", "utf8mb4_polish_ci");
     for server in all().map(of_polish) {
         assert_options(
@@ -90,7 +90,7 @@ fn partitions() {
 }
 
 #[test]
-fn names_where_capitals_do_not_count() {
+fn table_name_case_follows_the_server_setting() {
     let mut server = mysql80();
     server.lower_case_tables = true;
     let declared =

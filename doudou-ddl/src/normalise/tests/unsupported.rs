@@ -21,7 +21,7 @@ fn refusing(body: &str) -> Vec<(u16, u16)> {
 }
 
 #[test]
-fn by_server() {
+fn unsupported_features_depend_on_the_server_version() {
     let mysql: &[(u16, u16)] = &[(5, 7), (8, 0), (8, 4), (9, 7)];
     let mariadb: &[(u16, u16)] = &[(10, 3), (10, 11), (11, 4), (11, 8)];
     let both = |one: &[(u16, u16)], other: &[(u16, u16)]| [one, other].concat();

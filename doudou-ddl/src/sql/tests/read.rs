@@ -219,7 +219,7 @@ fn backticks_in_the_names_of_a_foreign_key_are_read_doubled_or_not() {
 }
 
 #[test]
-fn what_the_model_lacks_is_named() {
+fn errors_name_unsupported_clauses() {
     for (part, options, named) in [
         ("`a` int", "WITH SYSTEM VERSIONING", "WITH of the table"),
         ("`a` int", "SEQUENCE=1", "SEQUENCE of the table"),
@@ -241,7 +241,7 @@ fn what_the_model_lacks_is_named() {
 }
 
 #[test]
-fn a_column_of_the_tables_collation_stays_the_tables() {
+fn create_table_omits_an_inherited_column_collation() {
     let create = "CREATE TABLE `t` (\n  `a` varchar(1) COLLATE utf8mb4_bin\n) \
                   DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin";
     let table = read(create);

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn those_who_failed_together_do_not_come_back_together() {
+    fn backoff_has_jitter() {
         let wait = || Backoff::new(Duration::from_secs(1), Duration::from_secs(1)).failed();
         let first = wait();
         assert!((0..10).any(|_| wait() != first));

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_base_url_says_what_it_should_be() {
+    fn invalid_base_urls_are_rejected_with_a_reason() {
         for (text, reason) in [
             ("", "it should begin with http:// or https://"),
             ("localhost:6060", "it should begin with http:// or https://"),

@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_second_is_asked_as_long_as_the_first_finds_nothing() {
+    async fn first_of_falls_back_while_the_first_provider_is_empty() {
         let (first, second) = (Manual::default(), Manual::default());
         let receiver = first_of(first.clone(), second.clone()).watch("users");
         assert_eq!(seen(&receiver).await, None);
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_union_has_what_either_finds_each_once() {
+    async fn union_merges_and_deduplicates_endpoints() {
         let (first, second) = (Manual::default(), Manual::default());
         let receiver = union(first.clone(), second.clone()).watch("users");
         second.set(&["http://b", "http://a"]);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_said_last_stays_and_nobody_is_asked_in_vain() {
+    async fn union_keeps_the_last_endpoints_and_stops_when_unwatched() {
         let (first, second) = (Manual::default(), Manual::default());
         let combined = union(first.clone(), second.clone());
         assert!(format!("{combined:?}").starts_with("union(Manual"));

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_of_it_is_short() {
+    fn debug_output_shows_only_the_url_template() {
         let dns = Dns::new("http://{service}.svc:6060").unwrap();
         assert_eq!(format!("{dns:?}"), r#"Dns("http://{service}.svc:6060")"#);
     }

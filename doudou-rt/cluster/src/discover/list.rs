@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_known_at_once_in_its_order_and_stays() {
+    fn a_static_list_is_available_immediately_and_keeps_its_order() {
         let list: StaticList =
             " http://B:6060/ , https://a/api;weight=3; zone=eu 1,".parse().unwrap();
         let mut receiver = list.watch("Usersvc");
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_is_wrong_is_told_at_once() {
+    fn all_list_errors_are_reported_together() {
         for (text, message) in [
             ("", "base URL ``: it should begin with http:// or https://"),
             (
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_is_named_with_what_is_wrong() {
+    fn errors_name_the_variable_and_the_cause() {
         let error = StaticList::from_variable("DOUDOU_TEST_NO_SUCH_SERVICE", None).unwrap_err();
         assert_eq!(
             error.to_string(),

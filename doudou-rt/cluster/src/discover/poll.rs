@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_is_asked_every_thirty_seconds_and_sooner_after_a_failure() {
+    async fn polls_every_thirty_seconds_and_sooner_after_a_failure() {
         let source = Scripted::new();
         source.answer(&["http://a"]);
         let polled = Polled::new(source.clone());
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_an_answer_says_of_its_validity_counts_within_bounds() {
+    async fn the_poll_interval_follows_the_ttl_within_bounds() {
         for (said, shortest, longest) in [(0, 5, 6), (12, 12, 14), (3600, 30, 34)] {
             let source = Scripted::new();
             source.change(|script| script.answer = Ok((vec!["http://a"], Some(seconds(said)))));
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nobody_is_asked_for_a_service_that_nobody_watches() {
+    async fn polling_stops_without_watchers() {
         let source = Scripted::new();
         source.answer(&["http://a"]);
         let polled = Polled::new(source.clone()).every(Duration::ZERO);

@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_record_is_an_answer_and_no_answer_is_a_failure() {
+    async fn missing_records_give_no_endpoints_and_server_errors_fail() {
         let server = NameServer::start().await;
         let source = source(&server);
         server.answers(1, &[]);

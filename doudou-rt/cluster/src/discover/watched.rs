@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_service_has_one_task_as_long_as_somebody_watches() {
+    async fn watchers_of_a_service_share_one_task_until_all_are_dropped() {
         let (watched, count) = (Watched::default(), Arc::default());
         let mut first = watch(&watched, &count, "Users");
         let second = watch(&watched, &count, "users");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_comes_back_before_the_task_has_noticed_is_served_on() {
+    async fn watching_again_right_after_a_drop_receives_endpoints() {
         let (watched, count) = (Watched::default(), Arc::default());
         for _ in 0..100 {
             drop(watch(&watched, &count, "users"));
@@ -178,13 +178,13 @@ mod tests {
     }
 
     #[test]
-    fn without_a_runtime_there_is_nothing_and_calls_do_not_wait_for_ever() {
+    fn watching_without_a_runtime_yields_no_endpoints() {
         let receiver = watch(&Watched::default(), &Arc::default(), "users");
         assert_eq!(*receiver.borrow(), Endpoints::Known([].into()));
     }
 
     #[tokio::test]
-    async fn what_is_no_news_is_not_told_whatever_its_order() {
+    async fn reordered_or_duplicate_endpoints_do_not_notify_watchers() {
         let publisher = Publisher(watch::Sender::default());
         let mut receiver = publisher.0.subscribe();
         let [a, b] = ["http://a", "http://b"].map(Endpoint::new);

@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_keeps_the_others_out_alone() {
+    fn connections_are_limited_per_address_and_in_total() {
         let acceptor = acceptor(AddressFilter::default());
         let from = |last: u8| acceptor.clone().try_acquire([10, 0, 0, last].into());
         let first: Vec<_> = (0..MAX_PER_ADDRESS + 1).map(|_| from(1)).collect();

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_written_is_read() {
+    async fn frames_round_trip() {
         for length in [0, 1, 1_000, 100_000] {
             let frame = vec![7; length];
             let mut bytes = Vec::new();
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn half_a_frame_is_none() {
+    async fn a_truncated_frame_is_an_error() {
         let whole = [0, 0, 0, 3, 1, 2, 3];
         for end in 0..whole.len() {
             let read = read_from(&whole[..end]).await;

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn less_than_a_tenth_is_no_news() {
+    fn changes_below_ten_percent_are_insignificant() {
         assert!(!is_significant(100, 91) && !is_significant(50, 50));
         assert!(is_significant(100, 90) && is_significant(1, 2) && is_significant(0, 1));
     }
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_tells_of_the_time_since_the_last_one() {
+    fn the_idle_ratio_is_between_zero_and_one() {
         let mut load = Load::default();
         for _ in 0..2 {
             assert!((0.0..=1.0).contains(&load.idle()));

@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_is_where_its_record_says_at_the_address_it_gossips_from() {
+    fn endpoints_combine_the_record_and_the_gossip_address() {
         let registry = Registry::new();
         let mut named = record(&["Usersvc"]);
         (named.https, named.host) = (true, Some("users.example".to_owned()));
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn suspects_and_those_that_drain_are_marked_and_who_left_or_died_is_no_endpoint() {
+    fn endpoint_states_follow_member_states() {
         let registry = Registry::new();
         let draining = Record { draining: true, ..record(&["Usersvc"]) };
         let users = record(&["Usersvc"]);
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_may_be_that_of_a_member_that_has_not_said_yet_what_it_serves() {
+    fn endpoints_are_unknown_while_a_member_record_is_pending() {
         let registry = Registry::new();
         let found = registry.watch_service("Usersvc");
         let silent = || member("b", MemberState::Alive, None);
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn who_watches_a_service_is_told_only_what_concerns_it() {
+    fn watchers_are_notified_only_about_their_service() {
         let registry = Registry::new();
         registry.publish(members([users("a")]), []);
         let mut receiver = registry.watch_service("Usersvc");
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_watches_any_more_is_forgotten() {
+    fn unwatched_services_are_removed() {
         let registry = Registry::new();
         for round in 0..100 {
             drop(registry.watch_service(&format!("service-{round}")));
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_told_and_the_last_256_are_kept() {
+    fn events_are_broadcast_and_the_last_256_are_kept() {
         let registry = Registry::new();
         let mut events = registry.subscribe();
         let event = |number: usize| Event {

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_and_junk_is_left_out() {
+    fn snapshots_round_trip_and_invalid_lines_are_skipped() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("new/members");
         assert_eq!(read(&file).unwrap(), []);

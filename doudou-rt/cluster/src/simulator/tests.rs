@@ -129,7 +129,7 @@ fn the_same_seed_sends_the_same_bytes_at_the_same_moments() {
 }
 
 #[test]
-fn as_many_datagrams_are_lost_and_doubled_as_it_was_told() {
+fn datagram_loss_and_duplication_match_the_configured_rates() {
     let mut world = pair(1);
     world.network.loss = 0.2;
     world.network.duplicates = 0.1;
@@ -141,7 +141,7 @@ fn as_many_datagrams_are_lost_and_doubled_as_it_was_told() {
 }
 
 #[test]
-fn an_exchange_takes_two_round_trips_and_as_long_as_what_is_lost() {
+fn an_exchange_takes_two_round_trips_plus_retransmissions() {
     let mut world = pair(1);
     world.run(1_000 * SECOND);
     let whole = process(&world, 0).answers.values().map(|answer| answer.0);
@@ -167,7 +167,7 @@ fn an_exchange_takes_two_round_trips_and_as_long_as_what_is_lost() {
 }
 
 #[test]
-fn where_nobody_listens_it_is_refused_and_where_no_machine_is_it_times_out() {
+fn a_closed_port_refuses_and_a_powered_off_host_times_out() {
     let mut world = pair(1);
     world.run(SECOND / 2);
     // The first exchange began before the second process started.
@@ -197,7 +197,7 @@ fn parts_of_a_network_hear_nothing_of_each_other_and_a_link_can_fail_one_way() {
 }
 
 #[test]
-fn a_process_that_was_stopped_reads_what_has_arrived_and_then_looks_at_its_clock() {
+fn a_resumed_process_handles_queued_packets_and_timers() {
     let mut world = pair(1);
     world.run(Duration::from_millis(500));
     let before = (process(&world, 1).received, process(&world, 1).wakes);
@@ -213,7 +213,7 @@ fn a_process_that_was_stopped_reads_what_has_arrived_and_then_looks_at_its_clock
 }
 
 #[test]
-fn a_name_has_the_addresses_of_the_moment() {
+fn lookups_return_the_current_addresses() {
     let mut world = pair(1);
     world.run(SECOND / 2);
     world.network.names.insert("seed".to_owned(), vec![address(7).ip(), address(8).ip()]);
@@ -223,7 +223,7 @@ fn a_name_has_the_addresses_of_the_moment() {
 }
 
 #[test]
-fn a_clock_that_is_set_back_changes_the_date_alone() {
+fn setting_the_wall_clock_back_does_not_affect_monotonic_time() {
     let mut world = pair(1);
     let clock = world.machines[0].clock.clone();
     let (steady, date) = (clock.now(), clock.unix_millis());

@@ -30,7 +30,7 @@ mod tests {
     use std::time::{Duration, UNIX_EPOCH};
 
     #[tokio::test]
-    async fn what_is_received_is_what_the_headers_say() {
+    async fn download_metadata_comes_from_the_response_headers() {
         let headers = [
             (CONTENT_LENGTH, "5"),
             (CONTENT_TYPE, "text/plain"),

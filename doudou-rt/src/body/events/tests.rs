@@ -46,7 +46,7 @@ fn events_are_the_same_however_they_are_cut() {
 }
 
 #[test]
-fn an_event_of_no_end_is_refused() {
+fn an_oversized_event_is_rejected() {
     let mut parser = Parser::default();
     let line = [b"data: ".as_slice(), &[b'x'; 1 << 20], b"\n"].concat();
     let fed = (0..17).map(|_| parser.feed(&line)).take_while(Result::is_ok).count();
@@ -95,7 +95,7 @@ async fn other_kinds_of_events_are_passed_over() {
 }
 
 #[tokio::test]
-async fn what_is_not_the_value_ends_the_stream() {
+async fn undecodable_data_and_error_events_end_the_stream() {
     let items = read::<u8>(b"data: x\n\ndata: 1\n\n", 100).await;
     assert!(matches!(&*items, [Err(StreamError::Decode(_))]), "{items:?}");
     let items = read::<u8>(b"event: error\ndata: gone\n\n", 100).await;
@@ -104,7 +104,7 @@ async fn what_is_not_the_value_ends_the_stream() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_stream_shows_signs_of_life() {
+async fn an_idle_stream_sends_keep_alive_comments() {
     let slow = stream::once(async {
         tokio::time::sleep(std::time::Duration::from_secs(40)).await;
         Ok(1)

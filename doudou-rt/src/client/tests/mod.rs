@@ -132,7 +132,7 @@ fn any_text_is_the_same_after_a_path_and_a_query() {
 }
 
 #[test]
-fn a_value_that_would_be_another_path_is_refused() {
+fn invalid_path_segment_values_are_rejected() {
     let segment = |value: &str| refusal(get().literal("/users/").path("id", value));
     assert_eq!(segment(".."), "path parameter `id`: dots alone aren't a segment of a path");
     assert_eq!(segment("."), "path parameter `id`: dots alone aren't a segment of a path");
@@ -166,7 +166,7 @@ fn headers_and_cookies_are_read_as_they_were_written() {
 }
 
 #[test]
-fn a_header_that_would_change_is_refused() {
+fn invalid_headers_and_cookies_are_rejected() {
     assert_eq!(
         refusal(get().header("x-a", " a")),
         "header `x-a`: a header can't begin or end with a space"
@@ -335,7 +335,7 @@ async fn a_client_keeps_the_limits_of_its_http_client() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_written_is_not_sent() {
+async fn a_serialisation_error_fails_the_call_before_sending() {
     let request = get().query("tags", &[[1]]).query("page", &[[2]]);
     let error = request.send_empty::<Error>().await.unwrap_err();
     assert_eq!(error.to_string(), "query parameter `tags`: a list within a list has no text form");
@@ -453,7 +453,7 @@ fn a_parameter_of_the_method_comes_before_the_credentials() {
 }
 
 #[test]
-fn a_call_takes_along_what_traces_it() {
+fn calls_propagate_the_request_id_and_trace_headers() {
     static ROUTE: Route = Route::new("a", "GET", "/a");
     let request = http::Request::get("/a")
         .header("x-request-id", "r-1")

@@ -37,7 +37,7 @@ async fn call(
 }
 
 #[tokio::test(start_paused = true)]
-async fn further_attempts_help_a_call_and_never_end_it() {
+async fn failed_retries_and_hedges_do_not_abort_a_pending_attempt() {
     let cases: &[(&[Act], Configure, &str)] = &[
         (&[SLOW], identity, "n0, 32 s, 1 sent"),
         (&[SLOW, SLOW], identity, "n0, 32 s, 2 sent"),

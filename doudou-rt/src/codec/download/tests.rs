@@ -52,7 +52,7 @@ async fn a_range_outside_the_file_is_a_416_with_the_size() {
 }
 
 #[tokio::test]
-async fn a_tag_that_the_caller_has_is_a_304_without_a_body() {
+async fn a_matching_if_none_match_is_a_304_without_a_body() {
     for tags in ["\"v,1\"", "\"x\", W/\"v,1\"", "*"] {
         assert_eq!(get(&[(IF_NONE_MATCH, tags)]).await, (304, Bytes::new()), "{tags}");
     }
@@ -66,7 +66,7 @@ async fn a_tag_that_the_caller_has_is_a_304_without_a_body() {
 }
 
 #[tokio::test]
-async fn a_tag_that_the_caller_insists_on_is_a_412_without_it() {
+async fn a_failed_if_match_is_a_412() {
     assert_eq!(get(&[(IF_MATCH, "\"v,1\"")]).await.0, 200);
     assert_eq!(get(&[(IF_MATCH, "*")]).await.0, 200);
     assert_eq!(get(&[(IF_MATCH, "W/\"v,1\"")]).await.0, 412);
@@ -74,7 +74,7 @@ async fn a_tag_that_the_caller_insists_on_is_a_412_without_it() {
 }
 
 #[tokio::test]
-async fn a_range_of_another_version_gets_the_whole() {
+async fn a_stale_if_range_returns_the_whole_file() {
     let range = |wanted| [(RANGE, "bytes=0-1"), (IF_RANGE, wanted)];
     assert_eq!(get(&range("\"v,1\"")).await, (206, "01".into()));
     for wanted in ["\"v2\"", "W/\"v,1\"", OLD, "v,1"] {
@@ -83,7 +83,7 @@ async fn a_range_of_another_version_gets_the_whole() {
 }
 
 #[tokio::test]
-async fn dates_count_where_there_is_no_tag() {
+async fn date_preconditions_apply_without_etag_preconditions() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("file");
     std::fs::write(&path, "0123456789").unwrap();
@@ -142,7 +142,7 @@ async fn a_stream_has_no_ranges_and_only_the_size_that_is_known() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_a_header_is_a_500() {
+async fn an_invalid_etag_or_content_type_is_a_500() {
     for file in [
         Download::new("").with_etag("a b"),
         Download::new("").with_etag("\""),

@@ -42,7 +42,7 @@ fn a_path_matches_whole() {
 }
 
 #[test]
-fn the_path_chooses_and_then_the_verb() {
+fn routes_match_by_path_first_and_then_by_method() {
     let lookup = lookup(&[
         ("POST", "/a"),
         ("GET", "/a"),
@@ -85,7 +85,7 @@ fn paths_of_any_length_are_found() {
 }
 
 #[test]
-fn no_service_answers_nothing() {
+fn an_empty_route_table_returns_not_found() {
     assert_eq!(lookup(&[]).find::<0>(&Method::GET, "/"), Err(RouteError::NotFound));
 }
 

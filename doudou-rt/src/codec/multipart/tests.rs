@@ -134,7 +134,7 @@ async fn a_broken_body_is_a_400_that_says_how() {
 }
 
 #[tokio::test]
-async fn a_value_that_is_not_what_it_should_be_is_named() {
+async fn errors_name_the_invalid_part() {
     let (_, detail) = refused(&[part("text", b"\xff"), b"--b--".to_vec()].concat()).await;
     assert_eq!(detail, "part `text`: the value isn't UTF-8");
     for (json, expected) in [
@@ -172,7 +172,7 @@ async fn another_content_type_is_a_415_and_one_without_a_boundary_a_400() {
 }
 
 #[tokio::test]
-async fn any_bytes_are_a_form_or_refused() {
+async fn mutated_forms_are_parsed_or_rejected_with_400() {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut random = |below: usize| {
         state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);

@@ -185,7 +185,7 @@ fn a_float_is_the_one_that_was_written() {
 }
 
 #[test]
-fn the_place_of_an_error_is_found_again() {
+fn errors_include_their_json_pointer() {
     for (json, pointer) in [
         (r#"{"size": 300}"#, "/size"),
         (r#"{"size": 1, "unknown": [[{}]], "tags": [1, 2, "x"]}"#, "/tags/2"),
@@ -212,7 +212,7 @@ fn the_place_of_an_error_is_found_again() {
 }
 
 #[test]
-fn what_is_nested_too_deep_is_refused() {
+fn excessive_nesting_is_rejected() {
     let json = "[".repeat(100_000);
     let (pointer, error) = refusal::<Value>(&json);
     assert!(error.starts_with("recursion limit exceeded"), "{error}");

@@ -75,7 +75,7 @@ fn every_float_is_the_same_after_a_round_trip() {
 }
 
 #[test]
-fn nothing_is_no_value_and_a_list_is_several() {
+fn none_writes_no_value_and_a_list_writes_one_per_element() {
     assert!(texts(&None::<u8>).unwrap().is_empty());
     assert!(texts(&Vec::<u8>::new()).unwrap().is_empty());
     assert_eq!(texts(&[1, 2]).unwrap(), ["1", "2"]);
@@ -104,7 +104,7 @@ fn a_refusal_says_what_is_wrong() {
 }
 
 #[test]
-fn what_has_no_text_form_is_refused() {
+fn types_without_a_text_form_are_rejected() {
     #[derive(Serialize)]
     enum Shape {
         Circle(u8),

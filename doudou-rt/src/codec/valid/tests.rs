@@ -110,7 +110,7 @@ fn found(team: &Team) -> Vec<(String, String)> {
 }
 
 #[test]
-fn a_finding_stands_where_the_wire_has_it() {
+fn violation_pointers_use_serialised_field_names() {
     assert_eq!(found(&good()), []);
     for (team, pointer, rule) in [
         (Team { team_name: "a".into(), ..good() }, "/teamName", "length"),
@@ -136,7 +136,7 @@ fn a_finding_stands_where_the_wire_has_it() {
 }
 
 #[test]
-fn everything_is_found_at_once() {
+fn all_violations_are_reported_together() {
     let mut findings = Findings::new();
     let refused = garde::rules::range::apply(&0, (Some(1), None));
     findings.check(Place::Header, "x-size", "range", refused);
@@ -158,7 +158,7 @@ fn everything_is_found_at_once() {
 }
 
 #[test]
-fn a_rule_of_all_fields_has_no_parameter() {
+fn a_struct_level_violation_names_no_parameter() {
     #[derive(Validate)]
     #[garde(custom(|_, _| garde::Result::Err(garde::Error::new("from after to"))))]
     struct Range {
@@ -219,7 +219,7 @@ fn every_message_of_garde_tells_its_rule() {
 }
 
 #[test]
-fn names_that_lead_back_to_themselves_can_be_shown() {
+fn debug_output_of_recursive_names_terminates() {
     static TREE: Names = Names { fields: &[name("children", "children", Some(&TREE))] };
     assert!(format!("{TREE:?}").contains("children"));
 }

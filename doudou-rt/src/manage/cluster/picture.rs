@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everybody_has_a_place_and_nobody_stands_on_another() {
+    fn node_icons_fit_and_do_not_overlap() {
         for count in [0, 1, 2, 3, 16, 17, 60, 61, 62, 100, 257, 1_000, 1_024] {
             let (positions, radius) = positions(count);
             assert_eq!(positions.len(), count);

@@ -261,7 +261,7 @@ async fn events_are_shown_with_the_newest_first() {
 
 /// Records are validated on arrival; escaping is a second line of defence.
 #[tokio::test]
-async fn nothing_that_a_member_says_is_markup_or_runs() {
+async fn member_metadata_cannot_inject_html_or_scripts() {
     let evil = "\"'><script>alert(1)</script>";
     let mut bad = record("", 80);
     bad.service = evil.to_owned();
@@ -332,7 +332,7 @@ async fn long_data_does_not_make_the_page_long() {
 }
 
 #[tokio::test]
-async fn what_a_client_has_is_not_sent_again() {
+async fn an_unchanged_fragment_is_a_304() {
     let registry = registry(vec![alive("a")], vec![]);
     let cluster = Cluster::new(registry.clone(), String::new());
     let ask = |tag: &HeaderValue| {
@@ -377,7 +377,7 @@ async fn a_node_that_has_not_started_says_so() {
 }
 
 #[tokio::test]
-async fn the_label_of_the_cluster_is_told() {
+async fn the_cluster_label_is_shown() {
     let cluster = Cluster::new(registry(vec![alive("a")], vec![]), "<blue>".to_owned());
     assert!(fragment(&cluster).await.contains("cluster <code>&lt;blue&gt;</code>"));
     assert_eq!(json_of(&cluster).await["cluster"], "<blue>");
@@ -385,7 +385,7 @@ async fn the_label_of_the_cluster_is_told() {
 }
 
 #[tokio::test]
-async fn the_page_runs_its_own_script_alone_and_is_closed_as_the_others_are() {
+async fn the_page_requires_auth_and_runs_only_its_own_script() {
     let config =
         Config { manage_user: "ada".to_owned(), manage_pass: "secret".into(), ..Config::default() };
     let registry = registry(vec![alive("a")], vec![]);

@@ -41,7 +41,7 @@ impl Pair {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn schemas_and_rows_keep_what_is_promised() {
+async fn migration_properties_hold_for_random_schemas_and_rows() {
     const AT_ONCE: usize = 3;
     let soak = number("DOUDOU_SOAK");
     let pairs = soak.unwrap_or(500);

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_announced_of_a_node_that_drains_or_is_not_there() {
+    fn draining_or_absent_nodes_are_not_announced() {
         assert_eq!(
             Announcement::of(&members(|record| record.draining = true), EtcdFormat::Doudou),
             None

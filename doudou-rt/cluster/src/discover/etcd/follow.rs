@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_missing_after_a_failure_is_doubted_for_a_while() {
+    fn nodes_missing_after_a_resync_are_suspect_for_a_grace_period() {
         let start = Instant::now();
         let mut view = View::new(Duration::from_secs(5));
         let grace = Duration::from_secs(15);

@@ -336,7 +336,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_that_of_a_member() {
+    fn etcd_addresses_are_normalised_and_validated() {
         for (text, kept) in [
             ("localhost:2379", "http://localhost:2379"),
             ("http://Etcd/", "http://etcd:2379"),
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_cannot_be_registered_is_refused_at_once() {
+    async fn invalid_registrations_fail_immediately() {
         let etcd = Etcd::new(["127.0.0.1:1"]).unwrap();
         let refusal = |service: &str, name: &str, base_url: &str| {
             etcd.register(service, name, &Endpoint::new(base_url)).unwrap_err().to_string()

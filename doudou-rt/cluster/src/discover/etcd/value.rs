@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_reads_back() {
+    fn endpoints_round_trip() {
         let endpoint = Endpoint {
             weight: 0,
             zone: "eu \"1\"".into(),
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn no_url_is_made_of_junk() {
+    fn malformed_values_are_rejected() {
         for junk in [
             "",
             "null",

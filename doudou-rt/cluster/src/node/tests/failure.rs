@@ -11,7 +11,7 @@ async fn start(name: &str, seeds: &[String]) -> RunningNode {
 }
 
 #[tokio::test]
-async fn a_node_that_fails_begins_anew_and_the_program_goes_on() {
+async fn a_node_restarts_after_a_panic() {
     let a = start("a", &[]).await;
     let b = start("b", &[a.local_addr().to_string()]).await;
     let patience = Duration::from_secs(30);

@@ -6,7 +6,7 @@ use crate::{EventKind, MemberState};
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn a_name_that_comes_to_lead_to_a_seed_is_joined_within_a_backoff() {
+fn a_seed_that_resolves_late_is_joined_within_one_backoff() {
     let mut network = Network::new(1);
     for host in ["a", "b", "c"] {
         network.host(host, host, &["seed.svc"]);
@@ -20,7 +20,7 @@ fn a_name_that_comes_to_lead_to_a_seed_is_joined_within_a_backoff() {
 }
 
 #[test]
-fn halves_that_were_parted_heal() {
+fn a_partition_into_halves_heals() {
     let mut network = Network::new(2);
     let all = ["a", "b", "c", "d", "e", "f"];
     let (left, right) = all.split_at(3);
@@ -68,7 +68,7 @@ fn a_node_that_is_cut_off_alone_comes_back_without_a_seed() {
 }
 
 #[test]
-fn a_node_that_restarts_at_another_address_is_found_there_when_the_old_one_has_been_asked() {
+fn a_restart_at_a_new_address_is_seen_after_the_reclaim_timeout() {
     let mut network = Network::new(4);
     for (host, name) in [("a", "a"), ("b", "b"), ("c", "c"), ("elsewhere", "c")] {
         network.host(host, name, &["a"]);
@@ -93,7 +93,7 @@ fn a_node_that_restarts_at_another_address_is_found_there_when_the_old_one_has_b
 }
 
 #[test]
-fn a_node_whose_name_leads_nowhere_at_first_is_reached_by_it_later() {
+fn a_node_is_reachable_once_its_host_name_resolves() {
     let mut network = Network::new(7);
     for host in ["a", "b"] {
         network.host(host, host, &["a"]);

@@ -64,7 +64,7 @@ fn ten_thousand_names_that_come_and_go_leave_nothing_behind() {
 }
 
 #[test]
-fn addresses_that_arent_allowed_arent_heard() {
+fn packets_from_disallowed_addresses_are_rejected() {
     let mut net = Net::new(4);
     let allowed = crate::AddressFilter::new(|ip| ip == addr(0).ip() || ip == addr(1).ip());
     let strict = |name: &str| Settings { allowed: allowed.clone(), ..settings(name) };

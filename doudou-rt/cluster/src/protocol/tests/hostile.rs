@@ -17,7 +17,7 @@ fn state(net: &mut Net, node: usize) -> String {
 }
 
 #[test]
-fn strangers_are_counted_by_what_they_are() {
+fn rejected_packets_are_counted_by_reason() {
     let mut net = Net::new(1);
     net.add(sealed("n0"));
     net.add(sealed("n1"));
@@ -107,7 +107,7 @@ fn mutated(bytes: &[u8], rng: &mut StdRng) -> Vec<u8> {
 }
 
 #[test]
-fn what_doesnt_authenticate_changes_nothing() {
+fn unauthenticated_messages_do_not_change_state() {
     for keys in [vec![[7; 32]], Vec::new()] {
         let mut net = Net::new(4);
         for name in ["n0", "n1", "n2"] {
@@ -136,7 +136,7 @@ fn what_doesnt_authenticate_changes_nothing() {
 
 /// Authenticated garbage may change the state, but must not cause a panic.
 #[test]
-fn no_content_breaks_anything() {
+fn malformed_authenticated_messages_do_not_panic() {
     let mut net = Net::new(6);
     for name in ["n0", "n1", "n2"] {
         net.add(sealed(name));

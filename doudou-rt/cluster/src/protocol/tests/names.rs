@@ -36,7 +36,7 @@ fn a_clock_that_was_set_back_costs_one_round_trip() {
 }
 
 #[test]
-fn a_name_moves_when_nobody_answers_where_it_was() {
+fn a_name_is_reclaimed_when_its_old_address_refuses_connections() {
     let mut net = Net::of(4, 4);
     net.run(5 * SECOND);
     net.kill(2);
@@ -48,7 +48,7 @@ fn a_name_moves_when_nobody_answers_where_it_was() {
 }
 
 #[test]
-fn a_name_moves_in_time_when_where_it_was_is_silent() {
+fn a_name_is_reclaimed_when_its_old_address_times_out() {
     let mut net = Net::of(4, 5);
     net.run(5 * SECOND);
     net.stop(2);
@@ -98,7 +98,7 @@ fn a_second_node_may_take_another_name() {
 }
 
 #[test]
-fn without_a_time_to_reclaim_a_name_stays_until_its_node_is_dead() {
+fn a_zero_reclaim_timeout_reserves_a_name_until_its_node_is_dead() {
     let mut net = Net::new(8);
     let strict = |name: &str| {
         let mut settings = settings(name);
@@ -118,7 +118,7 @@ fn without_a_time_to_reclaim_a_name_stays_until_its_node_is_dead() {
 }
 
 #[test]
-fn of_two_nodes_with_one_name_in_two_halves_the_first_stays() {
+fn the_older_node_wins_a_name_conflict_after_a_partition() {
     for seed in 0..4 {
         let mut net = Net::of(4, 9 + seed);
         net.run(5 * SECOND);

@@ -44,7 +44,7 @@ fn nodes_that_were_all_alone_find_each_other_again() {
 }
 
 #[test]
-fn one_that_was_cut_off_comes_back() {
+fn an_isolated_node_rejoins() {
     for (seed, cut) in [(10, 12), (11, 100)] {
         heals(8, seed, cut, |one, other| one == 3 || other == 3);
     }

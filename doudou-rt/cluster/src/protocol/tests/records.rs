@@ -46,7 +46,7 @@ fn a_newcomer_gets_large_records_too() {
 }
 
 #[test]
-fn what_is_too_large_is_refused_and_the_old_stays() {
+fn an_oversized_record_is_rejected_and_the_old_one_is_kept() {
     let mut net = Net::of(2, 3);
     net.run(3 * SECOND);
     let refused = net.core(1).set_record(with_data(70_000));
@@ -86,7 +86,7 @@ fn nothing_is_left_in_the_queue() {
 }
 
 #[test]
-fn a_record_survives_what_later_versions_add() {
+fn unknown_record_fields_are_ignored() {
     let mut bytes = record("a").encode().unwrap();
     bytes.extend([200, 3, 1, 2, 3]);
     assert_eq!(Record::decode(&bytes), Ok(record("a")));

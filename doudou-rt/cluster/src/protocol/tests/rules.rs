@@ -5,7 +5,7 @@ use crate::protocol::settings::Seed;
 use crate::{EventKind, MemberState};
 
 #[test]
-fn nodes_find_each_other_and_what_they_say() {
+fn nodes_converge_on_members_and_records() {
     let mut net = Net::of(5, 1);
     let took = net.until(3 * SECOND, Net::is_converged);
     assert!(took.is_some_and(|took| took <= SECOND), "{took:?}");
@@ -63,7 +63,7 @@ fn a_leave_gets_through_a_lossy_network_and_the_leaver_doesnt_come_back() {
 }
 
 #[test]
-fn a_seed_may_come_late_and_be_elsewhere_then() {
+fn a_late_seed_is_joined_after_its_address_changes() {
     let mut net = Net::new(4);
     let seeds = vec![Seed { host: "seed.test".to_owned(), port: 7946 }];
     let node = net.add_at(addr(5), super::net::Settings { seeds, ..settings("a") }, 0);
@@ -161,7 +161,7 @@ fn the_same_seed_gives_the_same_bytes() {
 }
 
 #[test]
-fn a_node_that_is_reached_elsewhere_goes_on_there() {
+fn an_address_change_propagates_without_deaths() {
     let mut net = Net::of(4, 10);
     net.run(5 * SECOND);
     net.nodes[2].addr = addr(20);
@@ -204,7 +204,7 @@ fn with_a_key_of_its_own_each_cluster_is_alone_and_keys_can_be_changed() {
 }
 
 #[test]
-fn health_gives_others_more_time() {
+fn the_health_score_rises_in_isolation_and_recovers() {
     let mut net = Net::of(4, 12);
     net.run(5 * SECOND);
     // Isolate node 0.

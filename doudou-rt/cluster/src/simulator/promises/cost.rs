@@ -56,7 +56,7 @@ pub(super) fn check_idle(cluster: &mut Cluster, time: Duration) {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn a_node_of_which_nothing_is_wanted_sends_half_a_kilobyte_a_second() {
+fn an_idle_node_sends_half_a_kilobyte_per_second() {
     for nodes in [3, 30] {
         check_idle(&mut Cluster::sealed(1, nodes), 60 * SECOND);
     }

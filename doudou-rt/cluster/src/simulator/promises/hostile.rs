@@ -70,28 +70,28 @@ fn assert_ignored(mut attack: impl FnMut(&mut Cluster, usize) -> Vec<Vec<u8>>) {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn who_has_another_key_is_not_believed() {
+fn packets_with_a_wrong_key_are_ignored() {
     let envelope = Envelope::new(&[[8; 32]], LABEL);
     assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn who_has_no_key_is_not_believed() {
+fn packets_without_a_key_are_ignored() {
     let envelope = Envelope::new(&[], LABEL);
     assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn who_is_of_another_cluster_with_the_same_key_is_not_believed() {
+fn packets_from_another_cluster_with_the_same_key_are_ignored() {
     let envelope = Envelope::new(&[KEY], "another");
     assert_ignored(|cluster, to| vec![leave_notice(cluster, to, (to + 2) % 3, &envelope)]);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn a_packet_that_was_changed_under_way_is_not_believed() {
+fn tampered_packets_are_ignored() {
     let envelope = Envelope::new(&[KEY], LABEL);
     assert_ignored(|cluster, to| {
         let packet = leave_notice(cluster, to, (to + 2) % 3, &envelope);
@@ -107,7 +107,7 @@ fn a_packet_that_was_changed_under_way_is_not_believed() {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn junk_is_not_believed() {
+fn random_packets_are_ignored() {
     assert_ignored(|cluster, _| {
         let rng = cluster.world.rng();
         let mut junk: Vec<Vec<u8>> = (0..2_000)
@@ -122,7 +122,7 @@ fn junk_is_not_believed() {
 /// Control case: the same packet is accepted with the right key and label.
 #[test]
 #[ignore = "needs an optimised build"]
-fn who_has_the_key_is_believed() {
+fn packets_with_the_right_key_are_accepted() {
     let envelope = Envelope::new(&[KEY], LABEL);
     let mut cluster = Cluster::sealed(1, 3);
     let packet = leave_notice(&mut cluster, 0, 1, &envelope);
@@ -184,7 +184,7 @@ fn packets_of_the_past_change_nothing() {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn whatever_is_in_an_envelope_nobody_panics() {
+fn arbitrary_envelope_contents_do_not_panic() {
     const ROUNDS: usize = 20_000;
     let envelope = Envelope::new(&[KEY], LABEL);
     let mut cluster = Cluster::new(1);

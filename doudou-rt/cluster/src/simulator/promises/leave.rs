@@ -61,7 +61,7 @@ fn a_leave_among_50_and_200_is_known_within_a_second_even_if_a_fifth_is_lost() {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn who_has_left_can_come_again() {
+fn a_node_can_rejoin_after_leaving() {
     check("coming again after a leave", 2 * SECOND, 5, |seed| {
         let mut cluster = Cluster::quiet(seed, 5);
         let leaver = cluster.any();

@@ -33,20 +33,20 @@ fn check_change(nodes: usize, trials: u64) {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn what_a_node_says_is_known_by_all_in_2_seconds_and_64_kib_in_5() {
+fn records_propagate_in_2_seconds_and_64_kib_in_5() {
     check_change(3, 5);
     check_change(30, 2);
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn what_a_node_says_is_known_by_200_in_2_seconds_and_64_kib_in_5() {
+fn records_reach_200_nodes_in_2_seconds_and_64_kib_in_5() {
     check_change(200, size(1, 3));
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn what_is_longer_than_64_kib_is_refused_and_what_was_said_before_stays() {
+fn a_record_over_64_kib_is_rejected_and_the_old_one_is_kept() {
     let mut cluster = Cluster::quiet(1, 3);
     let before = cluster.member(1, 0).unwrap().record.unwrap();
     let refused = cluster.world.call(0, |node| node.set_record(record_with(65 * 1024))).unwrap();
@@ -59,7 +59,7 @@ fn what_is_longer_than_64_kib_is_refused_and_what_was_said_before_stays() {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn what_all_say_at_once_again_and_again_kills_nobody() {
+fn repeated_concurrent_record_updates_converge() {
     let mut cluster = Cluster::quiet(1, 20);
     for round in 0..10 {
         for machine in 0..20 {

@@ -100,7 +100,7 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn halves_one_alone_and_each_alone_find_each_other_again_within_30_seconds() {
+fn small_cluster_partitions_heal_within_30_seconds() {
     for nodes in [2, 3, 5] {
         for shape in [Shape::Halves, Shape::OneAlone, Shape::EachAlone] {
             let promise = format!("{nodes} nodes, {shape:?} for 2 min");

@@ -16,7 +16,7 @@ fn soak_a_thousand_nodes_that_start_at_once_find_each_other_within_30_seconds() 
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn among_a_thousand_a_newcomer_a_death_and_a_leave_are_known_in_time_and_silence_is_cheap() {
+fn a_thousand_nodes_meet_the_join_leave_crash_and_idle_bounds() {
     let mut cluster = Cluster::sealed(1, NODES);
     cost::check_idle(&mut cluster, size(5, 20) * SECOND);
     for _ in 0..size(1, 2) {

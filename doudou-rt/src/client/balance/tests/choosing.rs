@@ -28,7 +28,7 @@ fn round_robin_knows_no_weights() {
 }
 
 #[test]
-fn weights_that_differ_widely_leave_nobody_out() {
+fn extreme_weights_starve_no_node() {
     let endpoints = [weighing("a", u32::MAX), weighing("b", 1), weighing("c", u32::MAX / 2)];
     let cluster = Cluster::new(Balance::WeightedRoundRobin, &endpoints);
     let shares = cluster.shares(3072);
@@ -37,7 +37,7 @@ fn weights_that_differ_widely_leave_nobody_out() {
 }
 
 #[test]
-fn many_weights_get_what_they_say() {
+fn a_thousand_nodes_get_shares_equal_to_their_weights() {
     let endpoints: Vec<Endpoint> =
         (0..1000).map(|number| weighing(&format!("n{number}"), number % 7 + 1)).collect();
     let cluster = Cluster::new(Balance::WeightedRoundRobin, &endpoints);
@@ -49,7 +49,7 @@ fn many_weights_get_what_they_say() {
 }
 
 #[test]
-fn of_nodes_that_are_alike_each_gets_what_its_weight_says() {
+fn nodes_with_equal_latency_get_traffic_by_weight() {
     let endpoints = [weighing("a", 5), weighing("b", 3), weighing("c", 2)];
     let cluster = Cluster::new(Balance::LeastLatency, &endpoints);
     let shares = cluster.shares(10_000);
@@ -59,7 +59,7 @@ fn of_nodes_that_are_alike_each_gets_what_its_weight_says() {
 }
 
 #[test]
-fn the_one_with_less_to_do_is_chosen() {
+fn the_node_with_fewer_requests_in_flight_is_chosen() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(2));
     let held: Vec<_> = (0..100).map(|_| cluster.pick()).collect();
     let shares = count(held.iter().map(name));
@@ -67,7 +67,7 @@ fn the_one_with_less_to_do_is_chosen() {
 }
 
 #[test]
-fn a_heavy_node_has_more_under_way() {
+fn requests_in_flight_are_proportional_to_weight() {
     let endpoints = [weighing("a", 4), weighing("b", 1)];
     let cluster = Cluster::new(Balance::LeastLatency, &endpoints);
     let held: Vec<_> = (0..500).map(|_| cluster.pick()).collect();
@@ -107,7 +107,7 @@ fn a_node_that_fails_at_once_is_avoided() {
 }
 
 #[test]
-fn a_node_that_wants_to_be_left_alone_is_for_longer() {
+fn the_node_with_the_longer_retry_after_is_avoided() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(2));
     let retry_after = |seconds| Outcome::Failed { retry_after: Some(Duration::from_secs(seconds)) };
     let (first, second) = (cluster.pick(), cluster.pick_but(&[]));
@@ -122,7 +122,7 @@ fn a_node_that_wants_to_be_left_alone_is_for_longer() {
 }
 
 #[test]
-fn a_node_that_isnt_waited_for_counts_as_slow() {
+fn a_late_cancellation_marks_the_node_as_slow() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(4));
     cluster.shares(100);
     let went = (0..1000).map(|_| {
@@ -142,7 +142,7 @@ fn a_node_that_isnt_waited_for_counts_as_slow() {
 }
 
 #[test]
-fn a_request_that_is_given_up_soon_says_nothing() {
+fn an_early_cancellation_does_not_affect_balancing() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(4));
     cluster.shares(100);
     for _ in 0..1000 {
@@ -193,7 +193,7 @@ fn few_keys_move_when_a_node_joins_and_only_its_own_when_it_leaves() {
 }
 
 #[test]
-fn no_node_has_more_than_its_bound_by_the_keys() {
+fn consistent_hashing_bounds_the_load_per_node() {
     let cluster = Cluster::new(Balance::ConsistentHash, &numbered(10));
     // All requests use one hot key.
     let held: Vec<_> = (0..1000).map(|_| cluster.pick_key(42)).collect();
@@ -211,7 +211,7 @@ fn calls_without_a_key_go_anywhere() {
 }
 
 #[test]
-fn what_was_tried_is_avoided_while_there_are_others() {
+fn retries_prefer_untried_nodes() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(3));
         let first = cluster.pick();

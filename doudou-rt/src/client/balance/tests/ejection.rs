@@ -10,7 +10,7 @@ fn fails(victim: &str) -> impl Fn(&str) -> Outcome {
 }
 
 #[test]
-fn five_failures_in_a_row_and_a_node_is_left_out() {
+fn five_consecutive_failures_eject_a_node() {
     for balance in ROUND_ROBIN {
         let cluster = Cluster::new(balance, &numbered(3));
         let shares = count((0..300).map(|_| cluster.request(fails("n1"))));
@@ -19,7 +19,7 @@ fn five_failures_in_a_row_and_a_node_is_left_out() {
 }
 
 #[test]
-fn a_success_in_between_begins_the_row_anew() {
+fn a_success_resets_the_consecutive_failure_count() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     for number in 0..8 {
         let victim = if number % 5 == 4 { "nobody" } else { "n0" };
@@ -30,7 +30,7 @@ fn a_success_in_between_begins_the_row_anew() {
 }
 
 #[test]
-fn a_node_without_a_connection_is_left_out_at_once() {
+fn an_unreachable_node_is_ejected_immediately() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(3));
         let dead = |node: &str| if node == "n1" { Outcome::Unreachable } else { Outcome::Success };
@@ -40,7 +40,7 @@ fn a_node_without_a_connection_is_left_out_at_once() {
 }
 
 #[test]
-fn one_request_at_a_time_tries_a_node_that_was_left_out() {
+fn an_ejected_node_gets_one_trial_request_at_a_time() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(2));
         cluster.eject("n0");
@@ -59,7 +59,7 @@ fn one_request_at_a_time_tries_a_node_that_was_left_out() {
 }
 
 #[test]
-fn each_time_it_is_left_out_twice_as_long() {
+fn ejection_time_doubles_up_to_a_maximum() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     cluster.eject("n0");
     for seconds in [1, 2, 4, 8, 16, 32, 32] {
@@ -73,7 +73,7 @@ fn each_time_it_is_left_out_twice_as_long() {
 }
 
 #[test]
-fn a_node_that_was_well_for_long_begins_with_a_second_again() {
+fn ejection_time_resets_after_a_healthy_period() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     for _ in 0..2 {
         cluster.eject("n0");
@@ -85,7 +85,7 @@ fn a_node_that_was_well_for_long_begins_with_a_second_again() {
 }
 
 #[test]
-fn a_node_that_is_back_gets_more_and_more() {
+fn a_restored_node_gets_a_slow_start() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(4));
     cluster.shares(100);
     let dead = |node: &str| if node == "n0" { Outcome::Unreachable } else { Outcome::Success };
@@ -99,7 +99,7 @@ fn a_node_that_is_back_gets_more_and_more() {
 }
 
 #[test]
-fn what_began_before_says_nothing_about_the_time_since() {
+fn outcomes_of_requests_started_before_an_ejection_are_ignored() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     let late: Vec<_> = (0..40).map(|_| cluster.pick()).collect();
     cluster.eject("n0");
@@ -120,7 +120,7 @@ fn what_began_before_says_nothing_about_the_time_since() {
 }
 
 #[test]
-fn half_of_the_nodes_stay_whatever_happens() {
+fn at_most_half_of_the_nodes_are_ejected() {
     for balance in ALL {
         for nodes in 0..8 {
             let cluster = Cluster::new(balance, &numbered(nodes));
@@ -146,7 +146,7 @@ fn half_of_the_nodes_stay_whatever_happens() {
 }
 
 #[test]
-fn when_the_well_ones_leave_those_left_out_are_taken_in() {
+fn ejected_nodes_are_restored_when_healthy_nodes_leave() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(4));
         cluster.eject("n0");
@@ -159,7 +159,7 @@ fn when_the_well_ones_leave_those_left_out_are_taken_in() {
 }
 
 #[test]
-fn a_request_that_has_tried_all_others_goes_to_one_that_is_left_out() {
+fn an_ejected_node_is_the_last_resort_for_a_retry() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &numbered(2));
         let dead = |node: &str| if node == "n0" { Outcome::Unreachable } else { Outcome::Success };
@@ -174,7 +174,7 @@ fn a_request_that_has_tried_all_others_goes_to_one_that_is_left_out() {
 }
 
 #[test]
-fn a_node_that_fails_half_of_the_time_is_left_out() {
+fn a_node_that_fails_half_of_its_requests_is_ejected() {
     for balance in ROUND_ROBIN {
         let cluster = Cluster::new(balance, &numbered(5));
         let mut turn = 0;
@@ -191,7 +191,7 @@ fn a_node_that_fails_half_of_the_time_is_left_out() {
 }
 
 #[test]
-fn nobody_is_left_out_when_all_fail_alike() {
+fn equal_failure_rates_eject_no_node() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(5));
     for number in 0..5000 {
         let outcome = if number / 5 % 2 == 0 { FAILED } else { Outcome::Success };

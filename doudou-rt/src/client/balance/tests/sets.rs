@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn without_nodes_there_is_none() {
+fn pick_fails_without_nodes() {
     for balance in ALL {
         let cluster = Cluster::new(balance, &[]);
         assert_eq!(cluster.balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
@@ -15,7 +15,7 @@ fn without_nodes_there_is_none() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn calls_wait_for_the_first_that_is_known() {
+async fn calls_wait_for_the_first_discovery_result() {
     let (provider, receiver) = watch::channel(Endpoints::Unknown);
     let balancer = Balancer::within(receiver, BalanceOptions::default(), Virtual::new(1));
     assert_eq!(balancer.pick(&PickRequest::default()).unwrap_err(), NoNode::None);
@@ -37,7 +37,7 @@ async fn calls_dont_wait_for_a_provider_that_is_gone() {
 }
 
 #[test]
-fn what_a_provider_said_last_stays() {
+fn the_last_endpoints_outlive_the_provider() {
     let Cluster { provider, balancer, .. } = Cluster::new(Balance::RoundRobin, &numbered(1));
     provider.send_replace(Endpoints::Known(numbered(3).into()));
     drop(provider);
@@ -46,7 +46,7 @@ fn what_a_provider_said_last_stays() {
 }
 
 #[test]
-fn suspects_get_a_tenth() {
+fn suspect_nodes_get_a_tenth_of_their_weight() {
     let endpoints = [endpoint("a"), in_state("b", EndpointState::Suspect), endpoint("c")];
     for balance in [Balance::RoundRobin, Balance::WeightedRoundRobin, Balance::LeastLatency] {
         let shares = Cluster::new(balance, &endpoints).shares(2100);
@@ -58,7 +58,7 @@ fn suspects_get_a_tenth() {
 }
 
 #[test]
-fn suspects_alone_are_asked() {
+fn suspect_nodes_are_used_when_all_nodes_are_suspect() {
     for balance in ALL {
         let suspect = |name| in_state(name, EndpointState::Suspect);
         let shares = Cluster::new(balance, &[suspect("a"), suspect("b")]).shares(200);
@@ -67,7 +67,7 @@ fn suspects_alone_are_asked() {
 }
 
 #[test]
-fn who_drains_or_weighs_nothing_is_asked_when_nobody_else_is_there() {
+fn draining_and_zero_weight_nodes_are_a_last_resort() {
     let (draining, weightless) = (in_state("d", EndpointState::Draining), weighing("w", 0));
     for balance in ALL {
         let all = [draining.clone(), weightless.clone(), endpoint("a")];
@@ -85,7 +85,7 @@ fn who_drains_or_weighs_nothing_is_asked_when_nobody_else_is_there() {
 }
 
 #[test]
-fn what_was_learned_stays_with_the_id() {
+fn ejection_state_is_tied_to_the_endpoint_id() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(4));
     cluster.eject("n1");
     let mut endpoints = numbered(5);
@@ -100,7 +100,7 @@ fn what_was_learned_stays_with_the_id() {
 }
 
 #[test]
-fn a_newcomer_gets_more_and_more() {
+fn a_new_node_gets_a_slow_start() {
     for balance in [Balance::LeastLatency, Balance::RoundRobin, Balance::WeightedRoundRobin] {
         let cluster = Cluster::new(balance, &numbered(4));
         let newcomer = |seconds: u64| {
@@ -121,7 +121,7 @@ fn a_newcomer_gets_more_and_more() {
 }
 
 #[test]
-fn the_first_nodes_neednt_warm_up() {
+fn initial_nodes_skip_slow_start() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(1));
     cluster.know(&numbered(5));
     assert_eq!(cluster.shares(5).len(), 5);
@@ -141,7 +141,7 @@ fn near(shares: &HashMap<String, usize>) -> usize {
 }
 
 #[test]
-fn the_own_zone_gets_all_that_it_can_bear() {
+fn the_local_zone_is_preferred_up_to_its_capacity() {
     for balance in ALL {
         assert_eq!(near(&zoned(balance, 3, 3).shares(300)), 300, "{balance:?}");
         assert_eq!(near(&zoned(balance, 4, 2).shares(300)), 300, "{balance:?}");
@@ -153,7 +153,7 @@ fn the_own_zone_gets_all_that_it_can_bear() {
 }
 
 #[test]
-fn a_zone_that_loses_nodes_gets_less_and_all_of_them_when_they_are_back() {
+fn zone_traffic_drops_on_ejection_and_returns_on_recovery() {
     let cluster = zoned(Balance::RoundRobin, 4, 4);
     cluster.eject("near0");
     cluster.eject("near1");

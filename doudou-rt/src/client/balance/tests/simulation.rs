@@ -265,7 +265,7 @@ fn a_server_that_is_gone_costs_an_attempt_but_no_request() {
 }
 
 #[test]
-fn a_server_that_swallows_requests_has_few() {
+fn a_hanging_server_gets_few_requests() {
     let results = simulate(LATENCY, Fault::Swallows);
     assert_eq!(results.failed, 0);
     assert!(results.failed_once <= 8 * CLIENTS, "{}", results.failed_once);
@@ -273,7 +273,7 @@ fn a_server_that_swallows_requests_has_few() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same() {
+fn the_simulation_is_deterministic() {
     let results = || format!("{:?}", simulate(LATENCY, Fault::Fails));
     assert_eq!(results(), results());
 }

@@ -39,7 +39,7 @@ fn in_threads(balancer: &Balancer, requests: usize) -> HashMap<Arc<str>, usize> 
 }
 
 #[test]
-fn turns_are_exact() {
+fn round_robin_shares_are_exact_across_threads() {
     let (_provider, balancer) = real(Balance::RoundRobin, &numbered(7));
     let counts = in_threads(&balancer, 7000);
     assert!(counts.values().all(|count| *count == 1000 * THREADS), "{counts:?}");
@@ -51,7 +51,7 @@ fn turns_are_exact() {
 }
 
 #[test]
-fn no_turn_is_taken_twice() {
+fn threads_never_take_the_same_round_robin_slot() {
     let schedule = RoundRobin::new(&[1.0; 7]);
     let barrier = Barrier::new(THREADS);
     let work = || {
@@ -66,7 +66,7 @@ fn no_turn_is_taken_twice() {
 }
 
 #[test]
-fn a_trial_is_begun_once() {
+fn a_node_has_at_most_one_active_trial() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     cluster.eject("n0");
     let snapshot = cluster.balancer.0.snapshot.load();
@@ -121,7 +121,7 @@ fn no_thread_fails_while_nodes_come_and_go_and_fail() {
 }
 
 #[test]
-fn one_of_all_threads_tries_a_node() {
+fn at_most_one_thread_sends_a_trial_to_an_ejected_node() {
     for round in 0..200 {
         let cluster = Cluster::new(ALL[round % ALL.len()], &numbered(2));
         let dead = |node: &str| if node == "n0" { Outcome::Unreachable } else { Outcome::Success };
@@ -173,7 +173,7 @@ fn limits_are_kept_by_all_together() {
 }
 
 #[test]
-fn the_first_nodes_are_there_for_all_who_waited_for_them() {
+fn all_threads_see_the_first_endpoints() {
     let endpoints = Endpoints::Known(numbered(200).into());
     for _ in 0..200 {
         let (provider, receiver) = watch::channel(Endpoints::Unknown);

@@ -6,6 +6,7 @@ mod cargo;
 mod check;
 mod compat;
 mod diagnostics;
+mod document;
 mod emit;
 mod error;
 mod generate;

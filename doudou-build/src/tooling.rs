@@ -2,6 +2,7 @@
 
 use crate::compat::Change;
 use crate::diagnostics::Diagnostic;
+pub use crate::document::{DocumentError, read_document, read_value, yaml_documents};
 use crate::model::Service;
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 

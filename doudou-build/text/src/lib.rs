@@ -3,6 +3,7 @@
 //! This crate is an implementation detail of those crates.
 
 pub mod dotenv;
+pub mod encoding;
 mod units;
 pub mod yaml;
 

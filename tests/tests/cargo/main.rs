@@ -409,7 +409,7 @@ fn doudou_build_has_few_dependencies_and_no_server_crates() {
     let crates: BTreeSet<&str> =
         tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
     assert!(crates.contains("doudou-build") && crates.contains("syn"), "{crates:?}");
-    assert!(crates.len() <= 15, "{crates:?}");
+    assert!(crates.len() <= 16, "{crates:?}");
     for heavy in ["tokio", "hyper", "reqwest", "sqlx", "doudou-rt"] {
         assert!(!crates.contains(heavy), "{crates:?}");
     }

@@ -3,7 +3,6 @@
 //! The syntax is that of godotenv and Docker Compose, except that a `$` which names no variable is
 //! kept. dotenvy can't be used: it reads `pa$word` as `pa`. No message shows a value.
 
-mod decode;
 mod parse;
 #[cfg(test)]
 mod tests;

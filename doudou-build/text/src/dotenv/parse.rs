@@ -3,9 +3,9 @@
 use std::io;
 use std::path::Path;
 
-use super::decode::{INVALID, decode};
 use super::value::{Value, ValueReader, first_line, is_blank};
 use super::{Entry, Environment, Error, Files};
+use crate::encoding::{INVALID, decode};
 
 /// Maximum number of bytes that the variables of a file expand to. Each `A=$A$A` doubles a value.
 const EXPANSION_LIMIT: usize = 16 << 20;

@@ -1,10 +1,10 @@
 //! Detects the encoding of a file and normalises its line ends.
 
 /// Stands for bytes that are invalid in the file's encoding. They are harmless in comments.
-pub(super) const INVALID: char = '\0';
+pub const INVALID: char = '\0';
 
 /// Decodes UTF-8 or UTF-16, and converts CRLF and CR to LF. Fails with the reason.
-pub(super) fn decode(bytes: &[u8]) -> Result<String, &'static str> {
+pub fn decode(bytes: &[u8]) -> Result<String, &'static str> {
     let text = match bytes {
         [0xFF, 0xFE, 0, 0, ..] | [0, 0, ..] | [_, 0, 0, 0, ..] => {
             return Err("it is encoded as UTF-32; save it as UTF-8");

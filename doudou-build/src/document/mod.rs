@@ -1,0 +1,91 @@
+//! Reads OpenAPI documents: JSON or YAML, in UTF-8 or UTF-16. Swagger 2 becomes OpenAPI 3.0.
+
+mod swagger;
+#[cfg(test)]
+mod tests;
+mod yaml;
+
+use std::fmt;
+
+use doudou_text::encoding;
+use serde_json::Value;
+
+pub use yaml::yaml_documents;
+
+/// The reason why a text can't be read as an OpenAPI document.
+#[derive(Debug)]
+pub enum DocumentError {
+    /// The text starts like JSON but is invalid.
+    Json(serde_json::Error),
+    /// The encoding or the YAML is invalid. The reason includes the line, if known.
+    Unreadable(String),
+    /// The document declares an unsupported version, or none.
+    Version(Option<String>),
+}
+
+impl fmt::Display for DocumentError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const SUPPORTED: &str = "only OpenAPI 3.0, 3.1 and Swagger 2.0 are supported";
+        match self {
+            Self::Json(error) => write!(f, "invalid JSON: {error}"),
+            Self::Unreadable(reason) => f.write_str(reason),
+            Self::Version(Some(found)) => write!(f, "its version is {found}; {SUPPORTED}"),
+            Self::Version(None) => write!(f, "it has no member `openapi`; {SUPPORTED}"),
+        }
+    }
+}
+
+impl std::error::Error for DocumentError {}
+
+/// Parses a document and returns it as OpenAPI 3.0 or 3.1. `openapi` and `info.version` are strings
+/// in the result. References to other files are not followed.
+///
+/// # Errors
+/// The encoding or the syntax is invalid, or the version is unsupported.
+pub fn read_document(bytes: &[u8]) -> Result<Value, DocumentError> {
+    let mut document = read_value(bytes)?;
+    // YAML reads an unquoted version as a number.
+    for pointer in ["/openapi", "/swagger", "/info/version"] {
+        if let Some(version) = document.pointer_mut(pointer).filter(|it| it.is_number()) {
+            *version = version.to_string().into();
+        }
+    }
+    let is_supported =
+        |version: &str| matches!(version.split('.').collect::<Vec<_>>()[..], ["3", "0" | "1", ..]);
+    match (document["openapi"].as_str(), document["swagger"].as_str()) {
+        (Some(version), _) if is_supported(version) => Ok(document),
+        (None, Some("2" | "2.0" | "2.0.0")) => Ok(swagger::convert(&document)),
+        (openapi, swagger) => Err(DocumentError::Version(openapi.or(swagger).map(str::to_owned))),
+    }
+}
+
+fn decode(bytes: &[u8]) -> Result<String, String> {
+    let text = encoding::decode(bytes)?;
+    match text.split_once(encoding::INVALID) {
+        None => Ok(text),
+        Some((before, _)) => {
+            let line = before.matches('\n').count() + 1;
+            Err(format!("line {line} is not UTF-8; save the file as UTF-8"))
+        }
+    }
+}
+
+/// Parses JSON or YAML with any contents, such as a file that a document refers to.
+///
+/// # Errors
+/// The encoding or the syntax is invalid.
+pub fn read_value(bytes: &[u8]) -> Result<Value, DocumentError> {
+    let text = decode(bytes).map_err(DocumentError::Unreadable)?;
+    let text = text.trim_start_matches('\u{feff}');
+    let first = |all: Vec<Value>| all.into_iter().find(|it| !it.is_null()).unwrap_or_default();
+    let yaml = || yaml_documents(text).map(first);
+    if text.trim_start().starts_with(['{', '[']) {
+        // YAML's flow style starts in the same way, but has no quotes around the first key.
+        let is_quoted = text.trim_start()[1..].trim_start().starts_with('"');
+        return serde_json::from_str(text).or_else(|error| {
+            let flow = if is_quoted { None } else { yaml().ok() };
+            flow.ok_or(DocumentError::Json(error))
+        });
+    }
+    yaml().map_err(|error| DocumentError::Unreadable(format!("invalid YAML: {error}")))
+}

@@ -1,0 +1,85 @@
+//! Converts Swagger 2.0 to OpenAPI 3.0.
+
+mod operation;
+mod schema;
+
+use serde_json::{Value, json};
+
+pub(super) fn convert(root: &Value) -> Value {
+    let mut document = pick(root, &["info", "tags", "externalDocs", "security"]);
+    document["openapi"] = "3.0.3".into();
+    if let Some(servers) = servers(root) {
+        document["servers"] = servers;
+    }
+    document["paths"] = map(&root["paths"], |item| operation::path_item(root, item));
+    let parameters: Value = members(&root["parameters"])
+        .filter(|(_, parameter)| !operation::is_in_body(parameter))
+        .map(|(name, parameter)| (name, operation::parameter(parameter)))
+        .collect();
+    let produces = operation::media_types(root, root, "produces");
+    let components = [
+        ("schemas", map(&root["definitions"], schema::convert)),
+        ("parameters", parameters),
+        ("responses", map(&root["responses"], |it| operation::response(it, &produces))),
+        ("securitySchemes", map(&root["securityDefinitions"], security_scheme)),
+    ];
+    document["components"] = components.into_iter().filter(|it| it.1 != json!({})).collect();
+    document
+}
+
+fn servers(root: &Value) -> Option<Value> {
+    let base = root["basePath"].as_str();
+    let Some(host) = root["host"].as_str().filter(|host| !host.is_empty()) else {
+        return base.map(|base| json!([{ "url": base }]));
+    };
+    let base = base.unwrap_or_default().trim_end_matches('/');
+    let server = |scheme: &str| json!({ "url": format!("{scheme}//{host}{base}") });
+    let schemes = items(&root["schemes"]).filter_map(Value::as_str);
+    let servers: Vec<Value> = schemes.map(|scheme| server(&format!("{scheme}:"))).collect();
+    Some(if servers.is_empty() { json!([server("")]) } else { servers.into() })
+}
+
+fn security_scheme(old: &Value) -> Value {
+    let mut new = pick(old, &["type", "description", "name", "in"]);
+    if old["type"] == "basic" {
+        (new["type"], new["scheme"]) = ("http".into(), "basic".into());
+    } else if let Some(flow) = old["flow"].as_str() {
+        let flow = match flow {
+            "application" => "clientCredentials",
+            "accessCode" => "authorizationCode",
+            other => other,
+        };
+        new["flows"][flow] = pick(old, &["authorizationUrl", "tokenUrl", "scopes"]);
+    }
+    new
+}
+
+/// Returns an object with the named members of `value`, and its extensions.
+fn pick(value: &Value, names: &[&str]) -> Value {
+    let picked = members(value).filter(|(name, _)| names.contains(name) || name.starts_with("x-"));
+    picked.map(|(name, value)| (name, value.clone())).collect()
+}
+
+/// Converts each member of an object.
+fn map(value: &Value, convert: impl Fn(&Value) -> Value) -> Value {
+    members(value).map(|(name, value)| (name, convert(value))).collect()
+}
+
+fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    value.as_object().into_iter().flatten().map(|(name, value)| (&**name, value))
+}
+
+fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+/// Returns a reference to the new location of a shared definition.
+fn reference(target: &str) -> Value {
+    let sections =
+        [("definitions", "schemas"), ("parameters", "parameters"), ("responses", "responses")];
+    let moved = sections.iter().find_map(|(old, new)| {
+        let name = target.strip_prefix("#/")?.strip_prefix(old)?;
+        Some(format!("#/components/{new}{name}"))
+    });
+    json!({ "$ref": moved.as_deref().unwrap_or(target) })
+}

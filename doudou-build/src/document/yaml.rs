@@ -1,0 +1,169 @@
+//! Reads YAML as JSON values, with aliases, merge keys and the scalars of YAML 1.2.
+//!
+//! The parser is a port of libyaml, like those of Go and Python. Real documents rely on its lenient
+//! indentation rules.
+
+use std::collections::HashMap;
+
+use libyaml_safer::{Event, EventData, Mark, Parser, ScalarStyle};
+use serde_json::{Map, Value};
+
+/// Maximum nesting depth, the same as for JSON.
+const MAX_DEPTH: usize = 128;
+/// Anchors and aliases may copy this multiple of the text's size, plus `FREE_COPIES`.
+const MAX_EXPANSION: usize = 32;
+/// Number of bytes that anchors and aliases may copy in a text of any size.
+const FREE_COPIES: usize = 8 << 20;
+
+/// Parses all documents of a YAML text. Empty documents are `null`.
+///
+/// # Errors
+/// The syntax is invalid, a key has two values, or the nesting or the aliases exceed their limits.
+pub fn yaml_documents(text: &str) -> Result<Vec<Value>, String> {
+    // The parser panics on a block scalar without a final line break, and on `[!tag, …]`.
+    let text = format!("{}\n", text.strip_suffix('\n').unwrap_or(text));
+    std::panic::catch_unwind(|| load(&text))
+        .unwrap_or_else(|_| Err("the parser failed; quote the values that start with `!`".into()))
+}
+
+fn load(text: &str) -> Result<Vec<Value>, String> {
+    let mut loader = Loader {
+        parser: Parser::new(),
+        anchors: HashMap::new(),
+        budget: text.len().saturating_mul(MAX_EXPANSION).saturating_add(FREE_COPIES),
+    };
+    loader.parser.set_input(text.as_bytes());
+    let mut documents = Vec::new();
+    loop {
+        match loader.event()?.data {
+            EventData::StreamEnd => return Ok(documents),
+            EventData::DocumentStart { .. } => documents.extend(loader.next_value(0)?),
+            _ => {}
+        }
+    }
+}
+
+struct Loader<'a> {
+    parser: Parser<&'a [u8]>,
+    anchors: HashMap<String, Value>,
+    /// Number of bytes that may still be copied.
+    budget: usize,
+}
+
+impl Loader<'_> {
+    fn event(&mut self) -> Result<Event, String> {
+        self.parser.parse().map_err(|error| {
+            error.to_string().trim_start_matches(&format!("{} error: ", error.kind())).to_owned()
+        })
+    }
+
+    fn next_value(&mut self, depth: usize) -> Result<Option<Value>, String> {
+        let event = self.event()?;
+        self.value(event, depth)
+    }
+
+    /// Reads the value that starts with `event`. Returns `None` at the end of a collection.
+    fn value(&mut self, event: Event, depth: usize) -> Result<Option<Value>, String> {
+        let at = event.start_mark;
+        check_depth(depth, at)?;
+        let (value, anchor) = match event.data {
+            EventData::Scalar { value, style, anchor, tag, .. } => {
+                let is_typed = tag.map_or(style == ScalarStyle::Plain, |tag| {
+                    matches!(tag.rsplit(':').next(), Some("int" | "float" | "bool" | "null"))
+                });
+                (is_typed.then(|| typed(&value)).flatten().unwrap_or(value.into()), anchor)
+            }
+            EventData::SequenceStart { anchor, .. } => {
+                let items = std::iter::from_fn(|| self.next_value(depth + 1).transpose());
+                (items.collect::<Result<_, _>>()?, anchor)
+            }
+            EventData::MappingStart { anchor, .. } => (self.mapping(depth + 1)?, anchor),
+            EventData::Alias { anchor } => {
+                let unknown = || format!("{at}: `*{anchor}` is an unknown or recursive alias");
+                let value = self.anchors.get(&anchor).ok_or_else(unknown)?;
+                charge(&mut self.budget, value, depth, at)?;
+                return Ok(Some(value.clone()));
+            }
+            _ => return Ok(None),
+        };
+        if let Some(anchor) = anchor {
+            charge(&mut self.budget, &value, depth, at)?;
+            self.anchors.insert(anchor, value.clone());
+        }
+        Ok(Some(value))
+    }
+
+    fn mapping(&mut self, depth: usize) -> Result<Value, String> {
+        let (mut members, mut merged) = (Map::new(), Vec::new());
+        loop {
+            let event = self.event()?;
+            let at = event.start_mark;
+            // A key such as `200` or `1.10` keeps its spelling.
+            let plain = match &event.data {
+                EventData::Scalar { value, style: ScalarStyle::Plain, .. } => Some(value.clone()),
+                _ => None,
+            };
+            let Some(key) = self.value(event, depth)? else { break };
+            let value = self.next_value(depth)?.unwrap_or_default();
+            let key = match (plain, key) {
+                (Some(text), _) if text == "<<" => {
+                    let sources = if let Value::Array(all) = value { all } else { vec![value] };
+                    for source in sources {
+                        let Value::Object(source) = source else {
+                            return Err(format!("{at}: `<<` needs mappings to merge"));
+                        };
+                        merged.extend(source);
+                    }
+                    continue;
+                }
+                (Some(text), _) | (_, Value::String(text)) => text,
+                (_, Value::Array(_) | Value::Object(_)) => {
+                    return Err(format!("{at}: a key must be a scalar; quote the text"));
+                }
+                (_, other) => other.to_string(),
+            };
+            if members.get(&key).is_some_and(|known| *known != value) {
+                return Err(format!("{at}: the key `{key}` has a second value; remove one"));
+            }
+            members.insert(key, value);
+        }
+        for (key, value) in merged {
+            members.entry(key).or_insert(value);
+        }
+        Ok(members.into())
+    }
+}
+
+/// Reads a plain scalar by YAML's core schema. Returns `None` for a string.
+fn typed(text: &str) -> Option<Value> {
+    let radix = |prefix, radix| u64::from_str_radix(text.strip_prefix(prefix)?, radix).ok();
+    match text {
+        "" | "~" | "null" | "Null" | "NULL" => Some(Value::Null),
+        "true" | "True" | "TRUE" => Some(true.into()),
+        "false" | "False" | "FALSE" => Some(false.into()),
+        // JSON's parser is first, so that both syntaxes round a number in the same way.
+        _ if let Ok(number) = text.parse() => Some(Value::Number(number)),
+        _ if let Ok(number) = text.parse::<i64>() => Some(number.into()),
+        _ if let Some(number) = radix("0x", 16).or_else(|| radix("0o", 8)) => Some(number.into()),
+        _ => text.parse().ok().and_then(serde_json::Number::from_f64).map(Value::Number),
+    }
+}
+
+fn check_depth(depth: usize, at: Mark) -> Result<(), String> {
+    match depth > MAX_DEPTH {
+        true => Err(format!("{at}: more than {MAX_DEPTH} levels of nesting")),
+        false => Ok(()),
+    }
+}
+
+/// Subtracts the size of a value that is copied to `depth` from the budget.
+fn charge(budget: &mut usize, value: &Value, depth: usize, at: Mark) -> Result<(), String> {
+    check_depth(depth, at)?;
+    let members = || value.as_object().into_iter().flatten();
+    let keys: usize = members().map(|(key, _)| size_of::<String>() + key.len()).sum();
+    let size = size_of::<Value>() + keys + value.as_str().map_or(0, str::len);
+    let too_large = || format!("{at}: aliases expand too far; use `$ref` instead");
+    *budget = budget.checked_sub(size).ok_or_else(too_large)?;
+    let mut children = members().map(|it| it.1).chain(value.as_array().into_iter().flatten());
+    children.try_for_each(|child| charge(budget, child, depth + 1, at))
+}

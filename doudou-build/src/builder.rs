@@ -48,8 +48,8 @@ impl Builder {
         self
     }
 
-    /// Compares the OpenAPI document with a baseline in JSON. The path is relative to the package.
-    /// Default: no comparison.
+    /// Compares the OpenAPI document with a baseline: OpenAPI 3.0, 3.1 or Swagger 2.0, in JSON or
+    /// YAML. The path is relative to the package. Default: no comparison.
     ///
     /// Each change that breaks clients, by the rules of [`compat`](crate::compat()), is an error at
     /// the source line that causes it. The error includes the command that accepts the change by

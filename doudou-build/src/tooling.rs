@@ -1,6 +1,7 @@
 //! Internals that the `doudou` command needs. Not part of the public API.
 
 use crate::compat::Change;
+pub use crate::compat::summarise;
 use crate::diagnostics::Diagnostic;
 pub use crate::document::{DocumentError, read_document, read_value, yaml_documents};
 use crate::model::Service;

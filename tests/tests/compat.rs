@@ -2,7 +2,7 @@
 //!
 //! `compat/schemas.json` lists schema changes, each checked in a request and in a response.
 //! `compat/operations.json` lists changes to paths. Each case names the expected kinds of change,
-//! with a `!` before the breaking ones.
+//! with a `!` before the breaking ones. `compat/*_spellings.yaml` list equivalent spellings.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod numbers;
@@ -10,9 +10,8 @@ mod numbers;
 use std::collections::BTreeSet;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
-use doudou_build::{Change, ChangeKind, CompatError, Impact, compat, compat_all};
+use doudou_build::{Change, ChangeKind, CompatError, Impact, compat, compat_all, tooling};
 use numbers::Numbers;
 use serde_json::{Value, json};
 
@@ -87,6 +86,98 @@ fn an_operation_that_changes_breaks_clients_as_the_cases_say() {
         wrong.extend(differs(&case, "expect", [&old, &new]));
     }
     assert!(wrong.is_empty(), "{wrong}");
+}
+
+/// Checks a table of spellings. `document` gets an entry and the table's components.
+fn check_spellings(table: &str, document: fn(&Value, &Value) -> String) {
+    let (table, mut wrong) = (tooling::read_value(table.as_bytes()).unwrap(), String::new());
+    for (name, case) in table["cases"].as_object().unwrap() {
+        let list = |key: &str| case[key].as_array().into_iter().flatten();
+        for a in list("same") {
+            for b in list("same").chain(list("other")) {
+                let [old, new] = [a, b].map(|entry| document(entry, &table["components"]));
+                let found = [compat(&old, &new).unwrap(), compat(&new, &old).unwrap()].concat();
+                if found.is_empty() != list("same").any(|same| same == b) {
+                    wrong += &format!("{name}: {a} and {b}: {:?}\n", kinds(&found));
+                }
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+/// Returns a document whose operation takes and returns `schema`.
+fn echo(schema: &Value, components: &Value) -> String {
+    let body = json!({ "content": { "application/json": { "schema": schema } } });
+    let paths = json!({ "/a": { "post": { "requestBody": body, "responses": { "200": body } } } });
+    document("3.1.0", &paths, &json!({ "components": { "schemas": components } }))
+}
+
+#[test]
+fn schemas_are_compared_by_meaning() {
+    check_spellings(include_str!("../compat/schema_spellings.yaml"), echo);
+}
+
+#[test]
+fn operations_are_compared_by_meaning() {
+    check_spellings(include_str!("../compat/operation_spellings.yaml"), |operation, schemes| {
+        let paths = json!({ operation["path"].as_str().unwrap_or("/a"): { "post": operation } });
+        document("3.1.0", &paths, &json!({ "components": { "securitySchemes": schemes } }))
+    });
+}
+
+#[test]
+fn a_changed_field_is_reported_once_however_often_it_is_used() {
+    let user = |id: Value| json!({ "properties": { "id": id } });
+    let uses = |user: &Value| json!({ "properties": { "a": user, "b": { "items": user } } });
+    let named = |name: &str, user: Value| {
+        let reference = json!({ "$ref": format!("#/components/schemas/{name}") });
+        echo(&uses(&reference), &json!({ name: user }))
+    };
+    let was = user(json!({ "type": "integer", "format": "int16" }));
+    for old in
+        [named("User", was.clone()), named("Renamed", was.clone()), echo(&uses(&was), &json!({}))]
+    {
+        for (id, expected) in [
+            (
+                json!({ "type": "string" }),
+                "requests and responses: the type changed from integer to string",
+            ),
+            (
+                json!({ "type": "integer", "format": "int8" }),
+                "requests: the maximum is 127 now, it was 32767; the minimum is -128 now, it was -32768",
+            ),
+        ] {
+            let changes = tooling::summarise(&compat(&old, &named("User", user(id))).unwrap());
+            let messages: Vec<&str> = changes.iter().map(|change| &*change.message).collect();
+            assert_eq!(messages, [format!("`User.id` in {expected}")]);
+        }
+    }
+}
+
+#[test]
+fn a_baseline_may_be_swagger_in_yaml_and_utf_16() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compat-baseline");
+    std::fs::create_dir_all(folder.join("out")).unwrap();
+    let baseline = "\u{feff}swagger: 2.0\r\npaths: {/page: {put: {
+        parameters: [{in: body, required: true, schema: &page {
+            properties: {total: {type: integer}}, required: [total]}}],
+        responses: {200: {schema: *page}}}}}";
+    let bytes: Vec<u8> = baseline.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(folder.join("api.yaml"), bytes).unwrap();
+    let run = |field: &str| {
+        let source = format!(
+            "#[doudou_rt::service] pub trait A {{ async fn put_page(&self, page: Page) -> Result<Page>; }}
+            #[derive(serde::Serialize, serde::Deserialize)] pub struct Page {{ {field} }}"
+        );
+        std::fs::write(folder.join("svc.rs"), source).unwrap();
+        let builder = doudou_build::configure().root(&folder).out_dir(folder.join("out"));
+        builder.compatible_with("api.yaml").try_compile("svc.rs").map_err(|it| it.to_string())
+    };
+    run("pub total: i64").unwrap();
+    let error =
+        run("#[serde(default, skip_serializing_if = \"is_zero\")] pub total: i64").unwrap_err();
+    assert!(error.contains("`Page.total` in responses: it is now optional"), "{error}");
 }
 
 /// The documents of the golden cases.
@@ -257,8 +348,7 @@ fn no_document_makes_the_comparison_panic_and_none_differs_from_itself() {
 }
 
 #[test]
-fn pathological_schemas_are_compared_in_bounded_time() {
-    let started = Instant::now();
+fn pathological_schemas_are_compared_with_bounded_work() {
     let reference = |name: &str| json!({ "$ref": format!("#/components/schemas/{name}") });
     let with = |schemas: &serde_json::Map<String, Value>| {
         let content = json!({ "application/json": { "schema": reference("0") } });
@@ -288,11 +378,19 @@ fn pathological_schemas_are_compared_in_bounded_time() {
     };
     assert!(matches!(compat(&sets(200), &sets(199)), Err(CompatError::Tangled) | Ok(_)));
 
-    // Unions with many variants, and an operation with many parameters.
-    let choice = |from: usize| {
-        let variants: Vec<_> = (from..from + 3_000).map(|n| json!({ "const": n })).collect();
-        with(&[("0".to_owned(), json!({ "oneOf": variants }))].into_iter().collect())
+    // Comparing all pairs of variants would exceed the work limit.
+    let changes = |variant: fn(usize) -> Value| {
+        let [old, new] = [0, 1].map(|from| {
+            let variants: Vec<_> = (from..from + 1_200).map(variant).collect();
+            with(&[("0".to_owned(), json!({ "oneOf": variants }))].into_iter().collect())
+        });
+        compat(&old, &new).map(|changes| changes.len())
     };
-    assert!(matches!(compat(&choice(0), &choice(1)), Err(CompatError::Tangled)));
-    assert!(started.elapsed() < Duration::from_secs(60), "{:?}", started.elapsed());
+    assert_eq!(changes(|n| json!({ "const": n })).unwrap(), 1);
+    assert_eq!(changes(|n| json!({ "properties": { "tag": { "const": n } } })).unwrap(), 1);
+
+    // Each level doubles the number of alternatives.
+    let level = |n: usize| json!({ "anyOf": vec![reference(&(n + 1).to_string()); 2] });
+    let doubling = with(&(0..60).map(|n| (n.to_string(), level(n))).collect());
+    assert!(matches!(compat(&doubling, &doubling), Err(CompatError::Tangled)));
 }

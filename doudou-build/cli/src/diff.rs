@@ -6,10 +6,10 @@ use std::process::Command;
 use doudou_build::{Change, Impact, compat_all, tooling};
 
 use crate::arguments::Diff;
-use crate::files::{self, TextFile};
+use crate::files;
 use crate::outcome::{Context, Outcome, Result, failure};
 use crate::project::{Declared, Package, Workspace, enter_build_environment};
-use crate::{output, tools, yaml};
+use crate::{output, tools};
 
 /// One side of the comparison.
 enum Version {
@@ -68,7 +68,9 @@ impl Tally {
             changes.into_iter().partition(|change| change.impact == Impact::Breaking);
         self.compatible += compatible.len();
         match source {
-            None => breaking.iter().for_each(|change| self.report(&change.message)),
+            None => {
+                tooling::summarise(&breaking).iter().for_each(|change| self.report(&change.message))
+            }
             Some(source) => {
                 for change in tooling::locate_changes(&source.model, &breaking) {
                     let location = source.diagnostics.locate(change.primary.0);
@@ -93,12 +95,10 @@ fn is_document(name: &str) -> bool {
 /// Reads a document, a git revision, or for `None` the working tree.
 fn read(name: Option<&str>, arguments: &Diff) -> Result<Version> {
     if let Some(name) = name.filter(|name| is_document(name)) {
-        let text = TextFile::read(name.as_ref())?.text;
-        if text.trim_start().starts_with('{') {
-            return Ok(Version::Document(text));
-        }
-        let first = yaml::documents(&text).context(name)?.into_iter().next();
-        return Ok(Version::Document(first.unwrap_or_default().to_string()));
+        let unreadable = format!("can't read {name}");
+        let bytes = std::fs::read(name).context(&unreadable)?;
+        let document = tooling::read_document(&bytes).context(&unreadable)?;
+        return Ok(Version::Document(document.to_string()));
     }
     let workspace = Workspace::load()?;
     let (package, service) =

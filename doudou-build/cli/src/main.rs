@@ -22,7 +22,6 @@ mod run;
 mod seed;
 mod template;
 mod tools;
-mod yaml;
 
 use std::ffi::OsString;
 use std::process::{self, ExitCode};

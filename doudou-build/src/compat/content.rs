@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::document::Node;
-use super::{ChangeKind, Comparison, Direction, Impact};
+use super::document::{Document, Node};
+use super::normal::{Types, shape, unwrap};
+use super::pair::Medium;
+use super::{ChangeKind, Comparison, Direction, Impact, style};
 
 /// Compares the content of two bodies. `owner` names the new body in messages.
 pub(super) fn compare<'a>(
@@ -14,28 +16,56 @@ pub(super) fn compare<'a>(
     owner: &str,
 ) {
     let (old_types, new_types) = (types(old), types(new));
+    if !comparison.spend_product(old_types.len(), new_types.len()) {
+        return;
+    }
     for (name, content) in &old_types {
-        let Some(other) = new_types.get(name) else {
-            let message = format!("{owner} can no longer be `{name}`");
-            let at = (&content.at, &new.at);
-            comparison.push(ChangeKind::ContentRemoved, Impact::Breaking, at, name, message);
-            continue;
+        // A range stands for any of its types, unless clients upload files of their choice.
+        let narrower = || {
+            let is_upload = direction == Direction::Request && is_bytes(&comparison.old, content);
+            let within = new_types.iter().filter(|(other, _)| ranges(other).contains(name));
+            within.min_by_key(|(other, _)| *other != "application/json").filter(|_| !is_upload)
         };
-        let schemas = content.get("schema").zip(other.get("schema"));
-        if let Some((a, b)) = schemas
-            && (is_structured(name) || comparison.same_version())
-        {
-            // The data of an event is JSON with a schema of its own.
-            if let Some((a, b)) = data_schema(&a).zip(data_schema(&b)) {
-                comparison.enqueue(vec![a], vec![b], direction);
+        let covering = ranges(name).iter().find_map(|range| new_types.get_key_value(range));
+        match covering.or_else(narrower) {
+            Some((other_name, other)) => {
+                let name = if name.contains('*') { other_name } else { name };
+                schemas(comparison, name, [content, other], direction, owner);
             }
-            comparison.enqueue(vec![a], vec![b], direction);
+            None => {
+                let message = format!("{owner} can no longer be `{name}`");
+                let at = (&content.at, &new.at);
+                comparison.push(ChangeKind::ContentRemoved, Impact::Breaking, at, name, message);
+            }
         }
     }
-    for (name, content) in new_types.iter().filter(|(name, _)| !old_types.contains_key(*name)) {
-        let message = format!("{owner} can now be `{name}`");
-        let at = (&old.at, &content.at);
-        comparison.push(ChangeKind::ContentAdded, Impact::Compatible, at, name, message);
+    for (name, content) in &new_types {
+        if !ranges(name).iter().any(|range| old_types.contains_key(range)) {
+            let message = format!("{owner} can now be `{name}`");
+            let at = (&old.at, &content.at);
+            comparison.push(ChangeKind::ContentAdded, Impact::Compatible, at, name, message);
+        }
+    }
+}
+
+fn schemas<'a>(
+    comparison: &mut Comparison<'a>,
+    media_type: &str,
+    [old, new]: [&Node<'a>; 2],
+    direction: Direction,
+    owner: &str,
+) {
+    let Some((a, b)) = old.get("schema").zip(new.get("schema")) else { return };
+    if media_type == "text/event-stream" {
+        let data = [event_data(&comparison.old, a), event_data(&comparison.new, b)];
+        comparison.enqueue(data, direction, Medium::Json);
+    } else if media_type.ends_with("form-urlencoded") || media_type.starts_with("multipart/") {
+        style::compare_form(comparison, [old, new], owner);
+        comparison.enqueue([a, b], direction, Medium::Form);
+    } else if media_type.ends_with("/json") || media_type.ends_with("+json") {
+        comparison.enqueue([a, b], direction, Medium::Json);
+    } else if !is_bytes(&comparison.old, old) && !is_bytes(&comparison.new, new) {
+        comparison.enqueue([a, b], direction, Medium::Text);
     }
 }
 
@@ -50,14 +80,22 @@ fn types<'a>(body: &Node<'a>) -> BTreeMap<String, Node<'a>> {
         .collect()
 }
 
-/// Returns the schema of an event's data, in either OpenAPI version.
-fn data_schema<'a>(event: &Node<'a>) -> Option<Node<'a>> {
-    let data = event.get("properties")?.get("data")?;
-    data.get("contentSchema").or_else(|| data.get("x-contentSchema"))
+/// Returns a media type and the ranges that include it, the narrowest first.
+fn ranges(name: &str) -> [String; 3] {
+    [name.to_owned(), format!("{}/*", name.split('/').next().unwrap_or(name)), "*/*".to_owned()]
 }
 
-/// Whether schemas describe this content type. Other types are raw bytes, which the OpenAPI
-/// versions describe differently.
-fn is_structured(name: &str) -> bool {
-    ["json", "xml", "yaml", "form", "text/"].iter().any(|part| name.contains(part))
+/// Returns the schema of an event's data. A document describes either that or the whole event.
+fn event_data<'a>(document: &Document<'a>, schema: Node<'a>) -> Node<'a> {
+    let data = unwrap(document, &schema).node.get("properties").and_then(|all| all.get("data"));
+    data.and_then(|it| it.get("contentSchema").or(it.get("x-contentSchema"))).unwrap_or(schema)
+}
+
+/// Whether content is described as raw bytes, or not at all.
+fn is_bytes<'a>(document: &Document<'a>, content: &Node<'a>) -> bool {
+    let Some(schema) = content.get("schema") else { return true };
+    let shape = shape(document, std::slice::from_ref(&schema));
+    shape.formats.contains("binary")
+        || schema.get("contentMediaType").is_some()
+        || style::types(document, &[schema]) == Types::ALL
 }

@@ -1,34 +1,39 @@
 //! Navigation in an OpenAPI document: nodes, pointers and references.
 
+use std::cell::Cell;
 use std::fmt;
 use std::rc::Rc;
 
 use serde_json::{Map, Value};
 
-use super::{CompatError, Side};
-
 /// Maximum length of a chain of references. Longer chains count as unresolved.
-const LONGEST_CHAIN: usize = 64;
+pub(super) const LONGEST_CHAIN: usize = 64;
 
 /// A JSON pointer (RFC 6901).
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Pointer(Rc<str>);
 
 impl Pointer {
     /// Appends a segment.
     pub(super) fn join(&self, step: &str) -> Self {
-        let step = step.replace('~', "~0").replace('/', "~1");
-        Self(format!("{}/{step}", self.0).into())
+        let is_plain = !step.as_bytes().contains(&b'~') && !step.as_bytes().contains(&b'/');
+        let step = if is_plain { step } else { &step.replace('~', "~0").replace('/', "~1") };
+        Self([&self.0, "/", step].concat().into())
     }
 
     /// Returns the schema's name if this points to an entry of `components/schemas`.
-    pub(super) fn schema_name(&self) -> Option<String> {
-        match &self.steps()[..] {
-            [components, schemas, name] if components == "components" && schemas == "schemas" => {
-                Some(name.clone())
-            }
-            _ => None,
-        }
+    pub(super) fn schema_name(&self) -> Option<&str> {
+        self.component("schemas")
+    }
+
+    /// Returns the name if this points to an entry of a section of `components`.
+    pub(super) fn component(&self, section: &str) -> Option<&str> {
+        let (own, name) = self.0.strip_prefix("/components/")?.split_once('/')?;
+        (own == section && !name.contains('/')).then_some(name)
+    }
+
+    pub(super) fn is_inside(&self, outer: &Self) -> bool {
+        self.0.strip_prefix(&*outer.0).is_some_and(|rest| rest.starts_with('/'))
     }
 
     pub(super) fn steps(&self) -> Vec<String> {
@@ -73,12 +78,6 @@ impl<'a> Node<'a> {
         self.value.get(name).and_then(Value::as_bool).unwrap_or(false)
     }
 
-    /// Returns the `$ref` if it is the node's only member.
-    pub(super) fn reference(&self) -> Option<&'a str> {
-        let alone = self.value.as_object().is_some_and(|members| members.len() == 1);
-        self.text("$ref").filter(|_| alone)
-    }
-
     /// Lists the members of an object. Other values have none.
     pub(super) fn members(&self) -> impl Iterator<Item = (&'a str, Self)> + use<'a> {
         let at = self.at.clone();
@@ -109,26 +108,29 @@ pub(super) struct Document<'a> {
     pub(super) root: Node<'a>,
     /// Whether schemas can have lists of types and keywords next to `$ref`, as in OpenAPI 3.1.
     pub(super) lists_types: bool,
+    /// The remaining work steps, which both documents share.
+    budget: &'a Cell<usize>,
 }
 
 impl<'a> Document<'a> {
-    pub(super) fn new(side: Side, value: &'a Value) -> Result<Self, CompatError> {
-        let version = value.get("openapi").and_then(Value::as_str);
-        let minor = version.and_then(|version| version.strip_prefix("3."));
-        let lists_types = match minor.and_then(|rest| rest.split('.').next()) {
-            Some("0") => false,
-            Some("1") => true,
-            _ => return Err(CompatError::Version { side, found: version.map(str::to_owned) }),
-        };
-        Ok(Self { root: Node { value, at: Pointer("".into()) }, lists_types })
+    pub(super) fn new(value: &'a Value, budget: &'a Cell<usize>) -> Self {
+        let lists_types = value["openapi"].as_str().is_some_and(|it| it.starts_with("3.1"));
+        Self { root: Node { value, at: Pointer("".into()) }, lists_types, budget }
+    }
+
+    /// Counts work steps. Returns `false` once the limit is reached.
+    pub(super) fn spend(&self, steps: usize) -> bool {
+        self.budget.update(|left| left.saturating_sub(steps));
+        self.budget.get() > 0
+    }
+
+    pub(super) fn node(&self, at: &Pointer) -> Option<Node<'a>> {
+        Some(Node { value: self.root.value.pointer(&at.0)?, at: at.clone() })
     }
 
     /// Returns the target of a reference within the document.
     pub(super) fn find(&self, reference: &str) -> Option<Node<'a>> {
-        let pointer = reference.strip_prefix('#')?;
-        let pointer = percent_decoded(pointer);
-        let value = self.root.value.pointer(&pointer)?;
-        Some(Node { value, at: Pointer(pointer.into()) })
+        self.node(&Pointer(percent_decoded(reference.strip_prefix('#')?).into()))
     }
 
     /// Follows a node's references. Returns `None` if one of them is unresolved.
@@ -152,8 +154,8 @@ pub(super) fn is_empty(value: &Value) -> bool {
     value.as_object().map_or(value == &Value::Bool(true), Map::is_empty)
 }
 
-/// Decodes the pointer in a reference, which is a URI fragment (RFC 6901 §6).
-fn percent_decoded(text: &str) -> String {
+/// Decodes a path, or the pointer in a reference, which is a URI fragment (RFC 6901 §6).
+pub(super) fn percent_decoded(text: &str) -> String {
     if !text.contains('%') {
         return text.to_owned();
     }

@@ -1,12 +1,14 @@
 //! An operation of a document and its route.
 
-use super::document::Node;
+use super::document::{Node, percent_decoded};
 use super::words;
 
 /// An operation and its location in the document.
 #[derive(Debug, Clone)]
 pub(super) struct Operation<'a> {
     pub(super) path: &'a str,
+    /// The path of the server's URL, without a trailing slash.
+    pub(super) base: String,
     pub(super) verb: &'static str,
     /// The path item, whose settings apply to all its operations.
     pub(super) item: Node<'a>,
@@ -26,12 +28,21 @@ impl Operation<'_> {
 
     /// Returns the route as it is on the wire: the method, and the path without parameter names.
     pub(super) fn wire(&self) -> (&'static str, String) {
-        (self.verb, without_names(self.path))
+        (self.verb, percent_decoded(&without_names(&format!("{}{}", self.base, self.path))))
     }
 }
 
+/// Returns the path of a server's URL, with the defaults of its variables.
+pub(super) fn base_path(server: &Node<'_>) -> String {
+    let pieces = server.text("url").unwrap_or_default().split(['{', '}']).enumerate();
+    let default = |name: &str| server.value["variables"][name]["default"].as_str().unwrap_or("");
+    let url: String = pieces.map(|(at, it)| if at % 2 == 1 { default(it) } else { it }).collect();
+    let rest = url.split_once("//").map_or(&*url, |(_, rest)| rest);
+    rest.find('/').map_or("", |at| &rest[at..]).trim_end_matches('/').to_owned()
+}
+
 /// Turns `/users/{id}` into `/users/{}`.
-pub(super) fn without_names(path: &str) -> String {
+fn without_names(path: &str) -> String {
     let mut bare = String::new();
     let mut rest = path;
     while let Some((before, tail)) = rest.split_once('{') {

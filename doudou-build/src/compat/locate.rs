@@ -1,64 +1,98 @@
 //! Maps a change to the line of svc.rs that caused it.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use super::document::steps;
-use super::{Change, ChangeKind};
+use super::{Change, ChangeKind, summarise};
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Field, Method, Param, Place, Service, Type, TypeKind};
+use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind};
 
 /// Converts breaking changes to diagnostics. `accept` is the advice on how to accept a change.
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
-    let required = changes.iter().filter(|change| change.kind == ChangeKind::FieldRequired);
-    let required: HashSet<&str> = required.map(|change| &*change.new).collect();
-    // Adding or removing `Option` changes two keywords, but is one change in svc.rs.
-    let twice =
-        |change: &&Change| change.kind == ChangeKind::Null && required.contains(&*change.new);
-    let changes = changes.iter().filter(|change| !twice(change));
-    changes
+    let index = Index::new(service);
+    summarise(changes)
+        .iter()
         .map(|change| {
             let help = change.help.iter().map(|help| format!("{help}; or "));
             let help = help.collect::<String>() + accept;
-            let place = place(service, change);
+            let place = index.place(change);
             Diagnostic::error(&change.message, place, "breaks existing clients").with_help(help)
         })
         .collect()
 }
 
-/// Locates the changed element, or its parent if it was removed. Falls back to the trait's name.
-fn place(service: &Service, change: &Change) -> Span {
-    let steps = steps(&change.new);
-    let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
-    let found = match &steps[..] {
-        ["components", "schemas", name, rest @ ..] => in_schema(service, name, rest),
-        ["paths", path, verb, rest @ ..] => {
-            let methods = service.methods.iter();
-            let mut methods = methods.filter(|method| {
-                method.verb.as_str().eq_ignore_ascii_case(verb) && method.path.to_string() == *path
-            });
-            methods.next().map(|method| in_method(service, method, rest, change))
-        }
-        _ => None,
-    };
-    let by_id = || {
-        let id = change.operation_id.as_deref().filter(|_| change.new != "/paths")?;
-        service.methods.iter().find(|method| method.name == id).map(|method| method.span)
-    };
-    found.or_else(by_id).unwrap_or(service.span)
+/// The elements of a service by their names in the document.
+struct Index<'a> {
+    service: &'a Service,
+    methods: HashMap<&'a str, &'a Method>,
+    schemas: HashMap<&'a str, Span>,
+    /// The fields by schema and wire name, including flattened ones.
+    fields: HashMap<(&'a str, &'a str), &'a Field>,
 }
 
-fn in_schema(service: &Service, name: &str, rest: &[&str]) -> Option<Span> {
-    let field = first_field(rest);
-    if let Some(ty) = service.types.iter().find(|ty| ty.name == name) {
-        let fields = match &ty.kind {
-            TypeKind::Struct(fields) => &fields.fields[..],
-            _ => &[],
-        };
-        return Some(named(fields, field).unwrap_or(ty.span));
+impl<'a> Index<'a> {
+    fn new(service: &'a Service) -> Self {
+        let methods = service.methods.iter().map(|method| (&*method.name, method)).collect();
+        let mut index = Self { service, methods, schemas: HashMap::new(), fields: HashMap::new() };
+        for variant in service.errors.iter().flat_map(|error| &error.variants) {
+            index.schemas.insert(&variant.schema, variant.span);
+            index.add_fields(&variant.schema, &variant.fields);
+        }
+        for ty in &service.types {
+            index.schemas.insert(&ty.name, ty.span);
+            match &ty.kind {
+                TypeKind::Struct(fields) => index.add_fields(&ty.name, &fields.fields),
+                TypeKind::Enum(item) => {
+                    for variant in &item.variants {
+                        index.schemas.entry(&variant.schema).or_insert(variant.span);
+                        match &variant.data {
+                            Data::Fields(own) => index.add_fields(&variant.schema, &own.fields),
+                            Data::Value(value) => index.add_struct(&variant.schema, &value.ty),
+                            Data::None => {}
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        index
     }
-    let mut variants = service.errors.iter().flat_map(|error| &error.variants);
-    let variant = variants.find(|variant| variant.schema == name)?;
-    Some(named(&variant.fields, field).unwrap_or(variant.span))
+
+    fn add_fields(&mut self, schema: &'a str, fields: &'a [Field]) {
+        for field in fields {
+            match field.flatten {
+                true => self.add_struct(schema, &field.ty.ty),
+                false => self.fields.extend([((schema, &*field.wire), field)]),
+            }
+        }
+    }
+
+    fn add_struct(&mut self, schema: &'a str, ty: &Type) {
+        if let Type::Named(id) = ty
+            && let TypeKind::Struct(fields) = &self.service.type_def(*id).kind
+        {
+            self.add_fields(schema, &fields.fields);
+        }
+    }
+
+    /// Locates the changed element, or its parent if it was removed. Falls back to the trait's name.
+    fn place(&self, change: &Change) -> Span {
+        let steps = steps(&change.new);
+        let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
+        let method = change.operation_id.as_deref().and_then(|id| self.methods.get(id));
+        let found = match &steps[..] {
+            ["components", "schemas", name, rest @ ..] => {
+                let field = first_field(rest).and_then(|field| self.fields.get(&(*name, field)));
+                field.map(|field| field.span).or_else(|| self.schemas.get(name).copied())
+            }
+            ["paths", _, _, rest @ ..] => {
+                method.map(|it| in_method(self.service, it, rest, change))
+            }
+            ["paths"] => Some(self.service.span),
+            _ => None,
+        };
+        found.or(method.map(|method| method.span)).unwrap_or(self.service.span)
+    }
 }
 
 fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change) -> Span {

@@ -3,22 +3,22 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::document::{Document, Node};
-use super::endpoint::{Operation, without_names};
+use super::endpoint::{Operation, base_path};
 use super::{ChangeKind, Comparison, Direction, Impact, content, parameters, responses, security};
 
 const VERBS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "patch", "trace"];
 
 /// Compares all operations and queues their schemas.
 pub(super) fn compare(comparison: &mut Comparison<'_>) {
-    let (old, new) = (operations(&comparison.old), operations(&comparison.new));
-    let by_wire: HashMap<_, _> = new
-        .iter()
-        .enumerate()
-        .rev()
-        .map(|(number, operation)| (operation.wire(), number))
-        .collect();
-    let mut partner: Vec<Option<usize>> =
-        old.iter().map(|operation| by_wire.get(&operation.wire()).copied()).collect();
+    let (mut old, mut new) = (operations(&comparison.old), operations(&comparison.new));
+    // The base path is a matter of deployment, unless it moved into or out of the paths.
+    let mut bare = [old.clone(), new.clone()];
+    bare.iter_mut().flatten().for_each(|operation| operation.base.clear());
+    let count = |old, new| match_routes(old, new).into_iter().flatten().count();
+    if count(&bare[0], &bare[1]) >= count(&old, &new) {
+        [old, new] = bare;
+    }
+    let mut partner = match_routes(&old, &new);
     let mut is_free = vec![true; new.len()];
     partner.iter().flatten().for_each(|number| is_free[*number] = false);
     // Only operations without a matching route are matched by id.
@@ -47,6 +47,19 @@ pub(super) fn compare(comparison: &mut Comparison<'_>) {
     }
 }
 
+/// Returns the position of the new operation with the same route for each old one.
+fn match_routes(old: &[Operation<'_>], new: &[Operation<'_>]) -> Vec<Option<usize>> {
+    let mut positions = HashMap::new();
+    for (number, operation) in new.iter().enumerate().rev() {
+        // Some documents have paths that differ only in the names of their parameters.
+        positions.extend([Some(operation.path), None].map(|it| ((operation.wire(), it), number)));
+    }
+    let find = |old: &Operation<'_>| {
+        [Some(old.path), None].into_iter().find_map(|it| positions.get(&(old.wire(), it)).copied())
+    };
+    old.iter().map(find).collect()
+}
+
 /// Reports removed operations. A path with no remaining operation is reported once.
 fn removed<'a>(
     comparison: &mut Comparison<'a>,
@@ -55,13 +68,13 @@ fn removed<'a>(
     new: &[Operation<'a>],
 ) {
     let kept = old.iter().zip(partner).filter(|(_, partner)| partner.is_some());
-    let kept = kept.map(|(operation, _)| without_names(operation.path));
-    let there = new.iter().map(|operation| without_names(operation.path));
+    let kept = kept.map(|(operation, _)| operation.wire().1);
+    let there = new.iter().map(|operation| operation.wire().1);
     let there: std::collections::HashSet<String> = kept.chain(there).collect();
     let mut paths_gone: BTreeMap<&str, Vec<&Operation<'a>>> = BTreeMap::new();
     let to = paths(&comparison.new);
     for (operation, _) in old.iter().zip(partner).filter(|(_, partner)| partner.is_none()) {
-        if !there.contains(&without_names(operation.path)) {
+        if !there.contains(&operation.wire().1) {
             paths_gone.entry(operation.path).or_default().push(operation);
             continue;
         }
@@ -97,7 +110,10 @@ fn operations<'a>(document: &Document<'a>) -> Vec<Operation<'a>> {
         for verb in VERBS {
             let Some(node) = item.get(verb).filter(|node| node.value.is_object()) else { continue };
             let id = node.text("operationId");
-            operations.push(Operation { path, verb, item: item.clone(), node, id });
+            let server =
+                [&node, &item, &document.root].iter().find_map(|it| it.items_of("servers").next());
+            let base = server.as_ref().map(base_path).unwrap_or_default();
+            operations.push(Operation { path, base, verb, item: item.clone(), node, id });
         }
     }
     operations

@@ -1,8 +1,15 @@
 //! Compares path, query, header and cookie parameters.
 
+use std::collections::{HashMap, HashSet};
+
 use super::document::{Document, Node};
 use super::endpoint::Operation;
-use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content};
+use super::normal::{Types, shape, unwrap, value_text};
+use super::pair::Medium;
+use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content, style};
+
+/// Headers that a document may also describe by content types and security schemes.
+const IMPLICIT_HEADERS: [&str; 3] = ["accept", "authorization", "content-type"];
 
 #[derive(Debug, Clone)]
 struct Parameter<'a> {
@@ -11,19 +18,29 @@ struct Parameter<'a> {
     /// The key that matches old and new parameters: the name, or the position in the path.
     key: String,
     node: Node<'a>,
+    schema: Option<Node<'a>>,
+    required: bool,
 }
 
 impl<'a> Parameter<'a> {
-    fn is_required(&self) -> bool {
-        self.place == "path" || self.node.flag("required")
+    fn default(&self, document: &Document<'a>) -> Option<String> {
+        let default = unwrap(document, self.schema.as_ref()?).default;
+        let default = default.filter(|value| !value.is_null() && !self.required)?;
+        Some(default.as_str().map_or_else(|| value_text(default), str::to_owned))
     }
 
-    /// Returns the serialisation: `style`, `explode`, and whether `content` is used.
-    fn style(&self) -> (&'a str, bool, bool) {
-        let usual = if matches!(self.place, "query" | "cookie") { "form" } else { "simple" };
-        let style = self.node.text("style").unwrap_or(usual);
-        let explode = self.node.value.get("explode").and_then(serde_json::Value::as_bool);
-        (style, explode.unwrap_or(style == "form"), self.node.get("content").is_some())
+    /// Returns the fields of an object that is sent as one query parameter per field, or else the
+    /// parameter itself.
+    fn exploded(self, document: &Document<'a>) -> Vec<Self> {
+        let object = shape(document, self.schema.as_slice());
+        if object.fields.is_empty() || style::of(self.node.value, Types::OBJECT) != ("form", true) {
+            return vec![self];
+        }
+        let fields = object.fields.into_iter().map(|(name, mut nodes)| {
+            let required = self.required && object.required.contains(name);
+            Self { name, key: name.to_owned(), schema: nodes.pop(), required, ..self.clone() }
+        });
+        fields.collect()
     }
 
     fn may_be_renamed_to(&self, other: &Self) -> bool {
@@ -31,7 +48,7 @@ impl<'a> Parameter<'a> {
         self.place == other.place
             && (plain(self.name) == plain(other.name)
                 || self.node.value.get("schema") == other.node.value.get("schema")
-                    && self.is_required() == other.is_required())
+                    && self.required == other.required)
     }
 }
 
@@ -45,18 +62,14 @@ pub(super) fn compare<'a>(
 ) {
     let mut left = parameters(&comparison.old, old, by_position);
     let mut added = parameters(&comparison.new, new, by_position);
-    if !comparison.spend_product(left.len(), added.len()) {
-        return;
-    }
-    let mut pairs = Vec::new();
-    let mut take = |left: &mut Vec<Parameter<'a>>, is_same: fn(&_, &Parameter<'a>) -> bool| {
-        left.retain(|old: &Parameter<'a>| {
-            let at = added.iter().position(|new| is_same(old, new));
-            at.map(|at| pairs.push((old.clone(), added.remove(at)))).is_none()
-        });
-    };
-    take(&mut left, |a: &Parameter<'a>, b| (a.place, &a.key) == (b.place, &b.key));
-    take(&mut left, |a, b| a.name == b.name);
+    let mut pairs = take_pairs(&mut left, &mut added, |it| format!("{} {}", it.place, it.key));
+    // Equal paths have the same parameters, whether or not they are declared.
+    let is_in_path = |it: &Parameter<'_>| by_position && it.place == "path";
+    let is_header =
+        |it: &Parameter<'_>, names: &[&str]| it.place == "header" && names.contains(&&*it.key);
+    left.retain(|it| !is_in_path(it) && !is_header(it, &IMPLICIT_HEADERS));
+    added.retain(|it| !is_in_path(it) && !is_header(it, &["content-type"]));
+    pairs.extend(take_pairs(&mut left, &mut added, |it| it.name.to_owned()));
     let renamed = match (&left[..], &added[..]) {
         ([a], [b]) if a.may_be_renamed_to(b) => Some((left.remove(0), added.remove(0))),
         _ => None,
@@ -71,12 +84,28 @@ pub(super) fn compare<'a>(
         compare_parameters(comparison, &a, &b, &name);
     }
     for b in added {
-        let must = if b.is_required() { " and required" } else { "" };
+        let must = if b.required { " and required" } else { "" };
         let message = format!("the parameter `{}` of {name} is new{must}", b.name);
         let at = (&old.node.at, &b.node.at);
-        let impact = breaking_if(b.is_required());
+        let impact = breaking_if(b.required);
         comparison.push(ChangeKind::ParameterAdded, impact, at, b.name, message);
     }
+}
+
+/// Removes the parameters that have the same key on both sides, and returns them.
+fn take_pairs<'a>(
+    old: &mut Vec<Parameter<'a>>,
+    new: &mut Vec<Parameter<'a>>,
+    key: fn(&Parameter<'a>) -> String,
+) -> Vec<(Parameter<'a>, Parameter<'a>)> {
+    let positions: HashMap<_, _> = new.iter().map(key).zip(0..).collect();
+    let (mut free, mut pairs) = (new.drain(..).map(Some).collect::<Vec<_>>(), Vec::new());
+    old.retain(|old| {
+        let found = positions.get(&key(old)).and_then(|at: &usize| free[*at].take());
+        found.map(|new| pairs.push((old.clone(), new))).is_none()
+    });
+    new.extend(free.into_iter().flatten());
+    pairs
 }
 
 fn compare_parameters<'a>(
@@ -86,7 +115,13 @@ fn compare_parameters<'a>(
     owner: &str,
 ) {
     let at = (&a.node.at, &b.node.at);
-    let what = format!("the parameter `{}` of {owner}", b.name);
+    let what = match b.node.at.component("parameters") {
+        Some(_) => format!("the shared parameter `{}`", b.name),
+        None => format!("the parameter `{}` of {owner}", b.name),
+    };
+    let types = style::types(&comparison.old, a.schema.as_slice())
+        .and(style::types(&comparison.new, b.schema.as_slice()));
+    let defaults = a.default(&comparison.old).zip(b.default(&comparison.new));
     let mut report = |kind, impact, text: String| {
         comparison.push(kind, impact, at, b.name, format!("{what} {text}"));
     };
@@ -97,19 +132,22 @@ fn compare_parameters<'a>(
         let text = format!("was called `{}`", a.name);
         report(ChangeKind::ParameterRenamed, Impact::Breaking, text);
     }
-    if a.is_required() != b.is_required() {
-        let text = if b.is_required() { "is now required" } else { "is now optional" };
-        report(ChangeKind::ParameterRequired, breaking_if(b.is_required()), text.to_owned());
+    if a.required != b.required {
+        let text = if b.required { "is now required" } else { "is now optional" };
+        report(ChangeKind::ParameterRequired, breaking_if(b.required), text.to_owned());
     }
-    if a.place == b.place && a.style() != b.style() {
-        report(
-            ChangeKind::ParameterStyle,
-            Impact::Breaking,
-            "has a different serialisation style".into(),
-        );
+    if a.place == b.place && style::of(a.node.value, types) != style::of(b.node.value, types) {
+        report(ChangeKind::ParameterStyle, Impact::Breaking, style::CHANGED.into());
     }
-    match a.node.get("schema").zip(b.node.get("schema")) {
-        Some((a, b)) => comparison.enqueue(vec![a], vec![b], Direction::Request),
+    if a.node.flag("x-multi-segment") && !b.node.flag("x-multi-segment") {
+        report(ChangeKind::ParameterStyle, Impact::Breaking, "can no longer contain `/`".into());
+    }
+    if let Some((was, is)) = defaults.filter(|(was, is)| was != is) {
+        let text = format!("defaults to `{is}` now instead of `{was}`");
+        report(ChangeKind::ParameterDefault, Impact::Breaking, text);
+    }
+    match a.schema.clone().zip(b.schema.clone()) {
+        Some(schemas) => comparison.enqueue(schemas.into(), Direction::Request, Medium::Text),
         None => content::compare(comparison, &a.node, &b.node, Direction::Request, &what),
     }
 }
@@ -121,7 +159,7 @@ fn parameters<'a>(
     by_position: bool,
 ) -> Vec<Parameter<'a>> {
     let mut found: Vec<Parameter<'a>> = Vec::new();
-    let mut known = std::collections::HashSet::new();
+    let mut known = HashSet::new();
     let own = operation.node.items_of("parameters");
     for node in own.chain(operation.item.items_of("parameters")) {
         let Some(node) = document.resolve(node) else { continue };
@@ -135,9 +173,9 @@ fn parameters<'a>(
             "header" => name.to_lowercase(),
             _ => name.to_owned(),
         };
-        if known.insert((place, key.clone())) {
-            found.push(Parameter { place, name, key, node });
-        }
+        let (schema, required) = (node.get("schema"), place == "path" || node.flag("required"));
+        let all = Parameter { place, name, key, node, schema, required }.exploded(document);
+        found.extend(all.into_iter().filter(|it| known.insert((place, it.key.clone()))));
     }
     found
 }

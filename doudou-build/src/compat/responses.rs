@@ -4,10 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::document::{Document, Node};
 use super::endpoint::Operation;
+use super::pair::Medium;
 use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content};
 
 /// Success statuses that a client gets only if it sends `range` or `if-none-match`.
 const OPT_IN_STATUSES: [&str; 2] = ["206", "304"];
+
+/// Headers that follow from the body, whether or not a document lists them.
+const FRAMING_HEADERS: [&str; 3] = ["content-length", "content-type", "transfer-encoding"];
+
+/// The responses of an operation by status, range or `default`.
+type Responses<'a> = BTreeMap<String, Node<'a>>;
 
 /// Compares the responses of two operations.
 pub(super) fn compare<'a>(
@@ -15,53 +22,98 @@ pub(super) fn compare<'a>(
     old: &Operation<'a>,
     new: &Operation<'a>,
 ) {
-    let mut old_responses = responses(&comparison.old, old);
-    let mut new_responses = responses(&comparison.new, new);
-    let (mut pairs, mut paired) = (Vec::new(), BTreeSet::new());
-    old_responses.retain(|status, answer| {
-        // A range such as `4XX` may now cover the status.
-        let range = status.get(..1).map(|digit| format!("{digit}XX")).unwrap_or_default();
-        let found = [status, &range].into_iter().find(|name| new_responses.contains_key(*name));
-        let Some((name, other)) = found.and_then(|name| new_responses.get_key_value(name)) else {
-            return true;
-        };
-        pairs.push((status.clone(), answer.clone(), other.clone()));
-        paired.insert(name.clone());
-        false
-    });
-    new_responses.retain(|status, _| !paired.contains(status));
-
-    let name = new.name();
-    let gone = old_responses.keys().find(|status| is_success(status)).cloned();
-    let come = new_responses.keys().find(|status| is_success(status)).cloned();
-    if let (Some(gone), Some(come)) = (gone, come)
-        && let (Some(a), Some(b)) = (old_responses.remove(&gone), new_responses.remove(&come))
+    let (mut was, is) = (responses(&comparison.old, old), responses(&comparison.new, new));
+    let has_success = |all: &Responses<'_>| all.keys().any(|status| is_success(status));
+    if !has_success(&was)
+        && has_success(&is)
+        && let Some(default) = was.remove("default")
     {
+        // Without another success, `default` describes it.
+        was.insert("2XX".into(), default);
+    }
+    let name = new.name();
+    let mut gone: Vec<&String> = was.keys().filter(|status| !is.contains_key(*status)).collect();
+    let mut added: Vec<&String> = is.keys().filter(|status| !was.contains_key(*status)).collect();
+    let widened: BTreeSet<_> = gone.iter().filter_map(|it| Some(covering(&is, it)?.0)).collect();
+    added.retain(|range| !widened.contains(range));
+    let find_success = |statuses: &[&String], others| {
+        statuses.iter().position(|it| is_success(it) && covering(others, it).is_none())
+    };
+    if let Some((a, b)) = find_success(&gone, &is).zip(find_success(&added, &was)) {
+        let (gone, come) = (gone.remove(a), added.remove(b));
         let message = format!("{name} now returns {come} instead of {gone}");
-        let at = (&a.at, &b.at);
-        comparison.push(ChangeKind::SuccessChanged, Impact::Breaking, at, &come, message);
-        pairs.push((come, a, b));
+        let at = (&was[gone].at, &is[come].at);
+        comparison.push(ChangeKind::SuccessChanged, Impact::Breaking, at, come, message);
+        compare_responses(comparison, new, come, [&was[gone], &is[come]]);
     }
-    for (status, answer) in &old_responses {
-        let message = format!("{name} no longer returns {status}");
-        let at = (&answer.at, &new.node.at);
-        comparison.push(ChangeKind::StatusRemoved, Impact::Breaking, at, status, message);
+    for (status, a) in &was {
+        if let Some(b) = is.get(status) {
+            compare_responses(comparison, new, status, [a, b]);
+        }
     }
-    for (status, answer) in &new_responses {
-        let unasked = is_success(status) && !OPT_IN_STATUSES.contains(&&**status);
-        let message = format!("{name} can now return {status}");
-        let at = (&old.node.at, &answer.at);
-        comparison.push(ChangeKind::StatusAdded, breaking_if(unasked), at, status, message);
+    let mut narrowed = BTreeSet::new();
+    for status in added {
+        let (b, mut message) = (&is[status], format!("{name} can now return {status}"));
+        let breaks = match covering(&was, status) {
+            _ if OPT_IN_STATUSES.contains(&&**status) => false,
+            Some((range, a)) => {
+                narrowed.insert(range);
+                let compare = |it: &mut Comparison<'a>| compare_responses(it, new, status, [a, b]);
+                if range != "default" {
+                    compare(comparison);
+                    continue;
+                }
+                let breaks = comparison.would_break(compare);
+                message += if breaks { ", which doesn't fit its `default` response" } else { "" };
+                breaks
+            }
+            None => is_success(status) && has_success(&was),
+        };
+        let at = (&old.node.at, &b.at);
+        comparison.push(ChangeKind::StatusAdded, breaking_if(breaks), at, status, message);
     }
-    for (status, a, b) in pairs {
-        let owner = format!("the {status} response of {name}");
-        headers(comparison, &a, &b, &owner);
-        content::compare(comparison, &a, &b, Direction::Response, &owner);
+    for status in gone {
+        let a = &was[status];
+        if let Some((range, b)) = covering(&is, status) {
+            let compare = |it: &mut Comparison<'a>| compare_responses(it, new, status, [a, b]);
+            if range != "default" || status.ends_with("XX") || !comparison.would_break(compare) {
+                compare(comparison);
+                continue;
+            }
+        }
+        if !narrowed.contains(status) {
+            let message = format!("{name} no longer returns {status}");
+            let at = (&a.at, &new.node.at);
+            comparison.push(ChangeKind::StatusRemoved, Impact::Breaking, at, status, message);
+        }
+    }
+}
+
+/// Returns the range that includes a status, or for an error `default`.
+fn covering<'r, 'a>(all: &'r Responses<'a>, status: &str) -> Option<(&'r String, &'r Node<'a>)> {
+    let range = all.get_key_value(&format!("{}XX", status.get(..1)?));
+    range.or_else(|| all.get_key_value("default").filter(|_| !is_success(status)))
+}
+
+fn compare_responses<'a>(
+    comparison: &mut Comparison<'a>,
+    operation: &Operation<'a>,
+    status: &str,
+    [old, new]: [&Node<'a>; 2],
+) {
+    let owner = match new.at.component("responses") {
+        Some(name) => format!("the shared response `{name}`"),
+        None => format!("the {status} response of {}", operation.name()),
+    };
+    headers(comparison, old, new, &owner);
+    // These responses have no body, whatever the document says.
+    if operation.verb != "head" && !["204", "205", "304"].contains(&status) {
+        content::compare(comparison, old, new, Direction::Response, &owner);
     }
 }
 
 /// Returns the responses of an operation by status.
-fn responses<'a>(document: &Document<'a>, operation: &Operation<'a>) -> BTreeMap<String, Node<'a>> {
+fn responses<'a>(document: &Document<'a>, operation: &Operation<'a>) -> Responses<'a> {
     let responses = operation.node.members_of("responses");
     let responses = responses.filter(|(status, _)| !status.starts_with("x-"));
     responses
@@ -77,7 +129,7 @@ fn is_success(status: &str) -> bool {
 fn headers<'a>(comparison: &mut Comparison<'a>, old: &Node<'a>, new: &Node<'a>, owner: &str) {
     let read = |document: &Document<'a>, answer: &Node<'a>| -> BTreeMap<String, Node<'a>> {
         let headers = answer.members_of("headers");
-        let headers = headers.filter(|(name, _)| !name.eq_ignore_ascii_case("content-type"));
+        let headers = headers.filter(|(name, _)| !FRAMING_HEADERS.contains(&&*name.to_lowercase()));
         headers
             .filter_map(|(name, node)| Some((name.to_lowercase(), document.resolve(node)?)))
             .collect()
@@ -100,7 +152,7 @@ fn headers<'a>(comparison: &mut Comparison<'a>, old: &Node<'a>, new: &Node<'a>, 
             comparison.push(ChangeKind::HeaderRequired, impact, at, name, message);
         }
         if let Some((a, b)) = a.get("schema").zip(b.get("schema")) {
-            comparison.enqueue(vec![a], vec![b], Direction::Response);
+            comparison.enqueue([a, b], Direction::Response, Medium::Text);
         }
     }
     for (name, b) in new_headers.iter().filter(|(name, _)| !old_headers.contains_key(*name)) {

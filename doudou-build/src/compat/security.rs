@@ -47,9 +47,19 @@ pub(super) fn compare<'a>(
 
 /// Whether the old credentials satisfy the new requirement.
 fn suffices(known: &Credentials<'_>, needs: &Credentials<'_>) -> bool {
-    needs
-        .iter()
-        .all(|(scheme, scopes)| known.get(scheme).is_some_and(|known| scopes.is_subset(known)))
+    needs.iter().all(|(scheme, scopes)| {
+        known.iter().any(|(sent, granted)| accepts(scheme, sent) && scopes.is_subset(granted))
+    })
+}
+
+/// Whether a scheme accepts the credentials of another. A key in the `Authorization` header says
+/// nothing about its prefix.
+fn accepts(scheme: &str, sent: &str) -> bool {
+    const KEY: &str = "the header authorization";
+    let has_prefix = |it: &str| it.strip_prefix(KEY).is_some_and(|rest| rest.starts_with(':'));
+    scheme == sent
+        || scheme == KEY && (has_prefix(sent) || sent == "bearer")
+        || sent == KEY && has_prefix(scheme)
 }
 
 /// Returns a setting of the operation, or else of the document.
@@ -87,11 +97,21 @@ fn scheme(document: &Document<'_>, name: &str) -> String {
         return name.to_owned();
     };
     let text = |member| scheme.text(member).unwrap_or_default();
+    let is_authorization =
+        text("in") == "header" && text("name").eq_ignore_ascii_case("authorization");
+    let prefix = text("x-prefix").to_lowercase();
+    // Swagger 2 has no bearer scheme, so documents name it in prose.
+    let says_bearer = [name, text("description")].concat().to_lowercase().contains("bearer");
     match text("type") {
+        "oauth2" | "openIdConnect" => "bearer".to_owned(),
+        "apiKey" if is_authorization && !prefix.is_empty() => {
+            format!("the header authorization: {prefix}")
+        }
+        "apiKey" if is_authorization && says_bearer => "bearer".to_owned(),
         "http" => text("scheme").to_lowercase(),
         "apiKey" if text("in") == "header" => format!("the header {}", text("name").to_lowercase()),
         "apiKey" => format!("the {} {}", text("in"), text("name")),
-        other => format!("{other} {name}"),
+        other => other.to_owned(),
     }
 }
 

@@ -1,132 +1,163 @@
-//! Matches the old and new variants of `oneOf` and `anyOf`.
+//! Compares unions: each variant that the sender may use must fit a variant of the receiver.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
 
-use serde_json::Value;
+use super::graph::{Graph, PairId};
+use super::normal::Shape;
+use super::pair::{Context, Finding, Outcome, Pair};
+use super::variant::{Similarity, Variant};
+use super::{ChangeKind, Effect, Side};
 
-use super::document::{Document, Node, Pointer};
-use super::flatten::shape;
-use super::shape::{Shape, Types};
-use super::union::Union;
-
-impl<'a> Union<'a> {
-    /// Reads the identifying features of each variant.
-    pub(super) fn read(&self, document: &Document<'a>) -> Vec<Variant<'a>> {
-        let variants = self.variants.iter();
-        variants.filter_map(|node| Variant::new(document, self, node)).collect()
-    }
+/// A variant of the sender.
+pub(super) struct Sent {
+    /// The variants of the receiver that may accept it, the most similar first.
+    pub(super) candidates: Vec<Candidate>,
+    /// The finding that applies if the receiver has no such variant.
+    unmatched: Finding,
 }
 
-/// A variant, with the features that identify it.
-#[derive(Debug)]
-pub(super) struct Variant<'a> {
-    pub(super) nodes: Vec<Node<'a>>,
-    pub(super) at: Pointer,
-    /// Fields that have only one value: the name and the value.
-    tags: BTreeMap<&'a str, String>,
-    name: Option<String>,
-    /// The variant's single value or single field, used to match variants.
-    outline: Option<(&'static str, &'a str)>,
-    types: Types,
-    /// Number of document nodes read for this variant.
-    pub(super) cost: usize,
+pub(super) struct Candidate {
+    pub(super) pair: PairId,
+    /// The position among the receiver's variants.
+    receiver: usize,
+    similarity: Similarity,
 }
 
-impl<'a> Variant<'a> {
-    fn new(document: &Document<'a>, union: &Union<'a>, node: &Node<'a>) -> Option<Self> {
-        let shape = shape(document, std::slice::from_ref(node))?;
-        let mut variant = Self::of(&shape, vec![node.clone()]);
-        if let Some(field) = union.discriminator {
-            let mapped = node.text("$ref").and_then(|reference| {
-                let by_name = shape.name.as_ref().and_then(|name| union.mapping.get(&**name));
-                union.mapping.get(reference).or(by_name).map(|value| (*value).to_owned())
+/// Finds the candidates for each variant of the sender.
+pub(super) fn compare<'a>(
+    graph: &mut Graph<'a>,
+    [old, new]: [&[Rc<Shape<'a>>]; 2],
+    context: &Context,
+) -> Outcome {
+    let direction = context.direction;
+    let [senders, receivers] =
+        direction.order([Variant::all(&graph.old, old), Variant::all(&graph.new, new)]);
+    let [sender_side, receiver_side] = direction.order([Side::Old, Side::New]);
+    let index = Index::new(&receivers);
+    let received = receivers.iter().map(|it| unmatched(it, receiver_side, index.tag, context));
+    let mut outcome = Outcome { received: received.collect(), ..Outcome::default() };
+    for (position, sender) in senders.into_iter().flat_map(|it| index.split(it)).enumerate() {
+        let mut ranked: Vec<(Similarity, usize)> = (index.candidates(&sender).into_iter())
+            .take_while(|_| graph.old.spend(1 + sender.shape.size() / 16))
+            .filter_map(|at| Some((sender.similarity(&receivers[at])?, at)))
+            .collect();
+        ranked.sort_by_key(|(similarity, at)| (Reverse(*similarity), at.abs_diff(position)));
+        // A more general variant must not hide a change: the receiver would lose fields.
+        let best = ranked.first().map(|(similarity, _)| similarity.shared);
+        ranked.retain(|(similarity, _)| Some(similarity.shared) == best);
+        let candidates = ranked.into_iter().map(|(similarity, receiver)| {
+            let shapes =
+                direction.order([&sender, &receivers[receiver]]).map(|it| it.shape.clone());
+            let at = [0, 1].map(|side| {
+                shapes[side].variant.as_ref().map_or(&context.at[side], |it| &it.1).clone()
             });
-            let own = variant.tags.get(field).cloned();
-            // Without a mapping, the name of the schema is the value.
-            let value = own.or(mapped).or(shape.name);
-            variant.tags = value.into_iter().map(|value| (field, value)).collect();
-        }
-        Some(variant)
-    }
-
-    /// Treats a plain schema as a variant.
-    pub(super) fn of(shape: &Shape<'a>, nodes: Vec<Node<'a>>) -> Self {
-        let single = |(name, nodes): (&&'a str, &Vec<Node<'a>>)| {
-            let mut values = nodes.iter().filter_map(|node| only_value(node.value));
-            Some((*name, values.next()?.to_owned()))
-        };
-        let mut fields = shape.fields.keys();
-        let outline = match (&shape.values, fields.next(), fields.next()) {
-            (Some(values), None, _) if values.len() == 1 => {
-                let value = values.values().next().and_then(|value| value.as_str());
-                value.map(|value| ("the value", value))
+            Candidate {
+                pair: graph.add(Pair::Shapes(shapes), context.moved(at)),
+                receiver,
+                similarity,
             }
-            (None, Some(field), None) if shape.required.contains(field) => {
-                Some(("the field", *field))
-            }
-            _ => None,
-        };
-        Self {
-            at: nodes.first().map_or_else(|| shape.outer.clone(), |node| node.at.clone()),
-            tags: shape.fields.iter().filter_map(single).collect(),
-            name: shape.name.clone(),
-            outline,
-            types: shape.types,
-            cost: shape.cost,
-            nodes,
-        }
-    }
-
-    /// Returns the variant's name as shown in messages.
-    pub(super) fn words(&self) -> String {
-        match (self.tags.iter().next(), self.outline, &self.name) {
-            (Some((field, value)), ..) => format!("`{value}` of `{field}`"),
-            (None, Some((what, name)), _) => format!("{what} `{name}`"),
-            (None, None, Some(name)) => format!("`{name}`"),
-            (None, None, None) => self.types.words(),
-        }
-    }
-
-    /// Whether the wire format proves that these are different variants.
-    fn contradicts(&self, other: &Self) -> bool {
-        let mut shared = self.tags.iter().filter_map(|(name, a)| Some((a, other.tags.get(name)?)));
-        let outlines = self.outline.zip(other.outline);
-        shared.any(|(a, b)| a != b) || outlines.is_some_and(|(a, b)| a != b)
-    }
-
-    fn values(&self) -> impl Iterator<Item = &'a Value> {
-        self.nodes.iter().map(|node| node.value)
-    }
-
-    fn shares_a_tag(&self, other: &Self) -> bool {
-        self.tags.keys().any(|name| other.tags.contains_key(name)) && !self.contradicts(other)
-    }
-}
-
-fn only_value(schema: &Value) -> Option<&str> {
-    let listed = schema.get("enum").and_then(Value::as_array);
-    let listed = listed.filter(|values| values.len() == 1).and_then(|values| values.first());
-    schema.get("const").or(listed)?.as_str()
-}
-
-/// Returns the indices of matching old and new variants, most certain first.
-pub(super) fn pairs<'a>(old: &[Variant<'a>], new: &[Variant<'a>]) -> Vec<(usize, usize)> {
-    let is_same: [fn(&Variant<'a>, &Variant<'a>) -> bool; 5] = [
-        Variant::shares_a_tag,
-        |a, b| a.name.is_some() && a.name == b.name && !a.contradicts(b),
-        |a, b| a.outline.is_some() && a.outline == b.outline && !a.contradicts(b),
-        |a, b| a.values().eq(b.values()) && !a.contradicts(b),
-        |a, b| a.types == b.types && !a.contradicts(b),
-    ];
-    let mut found: Vec<(usize, usize)> = Vec::new();
-    let mut left: (Vec<usize>, Vec<usize>) = ((0..old.len()).collect(), (0..new.len()).collect());
-    for is_same in is_same {
-        left.0.retain(|a| {
-            let at = left.1.iter().position(|b| is_same(&old[*a], &new[*b]));
-            at.map(|at| found.push((*a, left.1.remove(at)))).is_none()
         });
+        let unmatched = unmatched(&sender, sender_side, index.tag, context);
+        outcome.sent.push(Sent { candidates: candidates.collect(), unmatched });
     }
-    let rest = left.0.into_iter().zip(left.1);
-    found.extend(rest.filter(|(a, b)| !old[*a].contradicts(&new[*b])));
-    found
+    outcome
+}
+
+/// Chooses a candidate for each sent variant and returns the chosen pairs. Adds a finding for each
+/// variant that is left over.
+pub(super) fn assign(
+    graph: &mut Graph<'_>,
+    outcome: &Outcome,
+    findings: &mut Vec<Finding>,
+) -> Vec<PairId> {
+    let mut choices = Vec::new();
+    for sent in &outcome.sent {
+        choices.push((sent.candidates.iter().find(|it| !graph.breaks(it.pair)), sent));
+    }
+    choices.sort_by_key(|(fit, sent)| {
+        Reverse((fit.or(sent.candidates.first()).map(|it| it.similarity), fit.is_some()))
+    });
+    let (mut pairs, mut is_free) = (Vec::new(), vec![true; outcome.received.len()]);
+    for (fit, sent) in choices {
+        // A variant that fits nowhere has changed, unless better matches took all its candidates.
+        match fit.or_else(|| sent.candidates.iter().find(|it| is_free[it.receiver])) {
+            Some(candidate) => {
+                is_free[candidate.receiver] = false;
+                pairs.push(candidate.pair);
+            }
+            None => findings.push(sent.unmatched.clone()),
+        }
+    }
+    findings.extend(outcome.received.iter().zip(is_free).filter(|it| it.1).map(|it| it.0.clone()));
+    pairs
+}
+
+fn unmatched(variant: &Variant<'_>, side: Side, tag: Option<&str>, context: &Context) -> Finding {
+    let (name, mut context) = (variant.words(tag), context.clone());
+    if side == Side::New {
+        return context.finding(
+            ChangeKind::VariantAdded,
+            Effect::WIDER,
+            &format!("{name} is a variant now"),
+        );
+    }
+    if let Some((listed, _)) = &variant.shape.variant {
+        context.at[0] = listed.clone();
+    }
+    context.finding(
+        ChangeKind::VariantRemoved,
+        Effect::NARROWER,
+        &format!("{name} is no longer a variant"),
+    )
+}
+
+/// The receiver's variants by their tag, so that tagged unions are matched in linear time.
+struct Index<'v, 'a> {
+    variants: &'v [Variant<'a>],
+    /// The field that distinguishes the most variants.
+    tag: Option<&'a str>,
+    by_key: HashMap<&'v str, Vec<usize>>,
+    without_key: Vec<usize>,
+}
+
+impl<'v, 'a> Index<'v, 'a> {
+    fn new(variants: &'v [Variant<'a>]) -> Self {
+        let mut distinct: BTreeMap<&str, std::collections::HashSet<_>> = BTreeMap::new();
+        for (field, values) in variants.iter().flat_map(|variant| &variant.enums) {
+            distinct.entry(field).or_default().insert(values.keys().next());
+        }
+        let best = distinct.into_iter().max_by_key(|(_, values)| values.len());
+        let tag = best.filter(|(_, values)| values.len() > 1).map(|(field, _)| field);
+        let mut index = Self { variants, tag, by_key: HashMap::new(), without_key: Vec::new() };
+        for (at, variant) in variants.iter().enumerate() {
+            let keys = variant.keys(tag);
+            index.without_key.extend(keys.is_empty().then_some(at));
+            keys.into_iter().for_each(|key| index.by_key.entry(key).or_default().push(at));
+        }
+        index
+    }
+
+    fn candidates(&self, sender: &Variant<'a>) -> Vec<usize> {
+        let Some(key) = sender.keys(self.tag).pop() else {
+            return (0..self.variants.len()).collect();
+        };
+        self.by_key.get(key).into_iter().flatten().chain(&self.without_key).copied().collect()
+    }
+
+    /// Splits a variant with several tag values, unless one variant of the receiver has them all.
+    fn split(&self, sender: Variant<'a>) -> Vec<Variant<'a>> {
+        let keys = sender.keys(self.tag);
+        let Some(tag) = self.tag.filter(|_| keys.len() > 1) else { return vec![sender] };
+        let has_all = |at: usize| {
+            let values = self.variants[at].enums.get(tag);
+            values.is_some_and(|values| keys.iter().all(|key| values.contains_key(*key)))
+        };
+        if self.candidates(&sender).into_iter().any(has_all) {
+            vec![sender]
+        } else {
+            sender.split(tag)
+        }
+    }
 }

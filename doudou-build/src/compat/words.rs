@@ -25,9 +25,9 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
             let text = format!("the parameter `{name}` of {}", owner(document, path, verb));
             Named { text, subject: name }
         }
-        ["paths", _, "parameters", _, ..] => {
+        ["paths", path, "parameters", _, ..] => {
             let name = name_of(document, &steps[..4]);
-            Named { text: format!("the parameter `{name}`"), subject: name }
+            Named { text: format!("the parameter `{name}` of `{path}`"), subject: name }
         }
         ["components", "parameters", _, ..] => {
             let name = name_of(document, &steps[..3]);
@@ -76,6 +76,7 @@ fn tail(steps: &[&str]) -> String {
             }
             "items" | "prefixItems" => tail.push_str("[]"),
             "additionalProperties" => tail.push_str("{}"),
+            "propertyNames" => tail.push_str("{key}"),
             _ => {}
         }
     }
@@ -89,14 +90,8 @@ fn last_field<'s>(steps: &[&'s str]) -> Option<&'s str> {
 
 /// Returns the `name` member of the object at a pointer.
 fn name_of(document: &Document<'_>, steps: &[&str]) -> String {
-    let mut node = Some(document.root.clone());
-    for step in steps {
-        node = node.and_then(|node| match node.value.is_array() {
-            true => step.parse().ok().and_then(|number| node.items().nth(number)),
-            false => node.get(step),
-        });
-    }
-    let node = node.and_then(|node| document.resolve(node));
+    let at = steps.iter().fold(document.root.at.clone(), |at, step| at.join(step));
+    let node = document.node(&at).and_then(|node| document.resolve(node));
     let name = node.as_ref().and_then(|node| node.text("name"));
     name.or(steps.last().copied()).unwrap_or_default().to_owned()
 }
@@ -157,6 +152,7 @@ pub(super) fn help(kind: ChangeKind) -> Option<&'static str> {
         ChangeKind::ParameterAdded | ChangeKind::ParameterRequired | ChangeKind::BodyRequired => {
             "make it an `Option`"
         }
+        ChangeKind::ParameterDefault => "keep the default",
         ChangeKind::SuccessChanged => "keep the status with `#[status(…)]`",
         ChangeKind::StatusRemoved => "keep the variant of the error",
         ChangeKind::Security | ChangeKind::Roles => {
@@ -164,11 +160,4 @@ pub(super) fn help(kind: ChangeKind) -> Option<&'static str> {
         }
         _ => return None,
     })
-}
-
-/// Whether a pointer leads to the schema of a form, whose fields are parameters.
-pub(super) fn is_form(at: &Pointer) -> bool {
-    let steps = at.steps();
-    let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
-    matches!(&steps[..], [.., "content", name, "schema"] if name.contains("form"))
 }

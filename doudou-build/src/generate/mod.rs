@@ -12,7 +12,7 @@ use output::Writer;
 use paths::Paths;
 pub(crate) use settings::Settings;
 
-use crate::compat::{self, compat};
+use crate::compat::{self, Impact};
 use crate::diagnostics::{Diagnostic, Diagnostics, Reporter, Severity};
 use crate::emit::{self, FileNames, Products, frame};
 use crate::error::{Error, copy_command};
@@ -149,7 +149,7 @@ impl Run<'_> {
         let (path, generated) = (self.paths.root.join(baseline), self.paths.output(DOCUMENT));
         modules.sources.watch(&path);
         let Some(service) = service.filter(|_| !has_errors(modules)) else { return Ok(()) };
-        let old = match std::fs::read_to_string(&path) {
+        let old = match std::fs::read(&path) {
             Ok(old) => old,
             Err(source) if source.kind() == io::ErrorKind::NotFound => {
                 return Err(Error::NothingToCompareWith { path, generated: Some(generated) });
@@ -158,8 +158,9 @@ impl Run<'_> {
         };
         let accept = format!("accept the change: `{}`", copy_command(&generated, &path));
         let new = emit::document(service, self.products.version);
-        let changes = compat(old.trim_start_matches('\u{feff}'), &new)
+        let mut changes = compat::compare_files(&old, new.as_bytes())
             .map_err(|source| Error::Compare { path, source })?;
+        changes.retain(|change| change.impact == Impact::Breaking);
         modules.diagnostics.extend(compat::diagnostics(service, &changes, &accept));
         Ok(())
     }

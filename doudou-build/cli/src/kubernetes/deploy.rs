@@ -13,7 +13,7 @@ use crate::arguments::{Deploy, ManifestChoice, Shutdown};
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Outcome, Result, failure};
 use crate::project::Workspace;
-use crate::{output, tools, yaml};
+use crate::{output, tools};
 
 /// A document of a manifest. It is displayed as `kind/name`.
 struct Resource(Value);
@@ -76,7 +76,7 @@ fn read(choice: &ManifestChoice) -> Result<(String, Vec<Resource>)> {
     }
     let mut documents = Vec::new();
     for file in manifests(&path) {
-        let parsed = yaml::documents(&TextFile::read(&file)?.text);
+        let parsed = doudou_build::tooling::yaml_documents(&TextFile::read(&file)?.text);
         documents
             .extend(parsed.context(format_args!("{} is not valid YAML", files::shown(&file)))?);
     }

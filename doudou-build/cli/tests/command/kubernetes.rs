@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use crate::support::{Folder, assert_has, repository};
-use crate::yaml;
 
 const PUSH: &str = "doudou push -r registry.example.com/team --ver 2";
 
@@ -69,7 +68,7 @@ fn manifests_are_valid_and_follow_the_settings() {
         kinds.map(|kind| json!({"$ref": format!("#/$defs/io.k8s.api.{kind}")})).into();
     let validator = jsonschema::validator_for(&schema).unwrap();
     let all = folder.run(0, "for file in */*.yaml; do echo ---; cat $file; done");
-    let documents = yaml::documents(&all).unwrap();
+    let documents = doudou_build::tooling::yaml_documents(&all).unwrap();
     assert_eq!(documents.len(), 10);
     for mut document in documents {
         validator.validate(&document).unwrap();

@@ -12,5 +12,3 @@ mod new;
 mod other;
 mod packaging;
 mod support;
-#[path = "../../src/yaml.rs"]
-mod yaml;

@@ -13,6 +13,7 @@ responses:
 paths:
   /pets:
     parameters: [{$ref: "#/parameters/ids"}]
+    get: {produces: [image/png], responses: {200: {}}}
     put:
       parameters: [{$ref: "#/parameters/pet"}]
       responses: {200: {$ref: "#/responses/Text"}}

@@ -2,6 +2,9 @@ openapi: 3.0.3
 servers: [{url: "https://example.com/v1"}]
 paths:
   /pets:
+    get:
+      parameters: [{$ref: "#/components/parameters/ids"}]
+      responses: {200: {content: {image/png: {}}}}
     put:
       parameters: [{$ref: "#/components/parameters/ids"}]
       requestBody:

@@ -46,6 +46,12 @@ fn operation(root: &Value, item: &Value, old: &Value) -> Value {
     new["responses"] = map(&old["responses"], |it| {
         response(if shares { it } else { resolve(root, it) }, &produces)
     });
+    // Downloads are often described by `produces` alone.
+    let is_download = !shares && !produces.iter().any(|name| name.contains("json"));
+    let success = new["responses"].get_mut("200").filter(|it| it.get("content").is_none());
+    if let Some(success) = success.filter(|_| is_download) {
+        success["content"] = content(&produces, &json!({}));
+    }
     new
 }
 

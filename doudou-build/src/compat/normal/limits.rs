@@ -5,17 +5,18 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::document::Node;
+use super::shape::Types;
+use crate::compat::document::Node;
 
 /// A JSON number. Integers are exact.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Number {
+pub(in crate::compat) enum Number {
     Whole(i128),
     Float(f64),
 }
 
 impl Number {
-    pub(super) fn of(value: &Value) -> Option<Self> {
+    pub(in crate::compat) fn of(value: &Value) -> Option<Self> {
         let whole = value.as_i64().map(i128::from).or_else(|| value.as_u64().map(i128::from));
         whole.map(Self::Whole).or_else(|| value.as_f64().map(Self::from_float))
     }
@@ -39,12 +40,14 @@ impl Number {
     fn order(self, other: Self) -> Ordering {
         match (self, other) {
             (Self::Whole(a), Self::Whole(b)) => a.cmp(&b),
+            // JSON parsers may round the last digit of a float differently.
+            (a, b) if (a.float() / b.float() - 1.0).abs() < 4.0 * f64::EPSILON => Ordering::Equal,
             (a, b) => a.float().total_cmp(&b.float()),
         }
     }
 
     /// Whether this number is a multiple of `other`.
-    pub(super) fn is_multiple_of(self, other: Self) -> bool {
+    pub(in crate::compat) fn is_multiple_of(self, other: Self) -> bool {
         match (self, other) {
             (Self::Whole(a), Self::Whole(b)) => a.checked_rem(b) == Some(0),
             (a, b) => (a.float() / b.float()).fract() == 0.0,
@@ -69,10 +72,10 @@ impl fmt::Display for Number {
 
 /// A bound of a range.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Limit {
-    pub(super) number: Number,
+pub(in crate::compat) struct Limit {
+    pub(in crate::compat) number: Number,
     /// Whether the bound itself is excluded.
-    pub(super) exclusive: bool,
+    pub(in crate::compat) exclusive: bool,
 }
 
 impl Limit {
@@ -91,7 +94,7 @@ impl fmt::Display for Limit {
 }
 
 /// The bounds that a schema can set: keyword, name in messages, and whether it is an upper bound.
-pub(super) const LIMITS: [(&str, &str, bool); 8] = [
+pub(in crate::compat) const LIMITS: [(&str, &str, bool); 8] = [
     ("minimum", "the minimum", false),
     ("maximum", "the maximum", true),
     ("minLength", "the minimum length", false),
@@ -108,11 +111,11 @@ const OF_NUMBERS: usize = 2;
 
 /// All bounds of a value, in the order of [`LIMITS`].
 #[derive(Debug, Clone, Default)]
-pub(super) struct Limits([Option<Limit>; LIMITS.len()]);
+pub(in crate::compat) struct Limits([Option<Limit>; LIMITS.len()]);
 
 impl Limits {
     /// Merges the bounds of a schema.
-    pub(super) fn add(&mut self, node: &Node<'_>) {
+    pub(in crate::compat) fn add(&mut self, node: &Node<'_>) {
         for (index, (keyword, _, upper)) in LIMITS.into_iter().enumerate() {
             let number = node.value.get(keyword).and_then(Number::of);
             if index >= OF_NUMBERS {
@@ -130,11 +133,18 @@ impl Limits {
 
     /// Narrows the bounds to the range of an integer format such as `int32`. Returns `false` for
     /// any other format.
-    pub(super) fn add_format(&mut self, format: &str) -> bool {
-        let (signed, bits) = match format.strip_prefix("uint") {
-            Some(bits) => (false, bits),
-            None => (true, format.strip_prefix("int").unwrap_or_default()),
-        };
+    pub(in crate::compat) fn add_format(&mut self, format: &str) -> bool {
+        let unsigned = format.strip_prefix("uint").or_else(|| format.strip_prefix("u-int"));
+        let Some(bits) = unsigned.or_else(|| format.strip_prefix("int")) else { return false };
+        let signed = unsigned.is_none();
+        if bits == "128" {
+            // Documents state these bounds as floats.
+            let [least, most] =
+                if signed { [i128::MIN as f64, i128::MAX as f64] } else { [0.0, u128::MAX as f64] };
+            self.tighten(0, Some(Number::from_float(least)), false);
+            self.tighten(1, Some(Number::from_float(most)), false);
+            return true;
+        }
         let (least, most) = match (bits, signed) {
             ("8", true) => (i8::MIN.into(), i8::MAX.into()),
             ("16", true) => (i16::MIN.into(), i16::MAX.into()),
@@ -143,7 +153,7 @@ impl Limits {
             ("8", false) => (0, u8::MAX.into()),
             ("16", false) => (0, u16::MAX.into()),
             ("32", false) => (0, u32::MAX.into()),
-            ("64", false) => (0, u64::MAX.into()),
+            ("64" | "", false) => (0, u64::MAX.into()),
             _ => return false,
         };
         self.tighten(0, Some(Number::Whole(least)), false);
@@ -152,14 +162,51 @@ impl Limits {
     }
 
     /// Makes integer bounds inclusive: `> 0` becomes `>= 1`.
-    pub(super) fn settle_whole(&mut self) {
+    pub(in crate::compat) fn settle_whole(&mut self) {
         for (limit, step) in self.0.iter_mut().take(OF_NUMBERS).zip([1, -1]) {
-            if let Some(Limit { number: Number::Whole(number), exclusive, .. }) = limit
-                && *exclusive
-            {
-                (*number, *exclusive) = (*number + step, false);
-            }
+            let Some(Limit { number, exclusive }) = limit else { continue };
+            *number = match *number {
+                Number::Whole(whole) => Number::Whole(whole + if *exclusive { step } else { 0 }),
+                Number::Float(float) if step > 0 => Number::from_float(float.ceil()),
+                Number::Float(float) => Number::from_float(float.floor()),
+            };
+            *exclusive = false;
         }
+    }
+
+    /// Removes the bounds that only repeat the range of a 32-bit float.
+    pub(in crate::compat) fn remove_float_range(&mut self) {
+        for limit in &mut self.0[..OF_NUMBERS] {
+            limit.take_if(|limit| limit.number.float().abs() >= f32::MAX.into());
+        }
+    }
+
+    /// Removes the bounds on the number of fields if both are 1. Returns whether they were.
+    pub(in crate::compat) fn remove_exactly_one_field(&mut self) -> bool {
+        let [.., least, most] = &mut self.0;
+        let found = [*least, *most].map(|it| it.map(|it| it.number)) == [Some(Number::Whole(1)); 2];
+        if found {
+            (*least, *most) = (None, None);
+        }
+        found
+    }
+
+    /// Whether an array may have more than `count` items.
+    pub(in crate::compat) fn allow_more_items(&self, count: usize) -> bool {
+        let [.., most, _, _] = &self.0;
+        most.is_none_or(|most| most.number.float() > count as f64)
+    }
+
+    /// Whether a number, or the length of a string, is within the bounds.
+    pub(in crate::compat) fn allow(&self, value: &Value) -> bool {
+        let (first, number) = match (Number::of(value), value.as_str()) {
+            (Some(number), _) => (0, number),
+            (_, Some(text)) => (OF_NUMBERS, Number::Whole(text.chars().count() as i128)),
+            _ => return true,
+        };
+        let value = Limit { number, exclusive: false };
+        let mut ends = self.0[first..].iter().zip([false, true]);
+        ends.all(|(limit, upper)| limit.is_none_or(|limit| value.order(&limit, upper).is_le()))
     }
 
     fn tighten(&mut self, index: usize, number: Option<Number>, exclusive: bool) {
@@ -171,15 +218,23 @@ impl Limits {
         }
     }
 
-    /// Lists the bounds that differ: the name, both values, and their order by strictness.
-    pub(super) fn differences<'l>(
+    /// Lists the differing bounds of these types: the name, both values, and their strictness.
+    pub(in crate::compat) fn differences<'l>(
         &'l self,
         new: &'l Self,
+        types: Types,
     ) -> impl Iterator<Item = (&'static str, [Option<&'l Limit>; 2], Ordering)> {
         let pairs = self.0.iter().zip(&new.0).zip(LIMITS);
-        pairs.filter_map(|((old, new), (_, called, upper))| {
+        let bounded = [Types::NUMBER, Types::STRING, Types::ARRAY, Types::OBJECT];
+        let pairs = pairs.enumerate().filter(move |(index, _)| types.has(bounded[index / 2]));
+        // Programs store an integer without bounds in 64 bits.
+        let implied = [i64::MIN.into(), i64::MAX.into(), u64::MAX.into()].map(Number::Whole);
+        pairs.filter_map(move |(_, ((old, new), (_, called, upper)))| {
             let order = match (old, new) {
                 (None, None) => Ordering::Equal,
+                (None, Some(it)) | (Some(it), None) if implied.contains(&it.number) => {
+                    Ordering::Equal
+                }
                 (None, Some(_)) => Ordering::Less,
                 (Some(_), None) => Ordering::Greater,
                 (Some(old), Some(new)) => new.order(old, upper),

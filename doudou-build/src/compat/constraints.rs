@@ -1,0 +1,238 @@
+//! Compares the constraints of two shapes.
+
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+use super::graph::Graph;
+use super::normal::{IN_BOTH_VERSIONS, Limit, Shape, Types, is_standard_format};
+use super::pair::{Context, Medium, Outcome, Pair, Usage};
+use super::schema::type_change;
+use super::{ChangeKind, Effect};
+
+pub(super) fn compare<'a>(
+    graph: &mut Graph<'a>,
+    old: &Shape<'a>,
+    new: &Shape<'a>,
+    context: &Context,
+) -> Outcome {
+    graph.old.spend((old.size() + new.size()) / 16);
+    let mut shapes = Shapes { graph, context, old, new, outcome: Outcome::default() };
+    shapes.compare();
+    shapes.outcome
+}
+
+/// Two shapes that are compared.
+pub(super) struct Shapes<'s, 'a> {
+    pub(super) graph: &'s mut Graph<'a>,
+    pub(super) context: &'s Context,
+    pub(super) old: &'s Shape<'a>,
+    pub(super) new: &'s Shape<'a>,
+    pub(super) outcome: Outcome,
+}
+
+impl<'a> Shapes<'_, 'a> {
+    fn compare(&mut self) {
+        let (old, new) = (self.old, self.new);
+        // A keyword matters only for the types that it applies to.
+        let types = old.types.and(new.types);
+        let [sender, receiver] = self.context.direction.order([old, new]);
+        if old.types != new.types {
+            self.outcome.findings.push(type_change(old.types, new.types, self.context));
+            if types == Types::NONE || old.is_any() || new.is_any() {
+                return;
+            }
+        }
+        self.values();
+        if receiver.values.is_some() {
+            return;
+        }
+        if sender
+            .values
+            .as_ref()
+            .is_none_or(|all| !all.values().all(|it| receiver.limits.allow(it)))
+        {
+            for (called, ends, order) in old.limits.differences(&new.limits, types) {
+                self.report(ChangeKind::Bound, effect_of(order), &limit_words(called, ends));
+            }
+        }
+        if types.has(Types::NUMBER) {
+            self.numbers(types);
+        }
+        if types.has(Types::STRING) {
+            self.strings();
+        }
+        if types.has(Types::ARRAY) {
+            self.arrays();
+        }
+        if types.has(Types::OBJECT) {
+            self.objects();
+        }
+        self.keywords();
+        self.unions();
+    }
+
+    pub(super) fn report(&mut self, kind: ChangeKind, effect: Effect, text: &str) {
+        self.outcome.findings.push(self.context.finding(kind, effect, text));
+    }
+
+    /// Requires the schemas of a field or item to be compatible.
+    pub(super) fn nested(&mut self, usages: [Usage<'a>; 2], medium: Medium) {
+        let context = Context { medium, ..self.context.clone() };
+        self.outcome.children.push(self.graph.add(Pair::Usages(usages), context));
+    }
+
+    /// Whether both documents have the same OpenAPI version. If not, features of only one version
+    /// aren't compared.
+    pub(super) fn same_version(&self) -> bool {
+        self.graph.old.lists_types == self.graph.new.lists_types
+    }
+
+    fn values(&mut self) {
+        let list = |names: Vec<&String>| {
+            let names: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
+            names.join(", ")
+        };
+        match (&self.old.values, &self.new.values) {
+            (Some(old), Some(new)) => {
+                let gone: Vec<_> = old.keys().filter(|value| !new.contains_key(*value)).collect();
+                let added: Vec<_> = new.keys().filter(|value| !old.contains_key(*value)).collect();
+                if !gone.is_empty() {
+                    let text = format!("values removed: {}", list(gone));
+                    self.report(ChangeKind::Enum, Effect::NARROWER, &text);
+                }
+                if !added.is_empty() {
+                    let text = format!("values added: {}", list(added));
+                    self.report(ChangeKind::Enum, Effect::WIDER, &text);
+                }
+            }
+            (None, Some(new)) => {
+                let text = format!("now restricted to {}", list(new.keys().collect()));
+                self.report(ChangeKind::Enum, Effect::NARROWER, &text);
+            }
+            (Some(old), None) => {
+                let text = format!("no longer restricted to {}", list(old.keys().collect()));
+                self.report(ChangeKind::Enum, Effect::WIDER, &text);
+            }
+            (None, None) => {}
+        }
+    }
+
+    fn numbers(&mut self, types: Types) {
+        let (old, new) = (self.old, self.new);
+        // A number without a format is a double.
+        let [was, is] = [old, new].map(|it| *it.formats.get("float").unwrap_or(&"double"));
+        if was != is && types.has(Types::FRACTION) {
+            let effect = if is == "float" { Effect::NARROWER } else { Effect::WIDER };
+            self.report(
+                ChangeKind::Format,
+                effect,
+                &format!("the format is `{is}` now, it was `{was}`"),
+            );
+        }
+        if old.steps != new.steps {
+            let (effect, text) = match (old.steps, new.steps) {
+                (_, None) => (Effect::WIDER, "any number now, not only multiples".to_owned()),
+                (None, Some(step)) => (Effect::NARROWER, format!("only multiples of {step} now")),
+                (Some(old), Some(new)) => {
+                    let effect = Effect {
+                        narrower: !old.is_multiple_of(new),
+                        wider: !new.is_multiple_of(old),
+                    };
+                    (effect, format!("must now be a multiple of {new} instead of {old}"))
+                }
+            };
+            self.report(ChangeKind::Bound, effect, &text);
+        }
+    }
+
+    fn arrays(&mut self) {
+        let (old, new) = (self.old, self.new);
+        if old.unique != new.unique {
+            let (effect, text) = match new.unique {
+                true => (Effect::NARROWER, "items must now be unique"),
+                false => (Effect::WIDER, "duplicate items are now allowed"),
+            };
+            self.report(ChangeKind::Bound, effect, text);
+        }
+        if old.first_items.is_empty() != new.first_items.is_empty() && !self.same_version() {
+            return;
+        }
+        let count = old.first_items.len().max(new.first_items.len());
+        for number in 0..=count {
+            let nodes =
+                [old, new].map(|it| it.first_items.get(number..=number).unwrap_or(&it.items));
+            if nodes.iter().any(|nodes| !nodes.is_empty())
+                && [old, new].iter().all(|it| it.limits.allow_more_items(number))
+            {
+                self.nested(nodes.map(Usage::from), self.context.medium);
+            }
+        }
+    }
+
+    fn strings(&mut self) {
+        let both = [(self.old, self.new), (self.new, self.old)];
+        let patterns = both.map(|(one, other)| {
+            let own = one.patterns.iter().filter(|(key, _)| !other.patterns.contains_key(*key));
+            own.map(|(_, pattern)| *pattern).collect::<Vec<_>>()
+        });
+        let formats = both.map(|(one, other)| {
+            // A custom format counts only if another custom one replaces it.
+            let replaced = other.formats.iter().any(|format| !is_standard_format(format));
+            let own = one.formats.difference(&other.formats).copied();
+            own.filter(|format| replaced || is_standard_format(format)).collect()
+        });
+        for (kind, [gone, added]) in
+            [(ChangeKind::Pattern, patterns), (ChangeKind::Format, formats)]
+        {
+            let effect = Effect { narrower: !added.is_empty(), wider: !gone.is_empty() };
+            let text = match (&*gone.join("`, `"), &*added.join("`, `")) {
+                ("", "") => continue,
+                (gone, "") => format!("the {kind} `{gone}` was removed"),
+                ("", added) => format!("the {kind} `{added}` is new"),
+                (gone, added) => format!("the {kind} is `{added}` now, it was `{gone}`"),
+            };
+            self.report(kind, effect, &text);
+        }
+    }
+
+    fn keywords(&mut self) {
+        let (old, new) = (&self.old.keywords, &self.new.keywords);
+        for keyword in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+            let (was, is) = (old.get(keyword), new.get(keyword));
+            if was != is && (self.same_version() || IN_BOTH_VERSIONS.contains(keyword)) {
+                let effect = Effect { narrower: is.is_some(), wider: was.is_some() };
+                let effect = if *keyword == "not" { effect } else { Effect::OTHER };
+                self.report(ChangeKind::Keyword, effect, &format!("`{keyword}` changed"));
+            }
+        }
+    }
+
+    /// Compares the unions that weren't expanded, in their order.
+    fn unions(&mut self) {
+        let (old, new) = (&self.old.unions, &self.new.unions);
+        for (old, new) in old.chunks(1).zip(new.chunks(1)) {
+            self.nested([old.into(), new.into()], self.context.medium);
+        }
+        if old.len() != new.len() {
+            let text = format!("it combines {} unions now instead of {}", new.len(), old.len());
+            self.report(ChangeKind::Keyword, effect_of(old.len().cmp(&new.len())), &text);
+        }
+    }
+}
+
+fn effect_of(order: Ordering) -> Effect {
+    match order {
+        Ordering::Less => Effect::NARROWER,
+        Ordering::Greater => Effect::WIDER,
+        Ordering::Equal => Effect::default(),
+    }
+}
+
+fn limit_words(called: &str, ends: [Option<&Limit>; 2]) -> String {
+    match ends {
+        [Some(old), Some(new)] => format!("{called} is {new} now, it was {old}"),
+        [Some(old), None] => format!("{called}, {old}, was removed"),
+        [None, Some(new)] => format!("{called} is {new} now, there was none"),
+        [None, None] => String::new(),
+    }
+}

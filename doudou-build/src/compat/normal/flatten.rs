@@ -1,0 +1,218 @@
+//! Merges the references and the `allOf` of a schema into one shape.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
+
+use serde_json::Value;
+
+use super::keywords::{self, STRING};
+use super::limits::Number;
+use super::shape::{Shape, Types, Unknown, value_text};
+use super::union::Union;
+use super::wrappers::{adds_null, exact, is_null_variant};
+use super::{formats, pattern};
+use crate::compat::document::{Document, Node, is_empty};
+
+/// Returns the constraints that all variants of the intersection of schemas share.
+pub(in crate::compat) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Shape<'a> {
+    Flattening::of(document, nodes).finish()
+}
+
+/// A shape under construction.
+#[derive(Clone, Default)]
+pub(super) struct Flattening<'a> {
+    pub(super) shape: Shape<'a>,
+    /// The unions whose variant is still to be chosen.
+    pub(super) unions: VecDeque<Rc<Union<'a>>>,
+    pub(super) forbids_null: bool,
+    /// The ids of the merged nodes.
+    pub(super) seen: BTreeSet<usize>,
+}
+
+impl<'a> Flattening<'a> {
+    pub(super) fn of(document: &Document<'a>, nodes: &[Node<'a>]) -> Self {
+        let mut flattening = Self::default();
+        nodes.iter().for_each(|node| flattening.merge(document, node, false));
+        flattening
+    }
+
+    /// Adds the constraints of a schema. With `nullable`, they don't apply to `null`.
+    pub(super) fn merge(&mut self, document: &Document<'a>, node: &Node<'a>, nullable: bool) {
+        let mut queue = VecDeque::from([(node.clone(), nullable)]);
+        while let Some((node, nullable)) = queue.pop_front() {
+            if self.seen.insert(node.id()) && document.spend(1) {
+                let nullable = nullable || adds_null(node.value);
+                let parts = self.add(document, &node, nullable);
+                queue.extend(parts.into_iter().map(|part| (part, nullable)));
+            }
+        }
+    }
+
+    pub(super) fn finish(self) -> Shape<'a> {
+        let mut shape = self.shape;
+        if shape.types == Types::ALL {
+            // Documents often omit a type that the other keywords imply.
+            if !shape.fields.is_empty() || !matches!(shape.unknown, Unknown::Open) {
+                shape.types = Types::OBJECT;
+            } else if !shape.items.is_empty() || !shape.first_items.is_empty() {
+                shape.types = Types::ARRAY;
+            } else if shape.formats.iter().any(|format| formats::is_standard_format(format)) {
+                shape.types = Types::STRING;
+            }
+        }
+        if shape.types.and(Types::NUMBER) == Types::INTEGER {
+            shape.limits.settle_whole();
+        }
+        if shape.formats.contains("float") {
+            shape.limits.remove_float_range();
+        }
+        if formats::WITH_PATTERN.iter().any(|format| shape.formats.contains(format)) {
+            shape.patterns.clear();
+        }
+        shape.settle_values();
+        shape
+    }
+
+    /// Merges the keywords of one node. Returns the other schemas that it includes.
+    fn add(&mut self, document: &Document<'a>, node: &Node<'a>, nullable: bool) -> Vec<Node<'a>> {
+        let mut parts = Vec::from_iter(exact(node));
+        if !parts.is_empty() {
+            return parts;
+        }
+        if let Some(reference) = node.text("$ref") {
+            match document.find(reference) {
+                Some(found) => parts.push(found),
+                None => self.shape.keywords.extend([("$ref", reference.into())]),
+            }
+            if !document.lists_types {
+                return parts;
+            }
+        }
+        if node.value.is_array() {
+            parts.extend(self.add_union(node, node, nullable));
+        }
+        let mut forbids_null = node.value == false;
+        if forbids_null {
+            self.shape.types = Types::NONE;
+        }
+        for (keyword, value) in node.value.as_object().into_iter().flatten() {
+            let child = || Node { value, at: node.at.join(keyword) };
+            let listed = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+            // These keywords imply a type; see `finish`.
+            forbids_null |= matches!(
+                &**keyword,
+                "properties" | "items" | "additionalProperties" | "format" | "contentMediaType"
+            );
+            let shape = &mut self.shape;
+            match &**keyword {
+                "allOf" => parts.extend(child().items()),
+                "oneOf" | "anyOf" => parts.extend(self.add_union(node, &child(), nullable)),
+                "type" => {
+                    let types = listed.iter().map(|name| Types::named(name.as_str().unwrap_or("")));
+                    shape.types = shape.types.and(types.fold(Types::NONE, Types::or));
+                    forbids_null = true;
+                }
+                "const" => forbids_null |= self.add_values(std::slice::from_ref(value)),
+                "enum" if !listed.is_empty() => forbids_null |= self.add_values(listed),
+                "pattern" => shape.patterns.extend(value.as_str().map(|it| (pattern::key(it), it))),
+                "multipleOf" => shape.steps = Number::of(value).or(shape.steps),
+                "uniqueItems" => shape.unique |= value == true,
+                "items" if !value.is_array() => shape.items.push(child()),
+                "items" | "prefixItems" => shape.first_items = child().items().collect(),
+                "properties" => self.add_fields(node, &child()),
+                "required" => shape.required.extend(listed.iter().filter_map(Value::as_str)),
+                "additionalProperties" | "unevaluatedProperties" => self.add_unknown(child()),
+                "propertyNames" => shape.keys.push(child()),
+                other
+                    if matches!(other.get(..3), Some("min" | "max" | "exc"))
+                        && !other.ends_with("Contains") =>
+                {
+                    shape.limits.add(node)
+                }
+                other if keywords::OPAQUE.contains(&other) => {
+                    shape.keywords.entry(other).or_insert_with(|| keywords::canonical(value));
+                }
+                _ => {}
+            }
+        }
+        for format in formats::of(node) {
+            if !self.shape.limits.add_format(format) {
+                self.shape.formats.insert(format);
+            }
+        }
+        self.forbids_null |= forbids_null && !nullable;
+        parts
+    }
+
+    /// Records a union, or returns its variant if it has only one beside `null`.
+    fn add_union(&mut self, owner: &Node<'a>, list: &Node<'a>, nullable: bool) -> Option<Node<'a>> {
+        let mut variants: Vec<_> = list.items().filter(|it| !is_null_variant(it.value)).collect();
+        // A decimal is a string. Older documents add that the server also reads a number.
+        if let [text, number] = &variants[..]
+            && (text.text("format"), number.text("format")) == (Some("decimal"), None)
+            && number.text("type") == Some("number")
+        {
+            variants.pop();
+        }
+        match variants.len() {
+            0 if list.items().next().is_some() => self.shape.types = Types::NONE,
+            0 => {}
+            _ if let Some(values) = constants(&variants) => {
+                self.forbids_null |= self.add_values(&values) && !nullable;
+            }
+            1 if owner.value.get("discriminator").is_none() => return variants.pop(),
+            _ => self.unions.push_back(Rc::new(Union::new(owner, list, variants, nullable))),
+        }
+        None
+    }
+
+    /// Restricts the shape to the listed values. Returns whether they exclude `null`.
+    pub(super) fn add_values(&mut self, listed: &[Value]) -> bool {
+        let values = listed.iter().filter(|value| !value.is_null());
+        let values: BTreeMap<_, _> = values.map(|it| (value_text(it), it.clone())).collect();
+        match &mut self.shape.values {
+            Some(known) => known.retain(|text, _| values.contains_key(text)),
+            none => *none = Some(values),
+        }
+        !listed.contains(&Value::Null)
+    }
+
+    fn add_fields(&mut self, owner: &Node<'a>, properties: &Node<'a>) {
+        for (name, field) in properties.members() {
+            self.shape.fields.entry(name).or_default().push(field);
+        }
+        // doudou's problem details have a `code`, even where only the declared errors list it.
+        if owner.text("description") == Some("Problem details (RFC 9457)") {
+            let code = Node { value: &STRING, at: properties.at.join("code") };
+            self.shape.fields.entry("code").or_insert_with(|| vec![code]);
+        }
+    }
+
+    fn add_unknown(&mut self, unknown: Node<'a>) {
+        match (&mut self.shape.unknown, unknown.value) {
+            (Unknown::Closed, _) => {}
+            (known, Value::Bool(false)) => *known = Unknown::Closed,
+            (_, value) if is_empty(value) => {}
+            (Unknown::Like(nodes), _) => nodes.push(unknown),
+            (known @ Unknown::Open, _) => *known = Unknown::Like(vec![unknown]),
+        }
+    }
+}
+
+/// Returns the values of variants that do nothing but list and describe them.
+fn constants(variants: &[Node<'_>]) -> Option<Vec<Value>> {
+    let mut values = Vec::new();
+    for variant in variants {
+        let count = values.len();
+        for (keyword, value) in variant.value.as_object()? {
+            match &**keyword {
+                "const" if values.len() == count => values.push(value.clone()),
+                "enum" if values.len() == count => values.extend_from_slice(value.as_array()?),
+                "type" | "title" | "description" if value.is_string() => {}
+                _ => return None,
+            }
+        }
+        values.get(count)?;
+    }
+    Some(values)
+}

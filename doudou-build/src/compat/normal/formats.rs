@@ -1,0 +1,32 @@
+//! The formats of strings and numbers.
+
+use crate::compat::document::Node;
+
+/// The formats whose syntax is defined. Others, such as `password`, may exclude no value at all.
+const STANDARD: &str = "base64url binary byte date date-time date-time-local decimal duration \
+    email hostname idn-email idn-hostname ipv4 ipv6 iri iri-reference json-pointer regex \
+    relative-json-pointer time time-local uri uri-reference uri-template uuid";
+
+/// The formats that few validators know, so that documents repeat them as a pattern.
+pub(super) const WITH_PATTERN: [&str; 4] = ["byte", "decimal", "date-time-local", "time-local"];
+
+pub(in crate::compat) fn is_standard_format(format: &str) -> bool {
+    STANDARD.split(' ').any(|known| known == format)
+}
+
+/// Lists the formats of a schema by their usual names.
+pub(super) fn of<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
+    let is_raw = node.text("contentMediaType") == Some("application/octet-stream");
+    let encoding = node.text("contentEncoding").or(is_raw.then_some("binary"));
+    let is_unsigned = node.text("x-go-type") == Some("uint64");
+    encoding.into_iter().chain(node.text("format")).map(move |format| match format {
+        "int64" if is_unsigned => "uint64",
+        "base64" => "byte",
+        "url" => "uri",
+        "guid" | "uuid4" => "uuid",
+        "dateTime" | "datetime" => "date-time",
+        "partial-date-time" => "date-time-local",
+        "partial-time" => "time-local",
+        other => other,
+    })
+}

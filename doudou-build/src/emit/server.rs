@@ -220,6 +220,8 @@ impl<'a> Server<'a> {
             impl<{generics}> ::doudou_rt::Service for {server}<{generics}>
             {bounds}
             {{
+                const IS_GENERATED: bool = true;
+
                 fn descriptions() -> impl ::core::iter::Iterator<Item = ::doudou_rt::Description> {{
                     ::std::iter::once(::doudou_rt::Description {{
                         name: {name:?},
@@ -237,12 +239,21 @@ impl<'a> Server<'a> {
                     self,
                     request: ::doudou_rt::http::Request<::doudou_rt::Body>,
                 ) -> impl ::core::future::Future<Output = ::doudou_rt::Response> + ::core::marker::Send {{
-                    // Splitting the request here avoids storing it twice in the future.
-                    let (mut parts, mut body) = request.into_parts();
-                    async move {{
-                        let answer = serve(&self, &mut parts, &mut body).await;
+                    let (parts, body) = request.into_parts();
+                    self.call_routed(None, parts, body)
+                }}
+
+                fn call_routed(
+                    &self,
+                    route: ::core::option::Option<usize>,
+                    mut parts: ::doudou_rt::http::request::Parts,
+                    mut body: ::doudou_rt::Body,
+                ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response> {{
+                    let server = ::core::clone::Clone::clone(self);
+                    ::std::boxed::Box::pin(async move {{
+                        let answer = serve(&server, route, &mut parts, &mut body).await;
                         answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
-                    }}
+                    }})
                 }}
             }}
 
@@ -280,29 +291,27 @@ impl<'a> Server<'a> {
         lines!(
             code,
             "
-            /// Routes a request and calls its method.
+            /// Calls the method of a request. `route` is its index, if that is already known.
             async fn serve<{generics}>(
                 {unused}server: &{server}<{generics}>,
+                route: ::core::option::Option<usize>,
                 parts: &mut ::doudou_rt::http::request::Parts,
                 {unused}body: &mut ::doudou_rt::Body,
             ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
             {bounds}
             {{"
         );
-        let captures = if self.captures > 0 { "captures" } else { "_" };
-        let operation = if empty { "_" } else { "operation" };
-        let find = format!(
-            "let ({operation}, {captures}) = LOOKUP.find::<{}>(&parts.method, &path)?;",
-            self.captures
-        );
         if self.captures > 0 {
-            // The captures borrow from the URI while `parts` is borrowed mutably.
-            code.push("let uri = parts.uri.clone();");
-            code.push("let path = ::doudou_rt::codec::canonical(uri.path());");
+            // The captures borrow from a copy of the path while `parts` is borrowed mutably.
+            lines!(
+                code,
+                "let mut path = None;
+                let (operation, captures) = LOOKUP.resolve::<{}>(route, parts, &mut path)?;",
+                self.captures
+            );
         } else {
-            code.push("let path = ::doudou_rt::codec::canonical(parts.uri.path());");
+            lines!(code, "let {unused}operation = LOOKUP.operation(route, parts)?;");
         }
-        code.push(&find);
         if empty {
             code.push("Err(::doudou_rt::codec::RouteError::NotFound.into())\n}");
             return;

@@ -9,11 +9,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
+use http::request::Parts;
+use http::uri::PathAndQuery;
 use http_body::{Body, Frame, SizeHint};
 
 use super::BodyError;
 use super::pace::Pace;
 use super::tee::Tee;
+use crate::service::{Match, Router};
 use crate::{BoxError, Config, Problem};
 
 /// The connection that a request arrived on, as its body and the layers need it.
@@ -24,12 +27,11 @@ pub(crate) trait ServerConnection: Send + Sync {
     /// The settings of the server.
     fn config(&self) -> &Config;
 
-    /// The `timeout` annotation of the matching route.
-    fn timeout(&self, method: &Method, path: &str) -> Option<Duration>;
+    /// The services of the server.
+    fn router(&self) -> &Router;
 
-    /// Returns the route that matches the method and path.
-    #[cfg(feature = "otel")]
-    fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route>;
+    /// The `timeout` annotation of each route; empty if no route has one.
+    fn timeouts(&self) -> &[Option<Duration>];
 
     /// Returns the URL scheme of the connection: `http` or `https`.
     #[cfg(feature = "otel")]
@@ -74,7 +76,9 @@ struct Extra {
     client: Option<SocketAddr>,
     tee: Option<Tee>,
     /// The response to a request that the server has refused.
-    refusal: Option<Problem>,
+    refusal: Option<Box<Problem>>,
+    /// The route that the server found, with the method and path for which it is valid.
+    found: Option<(Match, Method, PathAndQuery)>,
 }
 
 impl Incoming {
@@ -87,7 +91,7 @@ impl Incoming {
     ) -> Self {
         let remaining = connection.config().body_limit;
         let extra = (client.is_some() || tee.is_some())
-            .then(|| Box::new(Extra { client, tee, refusal: None }));
+            .then(|| Box::new(Extra { client, tee, ..Extra::default() }));
         let source = Source::Wire(body);
         Self { source, remaining, pace: None, ended: false, connection: Some(connection), extra }
     }
@@ -105,13 +109,30 @@ impl Incoming {
 
     /// Marks the request as refused. The body then can't be read.
     pub(crate) fn refuse(&mut self, problem: Problem) {
-        self.extra.get_or_insert_default().refusal = Some(problem);
+        self.extra.get_or_insert_default().refusal = Some(Box::new(problem));
     }
 
     /// Returns the problem of a refused request.
     #[inline]
     pub(crate) fn refusal(&self) -> Option<&Problem> {
-        self.extra.as_ref()?.refusal.as_ref()
+        self.extra.as_ref()?.refusal.as_deref()
+    }
+
+    /// Stores the route of the request for the layers and the service.
+    pub(crate) fn store_match(&mut self, head: &Parts, found: Match) {
+        let found =
+            head.uri.path_and_query().map(|path| (found, head.method.clone(), path.clone()));
+        self.extra.get_or_insert_default().found = found;
+    }
+
+    /// Returns the matching route. A stored one is used unless a layer has changed the request.
+    pub(crate) fn find(&self, router: &Router, method: &Method, path: &str) -> Option<Match> {
+        match self.extra.as_ref().and_then(|extra| extra.found.as_ref()) {
+            Some((found, stored, target)) if stored == method && target.path() == path => {
+                Some(*found)
+            }
+            _ => router.find(method, path),
+        }
     }
 
     /// Returns whether another server received this body.
@@ -129,7 +150,8 @@ impl Incoming {
         let extra = Some(Box::new(Extra {
             client: Some(client),
             tee: None,
-            refusal: self.refusal().cloned(),
+            refusal: self.refusal().cloned().map(Box::new),
+            found: self.extra.as_ref().and_then(|extra| extra.found.clone()),
         }));
         let source = Source::Layer { body: Box::pin(remake(self)), limit };
         Self { source, remaining: limit, pace: None, ended: false, connection, extra }
@@ -144,13 +166,16 @@ impl Incoming {
 
     /// Returns the `timeout` annotation of the matching route.
     pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
-        self.connection.as_ref()?.timeout(method, path)
+        let connection = self.connection.as_ref().filter(|it| !it.timeouts().is_empty())?;
+        let router = connection.router();
+        *connection.timeouts().get(router.index(self.find(router, method, path)?))?
     }
 
     /// Returns the matching route.
     #[cfg(feature = "otel")]
     pub(crate) fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route> {
-        self.connection.as_ref()?.route(method, path)
+        let router = self.connection.as_ref()?.router();
+        router.route(self.find(router, method, path)?)
     }
 
     /// Returns the prefix that the server has removed from the path.

@@ -28,7 +28,7 @@ use std::task::{Context, Poll};
 
 /// A request or response body: bytes in memory, a body received by the server, or any stream.
 ///
-/// Only streams are boxed. A body of known length gives its response a `content-length`. `Debug`
+/// Bytes are not boxed. A body of known length gives its response a `content-length`. `Debug`
 /// omits the content.
 ///
 /// ```
@@ -42,7 +42,8 @@ pub struct Body(Kind);
 
 enum Kind {
     Full(Bytes),
-    Incoming(Incoming),
+    /// Boxed, because its size would add to every move of a response.
+    Incoming(Box<Incoming>),
     Stream(Pin<Box<dyn http_body::Body<Data = Bytes, Error = BoxError> + Send>>),
 }
 
@@ -61,7 +62,7 @@ impl Body {
         Self(Kind::Full(Bytes::new()))
     }
 
-    /// Wraps a body of any type. A `Body` or a body received by the server isn't boxed.
+    /// Wraps a body of any type. A `Body` is returned as it is.
     pub fn new<B>(body: B) -> Self
     where
         B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
@@ -69,7 +70,9 @@ impl Body {
         let mut body = Some(body);
         let any: &mut dyn Any = &mut body;
         if let Some(body) = any.downcast_mut::<Option<Incoming>>() {
-            return body.take().map_or_else(Self::empty, |body| Self(Kind::Incoming(body)));
+            return body
+                .take()
+                .map_or_else(Self::empty, |body| Self(Kind::Incoming(Box::new(body))));
         }
         if let Some(body) = any.downcast_mut::<Option<Self>>() {
             return body.take().unwrap_or_default();
@@ -83,10 +86,19 @@ impl Body {
         matches!(self.0, Kind::Full(_))
     }
 
+    /// Takes the content of a body in memory, unless it is empty.
+    #[inline]
+    pub(crate) fn take_bytes(&mut self) -> Option<Bytes> {
+        match &mut self.0 {
+            Kind::Full(bytes) if !bytes.is_empty() => Some(std::mem::take(bytes)),
+            _ => None,
+        }
+    }
+
     /// Unwraps a body received by the server. Returns any other body as the error.
     pub(crate) fn into_incoming(self) -> Result<Incoming, Self> {
         match self.0 {
-            Kind::Incoming(body) => Ok(body),
+            Kind::Incoming(body) => Ok(*body),
             other => Err(Self(other)),
         }
     }
@@ -151,18 +163,19 @@ impl http_body::Body for Body {
     type Data = Bytes;
     type Error = BoxError;
 
+    #[inline]
     fn poll_frame(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         match &mut self.0 {
-            Kind::Full(bytes) if bytes.is_empty() => Poll::Ready(None),
-            Kind::Full(bytes) => Poll::Ready(Some(Ok(Frame::data(std::mem::take(bytes))))),
+            Kind::Full(_) => Poll::Ready(self.take_bytes().map(|bytes| Ok(Frame::data(bytes)))),
             Kind::Incoming(body) => Pin::new(body).poll_frame(context),
             Kind::Stream(body) => body.as_mut().poll_frame(context),
         }
     }
 
+    #[inline]
     fn is_end_stream(&self) -> bool {
         match &self.0 {
             Kind::Full(bytes) => bytes.is_empty(),
@@ -171,6 +184,7 @@ impl http_body::Body for Body {
         }
     }
 
+    #[inline]
     fn size_hint(&self) -> SizeHint {
         match &self.0 {
             Kind::Full(bytes) => SizeHint::with_exact(bytes.len() as u64),
@@ -220,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_no_larger_than_what_the_server_receives() {
-        assert!(size_of::<Body>() <= size_of::<Incoming>() + size_of::<usize>());
+    fn a_body_is_no_larger_than_its_bytes() {
+        assert_eq!(size_of::<Body>(), size_of::<Bytes>());
     }
 }

@@ -12,6 +12,7 @@ mod download;
 mod events;
 mod formats;
 pub(crate) mod header_out;
+mod json;
 mod lookup;
 mod multipart;
 mod parameter;

@@ -1,5 +1,6 @@
 //! Encodes the results of methods as responses.
 
+use super::json::Writer;
 use super::{Rejection, failed};
 use crate::{Body, Problem, ProblemType, Response};
 use bytes::Bytes;
@@ -32,9 +33,9 @@ pub fn answer<T: Serialize, E: ProblemType>(
 ) -> Result<Response, Rejection> {
     match result {
         Ok(value) => {
-            let mut headers = std::mem::take(request);
-            headers.clear();
-            reply_with(status, headers, &value)
+            let mut body = take_buffer();
+            let written = value.serialize(&mut body);
+            json(status, request, body, written)
         }
         Err(error) => Err(failed(error)),
     }
@@ -61,23 +62,16 @@ pub fn answer_empty<E: ProblemType>(
 ///
 /// A value that doesn't serialise is a 500; the log has the reason.
 pub fn reply<T: Serialize + ?Sized>(status: u16, value: &T) -> Result<Response, Rejection> {
-    reply_with(status, HeaderMap::new(), value)
-}
-
-fn reply_with<T: Serialize + ?Sized>(
-    status: u16,
-    headers: HeaderMap,
-    value: &T,
-) -> Result<Response, Rejection> {
     let mut body = take_buffer();
-    let written = serde_json::to_writer(&mut body, value);
-    json(status, headers, body, written)
+    let written = value.serialize(&mut body);
+    json(status, &mut HeaderMap::new(), body, written)
 }
 
-fn take_buffer() -> Vec<u8> {
+#[inline]
+fn take_buffer() -> Writer {
     let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
     buffer.reserve(FIRST_CAPACITY);
-    buffer
+    Writer::new(buffer)
 }
 
 /// Returns the content of a buffer, and keeps a small buffer for the next response.
@@ -94,18 +88,20 @@ fn finish_buffer(mut buffer: Vec<u8>) -> Bytes {
 
 fn json(
     status: u16,
-    headers: HeaderMap,
-    body: Vec<u8>,
+    headers: &mut HeaderMap,
+    body: Writer,
     written: Result<(), serde_json::Error>,
 ) -> Result<Response, Rejection> {
     if let Err(error) = written {
         return Err(Problem::internal(&error).into());
     }
     let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
-    let mut response = Response::new(Body::from(finish_buffer(body)));
+    let body = Body::from(finish_buffer(body.buffer));
+    headers.clear();
+    headers.append(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+    let mut response = Response::new(body);
     *response.status_mut() = status;
-    *response.headers_mut() = headers;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    std::mem::swap(response.headers_mut(), headers);
     Ok(response)
 }
 

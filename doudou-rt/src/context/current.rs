@@ -48,6 +48,7 @@ impl Current {
 
     /// Exchanges this context with the thread's. Call it before and after each poll of a handler,
     /// even after a panic.
+    #[inline]
     pub(crate) fn swap(&mut self) {
         // The thread-local is unavailable while the thread exits.
         let _ = CURRENT.try_with(|current| {

@@ -8,7 +8,6 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::Request;
 
 use super::redact::Redactor;
 use super::secrets::SecretNames;
@@ -47,39 +46,61 @@ pub(crate) enum Fields {
 #[derive(Default)]
 struct Buffers {
     names: Arc<SecretNames>,
+    /// The matched route, if any route has a secret path parameter.
     route: Option<&'static Route>,
-    /// Path and query, without the root path.
+    /// The root path, if `route` is set.
+    root: String,
+    /// Path and query, as received.
     target: String,
     /// A line `name:value` for each header.
     headers: Vec<u8>,
     raw: Vec<u8>,
     fields: Vec<Fields>,
-    /// The message of a handler's panic, until the server logs it.
-    panic: Option<String>,
+    /// Log messages and texts of panics and of errors of layers, until the server logs them.
+    failures: Vec<(&'static str, String)>,
 }
 
 impl Input {
-    /// Copies a request head. `route` is needed only if it has a secret path parameter.
-    pub(crate) fn new<B>(
-        names: &Arc<SecretNames>,
-        route: Option<&'static Route>,
-        request: &Request<B>,
-    ) -> Self {
+    /// Creates the input of a request with this path and query.
+    #[inline]
+    pub(crate) fn new(names: &Arc<SecretNames>, target: &str) -> Self {
         let pooled = POOL.try_with(|pool| pool.borrow_mut().pop());
         let mut buffers = pooled.ok().flatten().unwrap_or_default();
         // Cloning each time would make all cores write to one reference count.
         if !Arc::ptr_eq(&buffers.names, names) {
             buffers.names = names.clone();
         }
-        buffers.route = route;
-        buffers.target.push_str(request.uri().path_and_query().map_or("", |it| it.as_str()));
-        for (name, value) in request.headers() {
-            buffers.headers.extend_from_slice(name.as_ref());
+        buffers.route = None;
+        buffers.target.push_str(target);
+        Self(Some(buffers))
+    }
+
+    /// Copies a request header.
+    pub(crate) fn add_header(&mut self, name: &str, value: &[u8]) {
+        if let Some(buffers) = &mut self.0 {
+            buffers.headers.extend_from_slice(name.as_bytes());
             buffers.headers.push(b':');
-            buffers.headers.extend_from_slice(value.as_bytes());
+            buffers.headers.extend_from_slice(value);
             buffers.headers.push(b'\n');
         }
-        Self(Some(buffers))
+    }
+
+    /// Sets the route, which names the parameters of the path.
+    pub(crate) fn set_route(&mut self, root: &str, route: Option<&'static Route>) {
+        if let Some(buffers) = &mut self.0 {
+            buffers.route = route;
+            root.clone_into(&mut buffers.root);
+        }
+    }
+
+    /// Returns the path and query, as received.
+    pub(crate) fn target(&self) -> &str {
+        self.0.as_ref().map_or("", |buffers| &buffers.target)
+    }
+
+    /// Returns the path, as received.
+    pub(crate) fn path(&self) -> &str {
+        self.target().split('?').next().unwrap_or_default()
     }
 
     /// Exchanges this input with the thread's. Call it before and after running the request's
@@ -100,10 +121,15 @@ impl Input {
         }
     }
 
-    /// Takes the message that [`keep_panic`] has stored.
+    /// Whether [`keep_failure`] has stored anything.
     #[inline]
-    pub(crate) fn take_panic(&mut self) -> Option<String> {
-        self.0.as_mut()?.panic.take()
+    pub(crate) fn has_failures(&self) -> bool {
+        self.0.as_ref().is_some_and(|buffers| !buffers.failures.is_empty())
+    }
+
+    /// Takes the messages and errors that [`keep_failure`] has stored.
+    pub(crate) fn take_failures(&mut self) -> Vec<(&'static str, String)> {
+        self.0.as_mut().map(|buffers| std::mem::take(&mut buffers.failures)).unwrap_or_default()
     }
 
     /// Formats an error for the log: on one line, and without the secrets of this input.
@@ -135,7 +161,7 @@ impl Buffers {
     fn hide(&self, error: &str) -> String {
         let redactor = Redactor::for_text(self.names.clone(), error);
         // These calls make the redactor remember the values that it finds.
-        redactor.target(&self.target, "", self.route);
+        redactor.target(&self.target, &self.root, self.route);
         let headers = String::from_utf8_lossy(&self.headers);
         for (name, value) in headers.lines().filter_map(|line| line.split_once(':')) {
             if self.names.contains(name) {
@@ -164,7 +190,7 @@ impl Buffers {
         self.target.clear();
         self.headers.clear();
         self.raw.clear();
-        self.panic = None;
+        self.failures.clear();
         self.fields.clear();
         let _ = POOL.try_with(|pool| {
             let mut pool = pool.borrow_mut();
@@ -206,13 +232,18 @@ pub(crate) fn keep_part(name: &str, value: &str) {
     });
 }
 
-/// Stores the message of a panic with the current request. Returns false outside of a request, or
-/// if it already has one.
-pub(crate) fn keep_panic(message: &str) -> bool {
-    with_active(|input| {
-        let buffers = input.0.as_mut().filter(|buffers| buffers.panic.is_none());
-        buffers.map(|buffers| buffers.panic = Some(message.to_owned())).is_some()
-    })
+/// Stores a panic or an error for the server to log with the current request. Logs it at once
+/// outside of a request, for example if a layer has moved the call to another task.
+#[cold]
+pub(crate) fn keep_failure(message: &'static str, error: &str) {
+    with_active(|input| match &mut input.0 {
+        Some(buffers) => buffers.failures.push((message, error.to_owned())),
+        None => tracing::error!(
+            target: "doudou_rt::server::handler",
+            error = %input.loggable(error),
+            "{message}"
+        ),
+    });
 }
 
 /// Returns `text` without the current request's secrets, or `None` outside of a request.
@@ -233,7 +264,7 @@ mod tests {
     #[test]
     fn buffers_are_reused_without_the_previous_secrets() {
         let names = Arc::new(SecretNames::new(&["token".to_owned()], &[]));
-        let input = |target| Input::new(&names, None, &Request::get(target).body(()).unwrap());
+        let input = |target| Input::new(&names, target);
         assert_eq!(input("/?token=first").loggable("first"), "***");
         let second = input("/");
         assert_eq!(second.loggable("first"), "first");

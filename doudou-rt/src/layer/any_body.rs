@@ -27,7 +27,7 @@ pub(super) fn peer<Q: 'static>(request: &Request<Q>) -> Option<SocketAddr> {
     }
 }
 
-/// Converts the body of a request to [`Incoming`]. Only a body of another type is boxed.
+/// Converts the body of a request to [`Incoming`].
 pub(super) fn into_incoming<Q: RequestBody>(request: Request<Q>) -> Request<Incoming> {
     let peer = peer(&request);
     request.map(|body| match Body::new(body).into_incoming() {

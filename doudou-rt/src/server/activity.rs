@@ -296,6 +296,11 @@ impl Activity {
         self.responding.store(self.in_flight.load(Relaxed) > 0, Relaxed);
     }
 
+    /// Whether no request has begun on this connection.
+    pub(super) fn is_before_first_request(&self) -> bool {
+        !self.is_responding() && self.written.load(Relaxed) == 0
+    }
+
     pub(super) fn is_responding(&self) -> bool {
         self.responding.load(Relaxed)
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::future::pending;
 use std::io;
+use std::marker::PhantomData;
 use std::net::{SocketAddr, TcpListener};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use super::cluster::{self, Cluster};
 use super::connection::{PortOptions, Shared};
 use super::cores::Workers;
 use super::handle::{Command, EndGuard, Handle, Stage};
+use super::handler::Layers;
 use super::listen::{self, Inherited, Listeners, Sockets};
 use super::panic::catch_panic;
 use super::pipeline::Front;
@@ -30,6 +32,7 @@ use crate::Config;
 use crate::config::process::health_enabled;
 use crate::manage::{self, Endpoints, Health, Manage};
 use crate::metrics::Metrics;
+use crate::service::BoxFuture;
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -42,10 +45,57 @@ pub(super) type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A server whose sockets are bound. [`serve`](Self::serve) starts answering requests.
 pub struct Bound<S> {
+    pub(super) inner: Listening,
+    pub(super) stack: PhantomData<S>,
+}
+
+impl<S> Bound<S> {
+    /// Returns a handle to observe and stop the server.
+    pub fn handle(&self) -> Handle {
+        self.inner.handle()
+    }
+
+    /// Returns the listening address, with the actual port.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.inner.address
+    }
+}
+
+impl<S: Stack> Bound<S> {
+    /// Serves until `shutdown` completes or [`Handle::shutdown`] is called, then [shuts down
+    /// gracefully](super::Server#shutdown).
+    ///
+    /// # Errors
+    ///
+    /// Fails if a thread or listener cannot be started, if the grace timeout expires, if a shutdown
+    /// hook fails, or if the shutdown is forced.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future closes the listener, and each connection at its next await point.
+    pub async fn serve(self, shutdown: impl Future<Output = ()>) -> Result<(), ServeError> {
+        let handle = self.handle();
+        let stop = async {
+            tokio::select! {
+                () = shutdown => handle.shutdown(),
+                () = handle.stopping() => {}
+            }
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            end = self.inner.serve_boxed() => end,
+            never = stop => never,
+        }
+    }
+}
+
+/// A [`Bound`] without the type of its layers, so that its code is compiled only in this crate.
+pub(super) struct Listening {
     end_guard: EndGuard,
     listeners: Listeners,
     address: SocketAddr,
-    service: S,
+    layers: Layers,
     services: Services,
     shared: Arc<Shared>,
     /// Listener and state of the separate management port, if any.
@@ -55,10 +105,10 @@ pub struct Bound<S> {
     usage: Usage,
 }
 
-impl<S> Bound<S> {
+impl Listening {
     /// Binds the service and management ports, unless `sockets` provides them.
     pub(super) async fn new(
-        service: S,
+        layers: Layers,
         services: Services,
         config: Config,
         options: Options,
@@ -89,7 +139,7 @@ impl<S> Bound<S> {
             end_guard.0.set_tls(tls.clone());
         }
 
-        let Services { descriptions, route } = &services;
+        let Services { descriptions, router } = &services;
         let metadata = options.metadata;
         let cluster =
             Cluster::bind(&config, descriptions, metadata, address, manage_address).await?;
@@ -112,8 +162,15 @@ impl<S> Bound<S> {
             Some(Endpoints { pages: manage, health: usage.serves_health.then(|| health.clone()) });
         let front = || {
             let (metrics, routes) = (metrics.clone(), services.routes().collect());
-            let mut front =
-                Front::new(&config, defaults, metrics, *route, routes, pages, timeouts.clone());
+            let mut front = Front::new(
+                &config,
+                defaults,
+                metrics,
+                router.clone(),
+                routes,
+                pages,
+                timeouts.clone(),
+            );
             if !layered && !services.need_peer() {
                 front.keep_ids_from_requests();
             }
@@ -138,7 +195,7 @@ impl<S> Bound<S> {
             end_guard,
             listeners,
             address,
-            service,
+            layers,
             services,
             shared,
             manage,
@@ -148,14 +205,8 @@ impl<S> Bound<S> {
         })
     }
 
-    /// Returns a handle to observe and stop the server.
-    pub fn handle(&self) -> Handle {
+    pub(super) fn handle(&self) -> Handle {
         self.end_guard.0.clone()
-    }
-
-    /// Returns the listening address, with the actual port.
-    pub fn local_addr(&self) -> SocketAddr {
-        self.address
     }
 
     pub(super) fn tls(&self) -> Option<Arc<Tls>> {
@@ -171,7 +222,7 @@ impl<S> Bound<S> {
         let announcement = Announcement {
             config: &self.shared.config,
             services: &self.services,
-            endpoints: management.manage.as_ref(),
+            endpoints: management.manage.as_deref(),
             usage: self.usage,
             scheme: self.shared.scheme(),
             addresses: self.listeners.distinct().iter().flat_map(TcpListener::local_addr).collect(),
@@ -180,31 +231,24 @@ impl<S> Bound<S> {
         };
         announcement.write(start);
     }
-}
 
-impl<S: Stack> Bound<S> {
-    /// Serves until `shutdown` completes or [`Handle::shutdown`] is called, then [shuts down
-    /// gracefully](super::Server#shutdown).
-    ///
-    /// # Errors
-    ///
-    /// Fails if a thread or listener cannot be started, if the grace timeout expires, if a shutdown
-    /// hook fails, or if the shutdown is forced.
-    ///
-    /// # Cancel safety
-    ///
-    /// Dropping the future closes the listener, and each connection at its next await point.
-    pub async fn serve(self, shutdown: impl Future<Output = ()>) -> Result<(), ServeError> {
-        let Self { end_guard, listeners, service, shared, manage, hooks, cluster, .. } = self;
+    /// Boxes the future of [`serve`](Self::serve), which the caller's crate would compile again.
+    #[inline(never)]
+    fn serve_boxed(self) -> BoxFuture<Result<(), ServeError>> {
+        Box::pin(self.serve())
+    }
+
+    /// Serves until [`Handle::shutdown`] is called, then shuts down gracefully.
+    pub(super) async fn serve(self) -> Result<(), ServeError> {
+        let Self { end_guard, listeners, layers, shared, manage, hooks, cluster, .. } = self;
         let handle = end_guard.0.clone();
-        let manage_service = service.clone();
         let work = async {
             match listeners {
                 Listeners::One(listener) => {
                     // A spawned task accepts on a worker thread, so a new connection wakes no other
                     // thread.
                     let (ticks, shared) = (Ticks::start(&shared.config)?, shared.clone());
-                    let work = worker::serve(listener, service, shared, ticks, handle.stage());
+                    let work = worker::serve(listener, layers, shared, ticks, handle.stage());
                     let mut tasks = JoinSet::new();
                     tasks.spawn(work);
                     match tasks.join_next().await {
@@ -213,21 +257,16 @@ impl<S: Stack> Bound<S> {
                     }
                 }
                 Listeners::PerCore(listeners) => {
-                    Workers::start(listeners, &service, &shared, &handle)?.ended().await
+                    Workers::start(listeners, &layers, &shared, &handle)?.ended().await
                 }
             }
         };
-        let stop = async {
-            tokio::select! {
-                () = shutdown => {}
-                () = handle.commanded(Command::Stop) => {}
-            }
-        };
+        let stop = handle.commanded(Command::Stop);
         tokio::select! {
             biased;
             () = handle.commanded(Command::StopAtOnce) => Err(ServeError::EndedAtOnce),
             end = serve_and_stop(work, stop, &shared, &handle, cluster, hooks) => end,
-            error = serve_management(manage, manage_service) => Err(ServeError::Listener(error)),
+            error = serve_management(manage) => Err(ServeError::Listener(error)),
         }
     }
 }
@@ -325,18 +364,13 @@ async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeE
 }
 
 /// Serves the management on its own port, as long as it is polled.
-///
-/// `service` is never called. A separate service type would compile hyper a second time.
-async fn serve_management<S: Stack>(
-    manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
-    service: S,
-) -> io::Error {
+async fn serve_management(manage: Option<(Vec<TcpListener>, Arc<Shared>)>) -> io::Error {
     let Some((listener, shared)) = manage else { return pending().await };
     // The management port stays open until the service has stopped.
     let (_serving, stage) = watch::channel(Stage::Serving);
     let work = async {
         let ticks = Ticks::start(&shared.config)?;
-        worker::serve(listener, service, shared, ticks, stage).await
+        worker::serve(listener, Layers::default(), shared, ticks, stage).await
     };
     match work.await {
         Ok(_) => pending().await,
@@ -347,8 +381,8 @@ async fn serve_management<S: Stack>(
 impl<S> fmt::Debug for Bound<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Bound")
-            .field("services", &self.services.names())
-            .field("address", &self.address)
+            .field("services", &self.inner.services.names())
+            .field("address", &self.inner.address)
             .finish_non_exhaustive()
     }
 }

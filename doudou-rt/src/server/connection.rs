@@ -1,49 +1,41 @@
-//! Serves one connection with hyper, and dispatches its requests.
+//! Serves one connection with hyper.
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
-use std::task::{Context, Poll, ready};
+use std::task::Poll;
 use std::time::Duration;
 
-use http::header::{CONNECTION, HeaderValue};
-use http::{Method, Request, Response, StatusCode, Version};
-use http_body::Body;
-use http_body_util::Either;
+use bytes::Bytes;
+use http::{Request, Version};
 use hyper::server::conn::{http1, http2};
-use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::graceful::GracefulConnection;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, watch};
-use tokio::time::sleep;
 
 use super::activity::Activity;
-use super::event_streams::{StreamStop, is_event_stream};
+use super::exchange::Dispatcher;
+use super::framing;
+use super::handler::Layers;
 use super::head::HeadLimit;
+use super::headers::Present;
 use super::intercept::Intercept;
-use super::outgoing::{InFlight, LogContext, Outgoing, Path};
-use super::panic::{HANDLER_PANICKED, catch_panic_now};
-use super::pipeline::{Front, ID_NAME};
+use super::pipeline::Front;
 use super::root_path::RootStripper;
 use super::socket::Socket;
 use super::tls::Tls;
 use super::worker::ConnectionLimit;
-use super::{Stack, framing, refusal};
-use crate::body::{Incoming, ServerConnection};
-use crate::codec::{Rejection, disable_buffering};
-use crate::context::X_REQUEST_ID;
-use crate::context::input::Input;
+use crate::body::ServerConnection;
 use crate::manage::{Endpoints, Health};
-use crate::service::RouteError;
-use crate::{Config, Peer, Problem};
+use crate::service::Router;
+use crate::{Config, Problem};
 
-/// Polling interval while the HTTP/2 preface is incomplete.
-const SPLIT_PREFACE_PAUSE: Duration = Duration::from_millis(10);
+/// Start of the HTTP/2 preface, up to the byte at which the HTTP/1 parser can first fail.
+const PREFACE: &[u8] = b"PRI * HTTP/2";
 
 /// State shared by all connections of a server.
 pub(super) struct Shared {
@@ -51,12 +43,12 @@ pub(super) struct Shared {
     http1: http1::Builder,
     http2: http2::Builder<TokioExecutor>,
     pub(super) front: Front,
-    pub(super) manage: Option<Endpoints>,
+    pub(super) manage: Option<Arc<Endpoints>>,
     pub(super) health: Arc<Health>,
-    /// Whether requests get the [`Peer`] extension.
-    peer: bool,
+    /// Whether requests get the [`Peer`](crate::Peer) extension.
+    pub(super) peer: bool,
     /// Whether this port serves only the management pages.
-    only_manage: bool,
+    pub(super) only_manage: bool,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(super) draining: AtomicBool,
     /// Becomes true when the server stops listening, which ends the event streams.
@@ -93,7 +85,7 @@ impl Shared {
             http1,
             http2,
             front,
-            manage,
+            manage: manage.map(Arc::new),
             health,
             peer,
             only_manage,
@@ -150,7 +142,7 @@ pub(super) struct Connection {
     pub(super) shared: Arc<Shared>,
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
-    root_path: RootStripper,
+    pub(super) root_path: RootStripper,
     /// The response to a head that hyper refused. The next request is its substitute.
     bad_head: OnceLock<Box<Problem>>,
 }
@@ -164,13 +156,12 @@ impl ServerConnection for Connection {
         &self.shared.config
     }
 
-    fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
-        self.shared.front.timeout(method, path)
+    fn router(&self) -> &Router {
+        &self.shared.front.router
     }
 
-    #[cfg(feature = "otel")]
-    fn route(&self, method: &Method, path: &str) -> Option<&'static crate::Route> {
-        self.shared.front.route(method, path)
+    fn timeouts(&self) -> &[Option<Duration>] {
+        &self.shared.front.timeouts
     }
 
     #[cfg(feature = "otel")]
@@ -195,9 +186,18 @@ impl Connection {
     }
 
     /// Returns the problem for a head that is too large, malformed or ambiguous.
-    fn check_head(&self, request: &Request<hyper::body::Incoming>) -> Option<Box<Problem>> {
+    #[inline]
+    pub(super) fn check_head(
+        &self,
+        request: &Request<hyper::body::Incoming>,
+        present: Present,
+    ) -> Option<Box<Problem>> {
         if let Some(problem) = self.bad_head.get() {
             return Some(problem.clone());
+        }
+        if present.hosts == 1 && !present.transfer_encoding && request.version() != Version::HTTP_2
+        {
+            return None;
         }
         let too_large = || HeadLimit::of(&self.shared.config).check(request);
         framing::refusal(request).or_else(too_large).map(Box::new)
@@ -205,24 +205,25 @@ impl Connection {
 }
 
 /// Serves a connection until it closes, then releases its permit.
-pub(super) async fn serve<S: Stack>(
+pub(super) async fn serve(
     stream: TcpStream,
     connection: Arc<Connection>,
-    service: S,
+    layers: Layers,
     _permit: Option<OwnedSemaphorePermit>,
 ) {
     let Connection { shared, peer, activity, .. } = &*connection;
     let _counted = shared.front.connection();
     activity.watch(poll_fn(|context| Poll::Ready(context.waker().clone())).await);
     let Some(tls) = &shared.tls else {
-        let Some(version) = version(&stream, activity).await else { return };
         let socket = Socket::new(stream, connection.clone());
-        return serve_http(socket, version, &connection, service).await;
+        return serve_http(socket, None, &connection, layers).await;
     };
     // Boxed to keep the task of a plain connection small.
     let work = async {
         match tls.handshake(Socket::new(stream, connection.clone()), activity).await {
-            Ok(Some((stream, version))) => serve_http(stream, version, &connection, service).await,
+            Ok(Some((stream, version))) => {
+                serve_http(stream, Some(version), &connection, layers).await;
+            }
             Ok(None) => {}
             Err(error) => tracing::debug!(%peer, %error, "a handshake failed"),
         }
@@ -230,40 +231,34 @@ pub(super) async fn serve<S: Stack>(
     Box::pin(work).await;
 }
 
+/// A socket, with or without TLS.
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for T {}
+
 /// Runs the HTTP protocol until the connection closes.
-async fn serve_http<S: Stack>(
-    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    version: Version,
+///
+/// Without a negotiated `version`, the connection starts as HTTP/1 and switches if that parser
+/// rejects the HTTP/2 preface. Peeking at the first bytes would cost a system call.
+async fn serve_http(
+    stream: impl Stream,
+    version: Option<Version>,
     connection: &Arc<Connection>,
-    service: S,
+    layers: Layers,
 ) {
     let Connection { shared, peer, activity, .. } = &**connection;
-    let service = {
-        let connection = connection.clone();
-        service_fn(move |request| {
-            answer(service.clone(), InFlight::begin(connection.clone()), request)
-        })
-    };
-    let end = if version == Version::HTTP_2 {
-        activity.multiplex();
-        // Boxed to keep the task of an HTTP/1 connection small.
-        let mut http = Box::pin(shared.http2.serve_connection(TokioIo::new(stream), service));
-        drive(http.as_mut(), activity).await
+    let service = Dispatcher { connection: connection.clone(), layers };
+    let stream = Intercept::new(stream, connection.clone());
+    // The rare cases are boxed to keep the task of an HTTP/1 connection small.
+    let end = if version == Some(Version::HTTP_2) {
+        Box::pin(serve_http2(stream, Bytes::new(), service)).await
     } else {
-        let socket = TokioIo::new(Intercept::new(stream, connection.clone()));
-        let mut http = shared.http1.serve_connection(socket, service);
-        loop {
-            let error = match drive(Pin::new(&mut http), activity).await {
-                Err(error) if error.is_parse() => error,
-                end => break end,
-            };
-            let http1::Parts { mut io, read_buf, service, .. } = http.into_parts();
-            let (problem, head) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
-            if !io.inner_mut().substitute(head) {
-                break Err(error);
+        let mut http = shared.http1.serve_connection(TokioIo::new(stream), service);
+        match drive(Pin::new(&mut http), activity).await {
+            Err(error) if error.is_parse() => {
+                Box::pin(after_parse_error(error, http.into_parts(), version.is_none())).await
             }
-            connection.bad_head.get_or_init(|| Box::new(problem));
-            http = shared.http1.serve_connection(io, service);
+            end => end,
         }
     };
     if let Err(error) = end {
@@ -271,34 +266,46 @@ async fn serve_http<S: Stack>(
     }
 }
 
-/// Detects the HTTP version by peeking at the first bytes; `None` if the connection closes first.
-async fn version(stream: &TcpStream, activity: &Activity) -> Option<Version> {
-    /// Start of the HTTP/2 preface.
-    const PREFACE: &[u8] = b"PRI";
-    let mut bytes = [0; PREFACE.len()];
-    loop {
-        let count =
-            poll_fn(|context| match stream.poll_peek(context, &mut ReadBuf::new(&mut bytes)) {
-                Poll::Pending if activity.is_close_requested() => Poll::Ready(Ok(0)),
-                poll => poll,
-            });
-        let count = count.await.ok()?;
-        match &bytes[..count] {
-            [] => return None,
-            PREFACE => return Some(Version::HTTP_2),
-            part if PREFACE.starts_with(part) => sleep(SPLIT_PREFACE_PAUSE).await,
-            _ => return Some(Version::HTTP_11),
-        }
+/// Continues with HTTP/2 after its preface, and otherwise answers the head that hyper refused.
+async fn after_parse_error(
+    error: hyper::Error,
+    parts: http1::Parts<TokioIo<Intercept<impl Stream>>, Dispatcher>,
+    may_switch: bool,
+) -> hyper::Result<()> {
+    let http1::Parts { mut io, read_buf, service, .. } = parts;
+    let connection = service.connection.clone();
+    let Connection { shared, activity, bad_head, .. } = &*connection;
+    if may_switch && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
+        return serve_http2(io.into_inner(), read_buf, service).await;
     }
+    let (problem, head) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
+    if !io.inner_mut().substitute(head) {
+        return Err(error);
+    }
+    bad_head.get_or_init(|| Box::new(problem));
+    drive(Pin::new(&mut shared.http1.serve_connection(io, service)), activity).await
+}
+
+/// Runs HTTP/2 on a stream from which the bytes `received` were already read.
+async fn serve_http2(
+    mut stream: Intercept<impl Stream>,
+    received: Bytes,
+    service: Dispatcher,
+) -> hyper::Result<()> {
+    let connection = service.connection.clone();
+    connection.activity.multiplex();
+    stream.replay(received);
+    let http = connection.shared.http2.serve_connection(TokioIo::new(stream), service);
+    drive(pin!(http), &connection.activity).await
 }
 
 /// Polls a connection to completion, and shuts it down gracefully on request.
-async fn drive<C>(mut http: Pin<&mut C>, activity: &Activity) -> C::Output
+fn drive<C>(mut http: Pin<&mut C>, activity: &Activity) -> impl Future<Output = C::Output>
 where
     C: GracefulConnection,
 {
     let mut closing = false;
-    poll_fn(|context| {
+    poll_fn(move |context| {
         let poll = http.as_mut().poll(context);
         // Checked after polling, because the poll may have read a new request.
         if poll.is_pending()
@@ -312,177 +319,4 @@ where
         }
         poll
     })
-    .await
-}
-
-/// Handles a request. Errors and panics become responses.
-///
-/// Requests, responses and the service's future are large, so this function avoids moving them.
-#[allow(clippy::manual_async_fn)] // An `async fn` would store its arguments twice.
-fn answer<S: Stack>(
-    mut service: S,
-    in_flight: InFlight,
-    mut request: Request<hyper::body::Incoming>,
-) -> impl Future<Output = Result<Response<Outgoing<S::Body>>, Infallible>> {
-    async move {
-        let method = request.method().clone();
-        let path = Path(request.uri().path_and_query().cloned());
-        let connection = &in_flight.connection;
-        let shared = &*connection.shared;
-        let mut arrival = shared.front.arrive(&mut request, connection.peer);
-
-        let root = &shared.config.route_root_path;
-        let mut refusal = connection.check_head(&request);
-        let is_bad_head = refusal.is_some();
-        let mut input = Input::default();
-        let mut outcome = Outcome::Failed(RouteError::NotFound.into());
-        if let Some(problem) = &refusal {
-            connection.activity.leave_unread();
-            arrival.log_refusal(connection.peer, problem);
-        } else if !root.is_empty() && !connection.root_path.strip(root, request.uri_mut()) {
-            refusal = Some(Box::new(RouteError::not_found()));
-        }
-        if let Some(manage) = &shared.manage
-            && refusal.is_none()
-            && manage.owns(request.uri().path())
-        {
-            let peer = arrival.address().unwrap_or(connection.peer.ip());
-            let head = request.into_parts().0;
-            // Boxed, so that the requests of the service don't carry its size.
-            let answer = Box::pin(manage.answer(head, peer));
-            outcome = Outcome::Management(answer.await);
-        } else if !shared.only_manage {
-            input = shared.front.input(&request);
-            let tee = arrival.tee(request.headers());
-            let client = arrival.peer();
-            let mut request =
-                request.map(|body| Incoming::new(body, connection.clone(), client, tee));
-            if shared.peer {
-                request.extensions_mut().insert(Peer(client.unwrap_or(connection.peer)));
-            }
-            if let Some(problem) = &refusal {
-                refusal::mark(&mut request, problem);
-            }
-            // Held until the service is ready.
-            let mut request = Some(request);
-            let mut work = pin!(None);
-            let mut advance = |context: &mut Context<'_>| {
-                if request.is_some() {
-                    ready!(service.poll_ready(context))?;
-                    work.set(request.take().map(|request| service.call(request)));
-                }
-                match work.as_mut().as_pin_mut() {
-                    Some(work) => work.poll(context).map_ok(|it| outcome = Outcome::Service(it)),
-                    None => Poll::Pending,
-                }
-            };
-            let current = &mut arrival.current;
-            let is_known = current.is_known();
-            let end = poll_fn(|context| {
-                if is_known {
-                    current.swap();
-                }
-                input.swap();
-                let poll = catch_panic_now(|| advance(context));
-                input.swap();
-                if is_known {
-                    current.swap();
-                }
-                if let Some(panic) = input.take_panic() {
-                    let error = input.loggable(&panic);
-                    shared.front.log_failure(
-                        current,
-                        &method,
-                        path.as_str(),
-                        HANDLER_PANICKED,
-                        &error,
-                    );
-                }
-                poll.map_or_else(|panic| Poll::Ready(Err(panic)), |poll| poll.map(Ok))
-            });
-            let failure = match end.await {
-                Ok(Ok::<(), S::Error>(())) => None,
-                Ok(Err(error)) => Some(("a layer failed", error.into().to_string())),
-                Err(panic) => Some((HANDLER_PANICKED, panic.message().to_owned())),
-            };
-            if let Some((message, error)) = failure {
-                let error = input.loggable(&error);
-                shared.front.log_failure(&arrival.current, &method, path.as_str(), message, &error);
-                outcome = Outcome::Failed(Problem::logged().into());
-            }
-        }
-        if let Some(problem) = refusal {
-            outcome = outcome.refused(*problem);
-        }
-        let mut response = match outcome {
-            Outcome::Service(response) => {
-                response.map(|body| Outgoing::new(Either::Left(body), in_flight))
-            }
-            Outcome::Management(response) => {
-                response.map(|body| Outgoing::new(Either::Right(body), in_flight))
-            }
-            Outcome::Failed(failure) => {
-                failure.into_response().map(|body| Outgoing::new(Either::Right(body), in_flight))
-            }
-        };
-        let status = response.status();
-        let Connection { shared, activity, .. } = &*response.body().in_flight.connection;
-        shared.front.observe(&arrival, &method, path.as_str(), status);
-        let closes =
-            (is_bad_head || shared.draining.load(Ordering::Relaxed)) && !activity.is_multiplexed();
-        if response.body().size_hint().exact().is_none() && is_event_stream(response.headers()) {
-            let stop = StreamStop::new(shared.stop_streams.subscribe());
-            response.body_mut().stop = Some(Box::new(stop));
-            response.body_mut().in_flight.mark_event_stream();
-            disable_buffering(response.headers_mut());
-        }
-        if closes {
-            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-        }
-        if arrival.notes.is_some() {
-            let has_body =
-                method != Method::HEAD && !is_bodiless(status) && !response.body().is_end_stream();
-            let length = if has_body { response.body().size_hint().exact() } else { Some(0) };
-            response.body_mut().watch = arrival.watch(status, response.headers(), length);
-        }
-        if !response.body().is_in_memory() {
-            input.release_large_body();
-            let request = LogContext { current: arrival.current.clone(), method, path, input };
-            response.body_mut().request = Some(Box::new(request));
-        }
-        let headers = response.headers_mut();
-        if let Some(id) = arrival.current.id
-            && !headers.keys().any(|name| *name == ID_NAME)
-        {
-            // Fails only if the header map is full.
-            let _ = headers.try_append(X_REQUEST_ID, id);
-        }
-        Ok(response)
-    }
-}
-
-/// Whether the status forbids a response body.
-fn is_bodiless(status: StatusCode) -> bool {
-    matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
-}
-
-/// The result of dispatching a request.
-enum Outcome<B> {
-    /// The response of the service within its layers.
-    Service(Response<B>),
-    /// A management response.
-    Management(Response<crate::Body>),
-    Failed(Rejection),
-}
-
-impl<B> Outcome<B> {
-    /// Ensures that a refused request gets its `problem`, whatever the layers did.
-    #[cold]
-    fn refused(self, problem: Problem) -> Self {
-        match &self {
-            Self::Service(response) if response.status() == problem.status => self,
-            Self::Service(response) => Self::Failed(refusal::overrule(response, problem)),
-            _ => Self::Failed(problem.into()),
-        }
-    }
 }

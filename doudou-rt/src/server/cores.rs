@@ -10,9 +10,10 @@ use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use super::connection::Shared;
 use super::handle::Handle;
+use super::handler::Layers;
 use super::panic::catch_panic_now;
 use super::ticks::Ticks;
-use super::{Stack, worker};
+use super::worker;
 
 /// Returns the number of usable cores, or 1 if it is unknown.
 pub(super) fn count() -> usize {
@@ -27,9 +28,9 @@ pub(super) struct Workers {
 
 impl Workers {
     /// Starts one thread per list of listeners. The threads follow the stage of `handle`.
-    pub(super) fn start<S: Stack>(
+    pub(super) fn start(
         listeners: Vec<Vec<TcpListener>>,
-        service: &S,
+        layers: &Layers,
         shared: &Arc<Shared>,
         handle: &Handle,
     ) -> io::Result<Self> {
@@ -37,11 +38,11 @@ impl Workers {
         let (done, ends) = mpsc::unbounded_channel();
         let running = listeners.len();
         for (number, listener) in listeners.into_iter().enumerate() {
-            let (service, shared, stage) = (service.clone(), shared.clone(), handle.stage());
+            let (layers, shared, stage) = (layers.clone(), shared.clone(), handle.stage());
             let (ticks, done) = (ticks.clone(), done.clone());
             let work = move || {
                 let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-                let end = runtime.block_on(worker::serve(listener, service, shared, ticks, stage));
+                let end = runtime.block_on(worker::serve(listener, layers, shared, ticks, stage));
                 // Do not wait for `spawn_blocking` tasks.
                 runtime.shutdown_background();
                 end

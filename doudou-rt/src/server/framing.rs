@@ -1,13 +1,10 @@
 //! Rejects HTTP/1.1 requests that a proxy could interpret differently (RFC 9112).
 
-use http::header::{HOST, HeaderName, TRANSFER_ENCODING};
+use http::header::{HOST, TRANSFER_ENCODING};
 use http::{Request, Version};
 use http_body::Body;
 
 use crate::Problem;
-
-/// The `host` header name. It is a static so that comparisons need no temporary value.
-static HOST_NAME: HeaderName = HOST;
 
 /// Returns the error response for an ambiguous request. The connection must then be closed.
 ///
@@ -18,13 +15,7 @@ pub(super) fn refusal<B: Body>(request: &Request<B>) -> Option<Problem> {
         return None;
     }
     let headers = request.headers();
-    // If no header is repeated, scanning the names is cheaper than a lookup.
-    let has_host = if headers.len() == headers.keys_len() {
-        headers.keys().any(|name| *name == HOST_NAME)
-    } else {
-        headers.get_all(HOST).iter().count() == 1
-    };
-    if !has_host {
+    if headers.get_all(HOST).iter().count() != 1 {
         return Some(
             Problem::new(400).with_detail("the request must have exactly one `Host` header"),
         );

@@ -1,7 +1,8 @@
 //! Replaces the empty responses that hyper sends for HTTP/1 heads that it can't parse.
 //!
 //! hyper has no hook for them. The stream therefore discards such a response, and then supplies a
-//! substitute request, which the server refuses in the usual way.
+//! substitute request, which the server refuses in the usual way. If the head was the HTTP/2
+//! preface, it supplies the same bytes again.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -26,6 +27,8 @@ enum State {
     Discarded,
     /// The rest of the substitute request. No more input of the client is read.
     Substituting(Bytes),
+    /// The connection uses HTTP/2. These bytes precede the remaining input of the client.
+    Replaying(Bytes),
 }
 
 impl<T> Intercept<T> {
@@ -37,6 +40,11 @@ impl<T> Intercept<T> {
     pub(super) fn substitute(&mut self, head: Vec<u8>) -> bool {
         let previous = std::mem::replace(&mut self.state, State::Substituting(head.into()));
         matches!(previous, State::Discarded)
+    }
+
+    /// Puts `received` back before the remaining input, and stops discarding responses.
+    pub(super) fn replay(&mut self, received: Bytes) {
+        self.state = State::Replaying(received);
     }
 
     /// Whether `bytes` are a response without a request, which only hyper itself sends.
@@ -60,8 +68,8 @@ impl<T: AsyncRead + Unpin> AsyncRead for Intercept<T> {
         match &mut self.state {
             // The response wakes the task and ends the connection.
             State::Substituting(head) if head.is_empty() => Poll::Pending,
-            State::Substituting(head) => {
-                buffer.put_slice(&head.split_to(head.len().min(buffer.remaining())));
+            State::Substituting(bytes) | State::Replaying(bytes) if !bytes.is_empty() => {
+                buffer.put_slice(&bytes.split_to(bytes.len().min(buffer.remaining())));
                 Poll::Ready(Ok(()))
             }
             _ => Pin::new(&mut self.stream).poll_read(context, buffer),

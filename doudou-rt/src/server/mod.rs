@@ -12,11 +12,13 @@ mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod event_streams;
+mod exchange;
 mod exit;
 mod framing;
 mod handle;
 mod handler;
 mod head;
+mod headers;
 mod intercept;
 mod listen;
 mod logging;
@@ -28,6 +30,7 @@ mod root_path;
 mod services;
 mod signals;
 mod socket;
+mod start;
 #[cfg(unix)]
 mod systemd;
 mod ticks;
@@ -38,9 +41,7 @@ mod worker;
 
 use std::convert::Infallible;
 use std::fmt;
-use std::future::pending;
-use std::sync::Arc;
-use std::time::Instant;
+use std::marker::PhantomData;
 
 use http::Request;
 use serde::Serialize;
@@ -54,15 +55,14 @@ pub use exit::exit_code;
 use handle::EndGuard;
 pub use handle::Handle;
 pub use handler::Stack;
-use listen::Inherited;
+use handler::{Handler, Layers};
 use services::Services;
 
 pub use crate::body::Incoming;
-use crate::context::secrets::SecretNames;
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;
-use crate::{BoxError, Config, Service, config};
+use crate::{BoxError, Config, Service};
 
 /// Serves a [`Service`] over HTTP/1.1 and HTTP/2 (with prior knowledge) on one port.
 ///
@@ -193,9 +193,10 @@ impl Server<()> {
         + Sync
         + 'static,
     > {
+        let services = Services::of(service);
         Server {
-            service: handler::handler(service),
-            services: Services::of::<T>(),
+            service: Handler(services.router.clone()),
+            services,
             config: None,
             options: Options::new(),
         }
@@ -377,13 +378,6 @@ impl<S> Server<S> {
         self.options.checks.push(Check::new(name.into(), check));
         self
     }
-
-    fn take_config(&mut self) -> Result<Config, ServeError> {
-        match self.config.take() {
-            Some(config) => Ok(config),
-            None => Ok(Config::from_env()?),
-        }
-    }
 }
 
 impl<S: Stack> Server<S> {
@@ -411,51 +405,8 @@ impl<S: Stack> Server<S> {
     /// # Cancel safety
     ///
     /// Dropping the future closes the listener, and each connection at its next await point.
-    pub async fn run(mut self) -> Result<(), ServeError> {
-        let start = Instant::now();
-        let config = self.take_config().inspect_err(exit::log_early)?;
-        let secret_names = Arc::new(SecretNames::new(&config.log_redact, &[]));
-        logging::init(&config, secret_names.clone()).inspect_err(exit::log_early)?;
-        let is_json = config.log_format == config::LogFormat::Json;
-        panic::install_hook(secret_names, is_json);
-        config::log_files();
-        for variable in config::unknown_variables() {
-            tracing::warn!("{variable}");
-        }
-        // `main` prints an error to standard error, which a log file or collector may miss.
-        let logs_errors = is_json || !config.log_path.as_os_str().is_empty();
-        self.serve_until_signal(config, start).await.inspect_err(|error| {
-            if logs_errors {
-                tracing::error!(?error, "the server failed");
-            }
-        })
-    }
-
-    async fn serve_until_signal(self, config: Config, start: Instant) -> Result<(), ServeError> {
-        let mut signals = signals::Signals::install().map_err(ServeError::Signal)?;
-        let sockets = inherited_sockets(&config)?;
-        let bound = self.bind_to(config, sockets).await?;
-        let reloads = signals::Hangups::install(bound.tls()).map_err(ServeError::Signal)?;
-        bound.announce(start);
-
-        let handle = bound.handle();
-        let signalled = async {
-            let name = signals.next().await;
-            tracing::info!("{name} received, shutting down");
-            handle.shutdown();
-            let name = signals.next().await;
-            tracing::warn!("{name} received again, ending at once");
-            handle.shutdown_now();
-            pending().await
-        };
-        // Only the last branch completes. `biased` lets the others observe every stage.
-        tokio::select! {
-            biased;
-            never = report(&handle) => never,
-            never = signalled => never,
-            never = reloads.follow() => never,
-            end = bound.serve(pending()) => end,
-        }
+    pub async fn run(self) -> Result<(), ServeError> {
+        self.erase().run_boxed().await
     }
 
     /// Binds the sockets without serving yet, for tests and embedding. Unlike [`run`](Self::run),
@@ -464,45 +415,16 @@ impl<S: Stack> Server<S> {
     /// # Errors
     ///
     /// Fails on invalid settings, shadowed routes or an unavailable address.
-    pub async fn bind(mut self) -> Result<Bound<S>, ServeError> {
-        let config = self.take_config()?;
-        self.bind_to(config, Inherited::default()).await
+    pub async fn bind(self) -> Result<Bound<S>, ServeError> {
+        Ok(Bound { inner: self.erase().bind_boxed().await?, stack: PhantomData })
     }
 
-    async fn bind_to(
-        mut self,
-        mut config: Config,
-        sockets: Inherited,
-    ) -> Result<Bound<S>, ServeError> {
-        let address = self.options.address.take();
-        if let Some(address) = &address {
-            (config.host, config.port) = listen::split_address(address)?;
-        }
-        match (
-            Bound::new(self.service, self.services, config, self.options, sockets).await,
-            address,
-        ) {
-            (Err(ServeError::Bind { variable: "GDD_PORT", source, .. }), Some(address)) => {
-                Err(ServeError::Listen { address, source })
-            }
-            (bound, _) => bound,
-        }
+    /// Hides the type of the layers.
+    fn erase(self) -> Server<Layers> {
+        let Self { service, services, config, options } = self;
+        let service = Layers(if options.layered { Some(Box::new(service)) } else { None });
+        Server { service, services, config, options }
     }
-}
-
-#[cfg(unix)]
-use systemd::{report, sockets as inherited_sockets};
-
-/// Returns no sockets, because this platform has no systemd.
-#[cfg(not(unix))]
-fn inherited_sockets(_: &Config) -> Result<Inherited, ServeError> {
-    Ok(Inherited::default())
-}
-
-/// Reports nothing, because this platform has no systemd.
-#[cfg(not(unix))]
-async fn report(_: &Handle) -> Result<(), ServeError> {
-    pending().await
 }
 
 impl<S> fmt::Debug for Server<S> {

@@ -1,36 +1,23 @@
 //! The body of a response on its way to the client.
 
-use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::{Buf, Bytes};
 use http::Method;
-use http::uri::PathAndQuery;
 use http_body::{Body, Frame, SizeHint};
-use http_body_util::Either;
-use pin_project_lite::pin_project;
 
 use super::connection::Connection;
 use super::event_streams::StreamStop;
 use super::panic::catch_panic_now;
-use super::pipeline::{Record, Watch};
+use super::pipeline::{Front, Record, Watch};
 use crate::BoxError;
 use crate::context::Current;
 use crate::context::input::Input;
 
 /// Size in bytes above which HTTP/2 data takes several frames.
 const H2_FRAME: usize = 16 * 1024;
-
-/// The path of a request, kept for the log while the service has the request.
-pub(super) struct Path(pub(super) Option<PathAndQuery>);
-
-impl Path {
-    pub(super) fn as_str(&self) -> &str {
-        self.0.as_ref().map_or("", PathAndQuery::path)
-    }
-}
 
 /// Counts a request as open, from the end of its head to the end of its response.
 pub(super) struct InFlight {
@@ -77,73 +64,58 @@ impl Drop for InFlight {
 pub(super) struct LogContext {
     pub(super) current: Current,
     pub(super) method: Method,
-    pub(super) path: Path,
     pub(super) input: Input,
 }
 
-pin_project! {
-    /// A response's body, which keeps its request in flight until it has been sent or dropped.
-    pub(super) struct Outgoing<B> {
-        #[pin]
-        body: Either<B, crate::Body>,
-        pub(super) watch: Option<Box<Watch>>,
-        // Set for an event stream.
-        pub(super) stop: Option<Box<StreamStop>>,
-        // Set unless the body is in memory. Boxed, because hyper moves a response many times.
-        pub(super) request: Option<Box<LogContext>>,
-        pub(super) in_flight: InFlight,
-    }
+/// The state of a body that is logged or streamed.
+#[derive(Default)]
+pub(super) struct Observers {
+    pub(super) watch: Option<Watch>,
+    /// Set for an event stream.
+    pub(super) stop: Option<StreamStop>,
+    /// Set unless the body is in memory.
+    pub(super) request: Option<LogContext>,
 }
 
-impl<B> Outgoing<B>
-where
-    B: Body<Data = Bytes, Error: Into<BoxError>>,
-{
-    pub(super) fn new(body: Either<B, crate::Body>, in_flight: InFlight) -> Self {
-        Self { body, watch: None, stop: None, request: None, in_flight }
+/// The result of polling a body.
+type Polled<T> = Poll<Option<Result<Frame<T>, BoxError>>>;
+
+impl Observers {
+    /// Polls the body. A panic is logged and becomes the error that aborts the response.
+    fn poll(
+        &mut self,
+        body: &mut crate::Body,
+        front: &Front,
+        context: &mut Context<'_>,
+    ) -> Polled<Bytes> {
+        const MESSAGE: &str = "a response body panicked";
+        self.swap_input();
+        let frame = catch_panic_now(|| self.poll_watched(Pin::new(body), context));
+        self.swap_input();
+        frame.unwrap_or_else(|panic| {
+            if let Some(LogContext { current, method, input }) = &self.request {
+                front.log_failure(current, method, input, MESSAGE, panic.message());
+            }
+            Poll::Ready(Some(Err(MESSAGE.into())))
+        })
     }
 
-    /// Whether the body is known to be bytes in memory, so that polling it runs no user code.
-    pub(super) fn is_in_memory(&self) -> bool
-    where
-        B: 'static,
-    {
-        let body = match &self.body {
-            Either::Left(body) => (body as &dyn Any).downcast_ref(),
-            Either::Right(body) => Some(body),
-        };
-        body.is_some_and(crate::Body::is_in_memory)
-    }
-
-    fn swap_input(self: Pin<&mut Self>) {
-        if let Some(request) = self.project().request {
+    fn swap_input(&mut self) {
+        if let Some(request) = &mut self.request {
             request.input.swap();
         }
     }
 
-    /// Logs a panic of the body and returns the error that aborts the response.
-    #[cold]
-    fn panicked(&self, error: &str) -> BoxError {
-        const MESSAGE: &str = "a response body panicked";
-        if let Some(LogContext { current, method, path, input }) = self.request.as_deref() {
-            let front = &self.in_flight.connection.shared.front;
-            front.log_failure(current, method, path.as_str(), MESSAGE, &input.loggable(error));
-        }
-        MESSAGE.into()
-    }
-
-    #[cold]
     fn poll_watched(
-        self: Pin<&mut Self>,
+        &mut self,
+        mut body: Pin<&mut crate::Body>,
         context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        let this = self.project();
-        let mut body = this.body;
-        let poll = match this.stop {
+    ) -> Polled<Bytes> {
+        let poll = match &mut self.stop {
             Some(stop) => stop.poll_until(context, |context| body.as_mut().poll_frame(context)),
             None => body.as_mut().poll_frame(context),
         };
-        let Some(watch) = this.watch else { return poll };
+        let Some(watch) = &mut self.watch else { return poll };
         match &poll {
             Poll::Ready(Some(Ok(frame))) => {
                 if let Some(bytes) = frame.data_ref() {
@@ -161,41 +133,53 @@ where
     }
 }
 
-impl<B> Body for Outgoing<B>
-where
-    B: Body<Data = Bytes, Error: Into<BoxError>>,
-{
+/// A response's body, which keeps its request in flight until it has been sent or dropped.
+pub(super) struct Outgoing {
+    pub(super) body: crate::Body,
+    /// Boxed, because hyper moves a response many times.
+    pub(super) observers: Option<Box<Observers>>,
+    pub(super) in_flight: InFlight,
+}
+
+impl Outgoing {
+    /// Polls a body that has observers or HTTP/2 flow control.
+    #[inline(never)]
+    fn poll_tracked(&mut self, context: &mut Context<'_>) -> Polled<Chunk> {
+        let Self { body, observers, in_flight } = self;
+        // A frame counts as waiting until hyper polls for the next one.
+        in_flight.offer(false);
+        let frame = match observers {
+            Some(observers) => observers.poll(body, &in_flight.connection.shared.front, context),
+            None => Pin::new(body).poll_frame(context),
+        };
+        in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
+        let watch = observers.as_ref().and_then(|observers| observers.watch.as_ref());
+        frame.map_ok(|frame| frame.map_data(|bytes| Chunk::new(bytes, watch, in_flight)))
+    }
+}
+
+impl Body for Outgoing {
     type Data = Chunk;
     type Error = BoxError;
 
     #[inline]
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Chunk>, BoxError>>> {
-        // A frame counts as waiting until hyper polls for the next one.
-        self.as_mut().project().in_flight.offer(false);
-        self.as_mut().swap_input();
-        let frame = catch_panic_now(|| {
-            if self.watch.is_some() || self.stop.is_some() {
-                self.as_mut().poll_watched(context)
-            } else {
-                self.as_mut().project().body.poll_frame(context)
-            }
-        });
-        self.as_mut().swap_input();
-        let frame =
-            frame.unwrap_or_else(|panic| Poll::Ready(Some(Err(self.panicked(panic.message())))));
-        let this = self.project();
-        this.in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
-        let chunk = |bytes| Chunk::new(bytes, this.watch.as_deref(), this.in_flight);
-        frame.map_ok(|frame| frame.map_data(chunk))
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<Chunk> {
+        if self.observers.is_none()
+            && !self.in_flight.connection.activity.is_multiplexed()
+            && let Some(bytes) = self.body.take_bytes()
+        {
+            let chunk = Chunk { bytes, record: None, _in_flight: None };
+            return Poll::Ready(Some(Ok(Frame::data(chunk))));
+        }
+        self.poll_tracked(context)
     }
 
+    #[inline]
     fn is_end_stream(&self) -> bool {
         self.body.is_end_stream()
     }
 
+    #[inline]
     fn size_hint(&self) -> SizeHint {
         self.body.size_hint()
     }
@@ -207,7 +191,7 @@ pub(super) struct Chunk {
     /// Counts the written bytes, and delays the access log entry until the last one.
     record: Option<Arc<Record>>,
     /// Keeps the write timeout in force while the data waits for HTTP/2 flow control.
-    _in_flight: Option<InFlight>,
+    _in_flight: Option<Box<InFlight>>,
 }
 
 impl Chunk {
@@ -221,7 +205,7 @@ impl Chunk {
                 if request.is_event_stream {
                     in_flight.mark_event_stream();
                 }
-                in_flight
+                Box::new(in_flight)
             });
         Self { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }
     }

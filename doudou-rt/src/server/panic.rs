@@ -15,9 +15,6 @@ use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 use crate::escape::OneLine;
 
-/// The log message for a panic of a handler or a layer.
-pub(super) const HANDLER_PANICKED: &str = "a handler panicked";
-
 thread_local! {
     /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.
     static CATCHING: Cell<bool> = const { Cell::new(false) };
@@ -76,6 +73,7 @@ pub(super) async fn catch_panic<F: Future + ?Sized>(
 }
 
 /// Runs a function and returns its panic as an error.
+#[inline]
 pub(super) fn catch_panic_now<T>(function: impl FnOnce() -> T) -> Result<T, Panic> {
     let outer = CATCHING.replace(true);
     // The state that panicked is never used again, and lock poisoning guards shared state.

@@ -1,11 +1,11 @@
 //! Sends refused requests through the layers, but not to the service.
 
+use http::Request;
 use http::header::VARY;
-use http::{Request, Response};
 
-use crate::Problem;
 use crate::body::Incoming;
 use crate::codec::Rejection;
+use crate::{Problem, Response};
 
 /// A request extension with the response to a refused request.
 #[derive(Clone)]
@@ -26,12 +26,13 @@ pub(super) fn of(request: &Request<Incoming>) -> Option<&Problem> {
 
 /// Replaces the response of a layer that answered a refused request itself. Keeps the CORS headers.
 #[cold]
-pub(super) fn overrule<B>(response: &Response<B>, problem: Problem) -> Rejection {
+pub(super) fn enforce(response: &mut Response, problem: Problem) {
+    if response.status() == problem.status {
+        return;
+    }
     let headers = response.headers().iter();
     let cors =
         headers.filter(|(name, _)| *name == VARY || name.as_str().starts_with("access-control-"));
-    Rejection::with_headers(
-        problem,
-        cors.map(|(name, value)| (name.clone(), value.clone())).collect(),
-    )
+    let cors = cors.map(|(name, value)| (name.clone(), value.clone())).collect();
+    *response = Rejection::with_headers(problem, cors).into_response();
 }

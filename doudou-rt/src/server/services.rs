@@ -1,6 +1,7 @@
 //! The services of a server and the checks of their routes.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
@@ -8,20 +9,18 @@ use http::Method;
 use super::{Conflict, ServeError, WrongAnnotation};
 use crate::config::duration;
 use crate::path::RootPath;
+use crate::service::Router;
 use crate::{Description, Route, Service};
-
-/// Maps a method and a path to a route index.
-pub(super) type FindRoute = fn(&Method, &str) -> Option<usize>;
 
 /// The services of a server, in matching order.
 pub(super) struct Services {
     pub(super) descriptions: Vec<Description>,
-    pub(super) route: FindRoute,
+    pub(super) router: Arc<Router>,
 }
 
 impl Services {
-    pub(super) fn of<T: Service>() -> Self {
-        Self { descriptions: T::descriptions().collect(), route: T::route }
+    pub(super) fn of<T: Service>(service: T) -> Self {
+        Self { descriptions: T::descriptions().collect(), router: Arc::new(Router::new(service)) }
     }
 
     /// The routes of all services, by their index.
@@ -78,7 +77,7 @@ impl Services {
             .collect();
         let conflict = |&(number, description, route): &(usize, &Description, &Route)| {
             let method = Method::from_bytes(route.method.as_bytes()).ok()?;
-            let found = (self.route)(&method, route.path)?;
+            let found = self.router.index(self.router.find(&method, route.path)?);
             let &(winner_number, winner, taken_by) = routes.get(found)?;
             (winner_number < number).then_some(Conflict {
                 service: description.name,

@@ -16,11 +16,13 @@ pub(super) struct Socket {
     stream: TcpStream,
     connection: Arc<Connection>,
     shut: bool,
+    /// Whether the client has closed its side.
+    is_at_end: bool,
 }
 
 impl Socket {
     pub(super) fn new(stream: TcpStream, connection: Arc<Connection>) -> Self {
-        Self { stream, connection, shut: false }
+        Self { stream, connection, shut: false, is_at_end: false }
     }
 
     fn note(&self, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
@@ -55,6 +57,8 @@ impl AsyncRead for Socket {
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
         if buffer.filled().len() > before {
             self.connection.activity.received();
+        } else {
+            self.is_at_end = buffer.remaining() > 0;
         }
         Poll::Ready(Ok(()))
     }
@@ -91,6 +95,10 @@ impl AsyncWrite for Socket {
     /// the linger time ends. Closing earlier would send a reset, and the client could lose the
     /// error response.
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // hyper drops the socket next, so a system call can be saved.
+        if self.is_at_end && !self.connection.activity.is_responding() {
+            return Poll::Ready(Ok(()));
+        }
         if !self.shut {
             ready!(Pin::new(&mut self.stream).poll_shutdown(context))?;
             self.shut = true;

@@ -12,11 +12,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::sleep;
 
-use super::Stack;
 use super::accept::{accept, accept_backlog, register};
 use super::activity::{Activity, Clock, Limits, Verdict};
 use super::connection::{self, Connection, Shared};
 use super::handle::{Stage, reached};
+use super::handler::Layers;
 use super::panic::Panic;
 use super::ticks::Ticks;
 
@@ -24,39 +24,43 @@ use super::ticks::Ticks;
 const IDLE_GRACE: Duration = Duration::from_millis(500);
 
 /// Finished connections are freed when the list exceeds twice the open ones plus this number.
-const REAP_SLACK: usize = 64;
+const REAP_SLACK: usize = 4;
 
 /// Accepts connections until shutdown, then drains them. Returns the number that were aborted.
 ///
 /// # Cancel safety
 ///
 /// Dropping the future closes the listener and all connections at once.
-pub(super) async fn serve<S: Stack>(
+pub(super) async fn serve(
     listeners: Vec<StdListener>,
-    service: S,
+    layers: Layers,
     shared: Arc<Shared>,
     ticks: Ticks,
     mut stage: watch::Receiver<Stage>,
 ) -> io::Result<usize> {
     let mut listeners = listeners.into_iter().map(register).collect::<io::Result<Vec<_>>>()?;
-    let mut connections = Connections::new(service, shared.clone());
+    let mut connections = Connections::new(layers, shared.clone());
     // Both futures live outside the loop to avoid registering them for every connection.
     let mut tick = pin!(ticks.next());
     {
         let mut draining = pin!(reached(&mut stage, Stage::Draining));
         loop {
-            let next = async {
-                shared.connection_limit.wait().await;
-                accept(&mut listeners).await
+            let accepting = async {
+                loop {
+                    shared.connection_limit.wait().await;
+                    let (stream, peer) = accept(&mut listeners).await;
+                    connections.open(stream, peer);
+                }
             };
-            // Not `biased`: a flood of connections must not starve the other branches.
+            // In a flood of connections, tokio's budget interrupts the last branch.
             tokio::select! {
-                (stream, peer) = next => connections.open(stream, peer),
+                biased;
+                () = &mut draining => break,
                 () = &mut tick => {
                     tick.set(ticks.next());
                     connections.sweep();
                 }
-                () = &mut draining => break,
+                () = accepting => {}
             }
         }
     }
@@ -126,8 +130,8 @@ impl ConnectionLimit {
 }
 
 /// The open connections.
-struct Connections<S> {
-    service: S,
+struct Connections {
+    layers: Layers,
     shared: Arc<Shared>,
     clock: Arc<Clock>,
     limits: Limits,
@@ -140,21 +144,19 @@ struct Connections<S> {
     reap_at: usize,
 }
 
-impl<S: Stack> Connections<S> {
-    fn new(service: S, shared: Arc<Shared>) -> Self {
+impl Connections {
+    fn new(layers: Layers, shared: Arc<Shared>) -> Self {
         let clock = Clock::new(&shared.config);
         let limits = Limits::new(&shared.config, &clock);
         let when_full = limits.when_full();
-        Self { service, shared, clock, limits, when_full, open: Vec::new(), reap_at: REAP_SLACK }
+        Self { layers, shared, clock, limits, when_full, open: Vec::new(), reap_at: REAP_SLACK }
     }
 
     fn open(&mut self, stream: TcpStream, peer: SocketAddr) {
-        // Only an optimization, so a failure is ignored.
-        let _ = stream.set_nodelay(true);
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
-        let (service, permit) = (self.service.clone(), self.shared.connection_limit.try_acquire());
-        let work = connection::serve(stream, connection.clone(), service, permit);
+        let (layers, permit) = (self.layers.clone(), self.shared.connection_limit.try_acquire());
+        let work = connection::serve(stream, connection.clone(), layers, permit);
         // Boxing avoids repeated copies of the large future during the spawn.
         self.open.push((connection, tokio::spawn(Box::pin(work))));
         if self.open.len() > self.reap_at {
@@ -232,7 +234,7 @@ impl<S: Stack> Connections<S> {
     }
 }
 
-impl<S> Drop for Connections<S> {
+impl Drop for Connections {
     fn drop(&mut self) {
         for (_, task) in &self.open {
             task.abort();

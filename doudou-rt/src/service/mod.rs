@@ -2,11 +2,13 @@
 
 pub(crate) mod auth;
 mod route_error;
+mod router;
 mod tuple;
 pub(crate) mod version;
 
 pub use route_error::RouteError;
 use route_error::other_methods;
+pub(crate) use router::{Match, Router};
 
 use crate::{Body, BoxError, Scheme};
 use bytes::Bytes;
@@ -140,11 +142,16 @@ impl<B> RequestBody for B where
             `UsersvcServer::new(service)`; several servers go into a tuple"
 )]
 pub trait Service: Clone + Send + Sync + 'static {
+    /// Whether doudou-build wrote this implementation. It then matches only its declared routes.
+    #[doc(hidden)]
+    const IS_GENERATED: bool = false;
+
     /// Returns one description per contained service.
     fn descriptions() -> impl Iterator<Item = Description>;
 
     /// Returns the index of the matching route among the [routes](Description::routes) of all
-    /// descriptions. Returns `None` for a 404, a 405 or an OPTIONS request.
+    /// descriptions. Returns `None` for a 404, a 405 or an OPTIONS request. The server may
+    /// cache the result.
     fn route(method: &http::Method, path: &str) -> Option<usize>;
 
     /// Returns the matching route, so that layers can read its roles and annotations.
@@ -166,5 +173,24 @@ pub trait Service: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     fn call_matched(self, request: http::Request<Body>) -> impl Future<Output = Response> + Send {
         self.call(request)
+    }
+
+    /// Like [`call`](Self::call), with the result of [`route`](Self::route) if that is known. All
+    /// work happens when the future is polled, where the server catches panics.
+    #[doc(hidden)]
+    fn call_routed(
+        &self,
+        _route: Option<usize>,
+        parts: http::request::Parts,
+        body: Body,
+    ) -> BoxFuture<Response> {
+        let service = self.clone();
+        Box::pin(async move { service.call(http::Request::from_parts(parts, body)).await })
+    }
+
+    /// Adds this service, or each service of a tuple, to a router.
+    #[doc(hidden)]
+    fn add_to_router(self, router: &mut Router) {
+        router.add(self);
     }
 }

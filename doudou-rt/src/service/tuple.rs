@@ -5,7 +5,7 @@ use std::future::ready;
 use futures_util::future::Either;
 use http::{Method, Request};
 
-use super::{RouteError, other_methods};
+use super::{RouteError, Router, other_methods};
 use crate::{Body, Description, Response, Route, Service};
 
 /// The HTTP methods that routes can have, probed to build the `allow` header.
@@ -14,8 +14,8 @@ const METHODS: [Method; 6] =
 
 /// Routes a request to the first service that matches it.
 ///
-/// Unmatched requests are answered here, because the `allow` header depends on both services. A
-/// request costs at most two more look-ups per service of a flat tuple, and nothing is boxed.
+/// Unmatched requests are answered here, because the `allow` header depends on both services. The
+/// server sends all other requests directly to their service.
 impl<A: Service, B: Service> Service for (A, B) {
     fn descriptions() -> impl Iterator<Item = Description> {
         A::descriptions().chain(B::descriptions())
@@ -43,6 +43,11 @@ impl<A: Service, B: Service> Service for (A, B) {
         } else {
             Either::Right(ready(unmatched::<Self>(method, path)))
         })
+    }
+
+    fn add_to_router(self, router: &mut Router) {
+        self.0.add_to_router(router);
+        self.1.add_to_router(router);
     }
 
     fn call_matched(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
@@ -85,6 +90,13 @@ macro_rules! longer {
                 #[allow(non_snake_case)]
                 let ($first, $($other),+) = self;
                 ($first, ($($other),+)).call(request)
+            }
+
+            fn add_to_router(self, router: &mut Router) {
+                #[allow(non_snake_case)]
+                let ($first, $($other),+) = self;
+                $first.add_to_router(router);
+                $($other.add_to_router(router);)+
             }
 
             fn call_matched(

@@ -43,13 +43,15 @@ const FREE: u32 = 0;
 pub struct Lookup {
     routes: &'static [Route],
     index: OnceLock<Index>,
+    /// The parameter positions of each route, unless only a search can find its values.
+    positions: OnceLock<Vec<Option<Vec<usize>>>>,
 }
 
 impl Lookup {
     /// Creates a look-up that returns indexes into `routes`.
     #[must_use]
     pub const fn new(routes: &'static [Route]) -> Self {
-        Self { routes, index: OnceLock::new() }
+        Self { routes, index: OnceLock::new(), positions: OnceLock::new() }
     }
 
     /// Returns the index of the matching route and its path parameters, padded with empty strings.
@@ -397,5 +399,6 @@ fn split<'s, 'p>(path: &'p str, segments: &'s mut [&'p str]) -> &'s [&'p str] {
     &[]
 }
 
+mod resolve;
 #[cfg(test)]
 mod tests;

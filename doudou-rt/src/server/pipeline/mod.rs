@@ -7,31 +7,28 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use http::header::{CONTENT_LENGTH, HeaderMap, HeaderName, USER_AGENT};
+use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
 pub(super) use self::access::{ACCESS, Record};
+use super::headers::{PUBLIC, Present};
 use crate::body::tee::{BODIES, Direction, Tee};
 use crate::config::Network;
 use crate::context::Current;
-use crate::context::deadline::{self, X_REQUEST_TIMEOUT};
+use crate::context::deadline;
 use crate::context::forwarded::{Forwarded, Origin};
 use crate::context::input::Input;
 use crate::context::redact::Redactor;
-use crate::context::request_id::{RequestIds, X_REQUEST_ID, random};
+use crate::context::request_id::{RequestIds, random};
 use crate::context::secrets::SecretNames;
-use crate::context::trace::{TRACEPARENT, TraceContext};
+use crate::context::trace::TraceContext;
 use crate::layer::Defaults;
 use crate::manage::{self, Manage};
 use crate::metrics::{Metrics, OpenConnection};
 use crate::path::RootPath;
+use crate::service::Router;
 use crate::{Config, Problem, Route};
-
-/// The `x-request-id` header name. It is a static so that comparisons need no temporary value.
-pub(super) static ID_NAME: HeaderName = X_REQUEST_ID;
-static TRACE_NAME: HeaderName = TRACEPARENT;
-static TIMEOUT_NAME: HeaderName = X_REQUEST_TIMEOUT;
 
 /// Runs the built-in steps for each request.
 ///
@@ -46,15 +43,19 @@ pub(super) struct Front {
     secret_names: Arc<SecretNames>,
     /// Whether a route has a secret path parameter.
     has_secret_paths: bool,
+    /// Whether even the [`PUBLIC`] headers may be secret.
+    copies_all_headers: bool,
     root: RootPath,
-    route: fn(&Method, &str) -> Option<usize>,
+    pub(super) router: Arc<Router>,
+    /// Whether a step or the router has a use for the route of a request.
+    pub(super) needs_route: bool,
     /// The service routes, followed by the management routes.
     routes: Box<[&'static Route]>,
     /// Number of service routes in `routes`.
     services: usize,
     pages: &'static [Route],
     /// Each route's `timeout` annotation; empty if no route has one.
-    timeouts: Box<[Option<Duration>]>,
+    pub(super) timeouts: Box<[Option<Duration>]>,
 }
 
 /// Settings of the access log and the body log.
@@ -88,6 +89,8 @@ impl Logs {
 /// State of a request from its arrival to its response.
 pub(super) struct Arrival {
     start: Option<Instant>,
+    /// Index among the routes of the services and the management.
+    pub(super) route: Option<usize>,
     pub(super) current: Current,
     pub(super) notes: Option<Box<Notes>>,
 }
@@ -113,7 +116,7 @@ impl Front {
         config: &Config,
         defaults: Defaults,
         metrics: Option<Arc<Metrics>>,
-        route: fn(&Method, &str) -> Option<usize>,
+        router: Arc<Router>,
         services: Vec<&'static Route>,
         pages: &'static [Route],
         timeouts: Box<[Option<Duration>]>,
@@ -124,16 +127,23 @@ impl Front {
             .iter()
             .flat_map(|route| route.path.split('/'))
             .any(|pattern| pattern.contains('{') && secret_names.contains(pattern));
+        let metrics = metrics.filter(|_| defaults.metrics);
+        let logs = Logs::new(config).filter(|_| defaults.access_log);
         Self {
-            metrics: metrics.filter(|_| defaults.metrics),
+            needs_route: router.uses_matches()
+                || metrics.is_some()
+                || logs.is_some()
+                || has_secret_paths,
+            copies_all_headers: PUBLIC.iter().any(|name| secret_names.contains(name)),
+            metrics,
             ids: defaults.request_id.then(RequestIds::new),
             shows_ids: true,
             trusted,
-            logs: Logs::new(config).filter(|_| defaults.access_log),
+            logs,
             secret_names,
             has_secret_paths,
             root: config.route_root_path.clone(),
-            route,
+            router,
             services: services.len(),
             routes: services.into_iter().chain(pages).collect(),
             pages,
@@ -147,31 +157,46 @@ impl Front {
     }
 
     /// Starts tracking a request from `peer`.
-    pub(super) fn arrive<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Arrival {
-        let current = self.current(request.headers_mut());
-        let mut arrival = Arrival { start: None, current, notes: None };
-        if !self.trusted.is_empty() {
-            self.note_origin(&mut arrival, request, peer);
+    #[inline]
+    pub(super) fn arrive<B>(
+        &self,
+        request: &mut Request<B>,
+        present: Present,
+        peer: SocketAddr,
+    ) -> Arrival {
+        Arrival {
+            start: self.metrics.is_some().then(Instant::now),
+            route: None,
+            current: self.current(request.headers_mut(), present),
+            notes: if self.trusted.is_empty() { None } else { self.note_origin(request, peer) },
+        }
+    }
+
+    /// Runs the steps that need the route of a request.
+    #[inline]
+    pub(super) fn routed<B>(
+        &self,
+        arrival: &mut Arrival,
+        input: &mut Input,
+        request: &Request<B>,
+        peer: SocketAddr,
+    ) {
+        if self.has_secret_paths {
+            input.set_route(self.root.as_str(), self.route(arrival.route));
         }
         if let Some(logs) = &self.logs {
-            self.note_logs(logs, &mut arrival, request, peer);
+            self.note_logs(logs, arrival, input, request, peer);
         }
-        if self.metrics.is_some() {
-            arrival.start = Some(Instant::now());
-        }
-        arrival
     }
 
     #[cold]
-    fn note_origin<B>(&self, arrival: &mut Arrival, request: &mut Request<B>, peer: SocketAddr) {
-        let Some(mut origin) = Origin::find(request.headers_mut(), peer, &self.trusted) else {
-            return;
-        };
+    fn note_origin<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Option<Box<Notes>> {
+        let mut origin = Origin::find(request.headers_mut(), peer, &self.trusted)?;
         let forwarded = std::mem::take(&mut origin.forwarded);
         if forwarded != Forwarded::default() {
             request.extensions_mut().insert(forwarded);
         }
-        arrival.notes = Some(Box::new(Notes { origin: Some(origin), ..Notes::default() }));
+        Some(Box::new(Notes { origin: Some(origin), ..Notes::default() }))
     }
 
     #[cold]
@@ -179,6 +204,7 @@ impl Front {
         &self,
         logs: &Logs,
         arrival: &mut Arrival,
+        input: &Input,
         request: &Request<B>,
         peer: SocketAddr,
     ) {
@@ -187,15 +213,14 @@ impl Front {
         if !logs_access && !logs_bodies {
             return;
         }
-        let Arrival { current, notes, .. } = arrival;
+        let Arrival { current, notes, route, .. } = arrival;
         let notes = notes.get_or_insert_default();
         let method = request.method();
-        let route = self.routes.get(self.index(method, request.uri().path())).copied();
+        let route = self.route(*route);
         let redactor = Arc::new(Redactor::new(self.secret_names.clone()));
         redactor.remember_headers(request.headers());
-        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
-        let template = route.or_else(|| self.similar_secret_route(request.uri().path()));
-        let target = redactor.target(target, self.root.as_str(), template);
+        let template = route.or_else(|| self.similar_secret_route(input.path()));
+        let target = redactor.target(input.target(), self.root.as_str(), template);
         if logs_access {
             notes.record = Some(Record {
                 start: Instant::now(),
@@ -226,28 +251,27 @@ impl Front {
         })
     }
 
-    /// Copies the request head so that its secrets can be removed from logged errors. The root path
-    /// must already be stripped.
-    pub(crate) fn input<B>(&self, request: &Request<B>) -> Input {
-        let route = || self.routes.get((self.route)(request.method(), request.uri().path())?);
-        Input::new(
-            &self.secret_names,
-            self.has_secret_paths.then(route).flatten().copied(),
-            request,
-        )
+    /// Copies the request head, so that its secrets can be removed from logged errors.
+    #[inline]
+    pub(super) fn input<B>(&self, request: &Request<B>) -> (Input, Present) {
+        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
+        let mut input = Input::new(&self.secret_names, target);
+        let present = Present::scan(request.headers(), &mut input, self.copies_all_headers);
+        (input, present)
     }
 
-    /// Logs a panic or a layer's error with its request. `error` must already be redacted.
+    /// Logs a panic or a layer's error with its request, and without its secrets.
     #[cold]
     pub(super) fn log_failure(
         &self,
         request: &Current,
         method: &Method,
-        path: &str,
+        input: &Input,
         message: &str,
         error: &str,
     ) {
-        let route = self.routes.get(self.index(method, path)).copied();
+        let (path, error) = (input.path(), input.loggable(error));
+        let route = self.route(self.index(method, path));
         let route = route.or_else(|| self.similar_secret_route(path));
         let path = Redactor::new(self.secret_names.clone()).target(path, self.root.as_str(), route);
         tracing::error!(
@@ -262,23 +286,20 @@ impl Front {
     }
 
     /// Reads the id, trace and deadline from the headers.
-    fn current(&self, headers: &mut HeaderMap) -> Current {
+    #[inline]
+    fn current(&self, headers: &mut HeaderMap, present: Present) -> Current {
         let Some(ids) = &self.ids else { return Current::NOTHING };
-        // One scan is cheaper than three lookups.
-        let (mut has_id, mut has_trace, mut has_timeout) = (false, false, false);
-        for name in headers.keys() {
-            has_id |= *name == ID_NAME;
-            has_trace |= *name == TRACE_NAME;
-            has_timeout |= *name == TIMEOUT_NAME;
-        }
-        let id = match (has_id, self.shows_ids) {
+        let id = match (present.request_id, self.shows_ids) {
             (true, _) => ids.keep(headers),
             (false, true) => ids.give(headers),
             (false, false) => ids.new_id(),
         };
-        let trace =
-            if has_trace { TraceContext::from_headers(headers).map(Box::new) } else { None };
-        let deadline = if has_timeout { deadline::of(headers) } else { None };
+        let trace = if present.traceparent {
+            TraceContext::from_headers(headers).map(Box::new)
+        } else {
+            None
+        };
+        let deadline = if present.request_timeout { deadline::of(headers) } else { None };
         Current { id, trace, deadline }
     }
 
@@ -288,47 +309,32 @@ impl Front {
     }
 
     /// Records the metrics of a request once its response head is ready.
-    pub(super) fn observe(
-        &self,
-        arrival: &Arrival,
-        method: &Method,
-        path: &str,
-        status: StatusCode,
-    ) {
+    #[inline]
+    pub(super) fn observe(&self, arrival: &Arrival, status: StatusCode) {
         if let (Some(metrics), Some(start)) = (&self.metrics, arrival.start) {
-            metrics.observe(self.index(method, path), status, start.elapsed());
+            metrics.observe(arrival.route.unwrap_or(self.routes.len()), status, start.elapsed());
         }
     }
 
-    /// Returns the `timeout` annotation of the matching route. `path` excludes the root path.
-    pub(super) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
-        if self.timeouts.is_empty() {
-            return None;
-        }
-        *self.timeouts.get((self.route)(method, path)?)?
+    fn route(&self, index: Option<usize>) -> Option<&'static Route> {
+        self.routes.get(index?).copied()
     }
 
-    /// Returns the matching route. `path` excludes the root path.
-    #[cfg(feature = "otel")]
-    pub(super) fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
-        self.routes[..self.services].get((self.route)(method, path)?).copied()
-    }
-
-    /// Returns the index of the matching route in `routes`, or its length if none matches.
-    fn index(&self, method: &Method, path: &str) -> usize {
+    /// Returns the index of the matching route in `routes`. `path` includes the root path.
+    #[cold]
+    pub(super) fn index(&self, method: &Method, path: &str) -> Option<usize> {
         let inner = |path: &str| {
             if Manage::owns(path) {
                 Some(self.services + manage::route(self.pages, path)?)
             } else {
-                (self.route)(method, path)
+                Some(self.router.index(self.router.find(method, path)?))
             }
         };
-        let index = if self.root.is_empty() {
+        if self.root.is_empty() {
             inner(path)
         } else {
             self.root.strip(path).and_then(|path| inner(&path))
-        };
-        index.unwrap_or(self.routes.len())
+        }
     }
 }
 
@@ -370,7 +376,7 @@ impl Arrival {
         status: StatusCode,
         headers: &HeaderMap,
         length: Option<u64>,
-    ) -> Option<Box<Watch>> {
+    ) -> Option<Watch> {
         let Notes { mut record, bodies, .. } = *self.notes.take()?;
         if let Some(record) = &mut record {
             record.status = Some(status);
@@ -381,8 +387,11 @@ impl Arrival {
         }
         let tee = bodies
             .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact));
-        (record.is_some() || tee.is_some())
-            .then(|| Box::new(Watch { record: record.map(Arc::new), produced: 0, tee }))
+        (record.is_some() || tee.is_some()).then(|| Watch {
+            record: record.map(Arc::new),
+            produced: 0,
+            tee,
+        })
     }
 }
 

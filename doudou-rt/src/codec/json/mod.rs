@@ -1,0 +1,229 @@
+//! Writes the same JSON as `serde_json`, with less work for field names and strings.
+//!
+//! `serde_json` searches each string for escapes byte by byte, even a constant field name, and has
+//! no hook to replace that. This serializer writes the punctuation and the strings without escapes.
+//! It leaves numbers and escapes to `serde_json`.
+
+mod compound;
+
+use std::fmt::Display;
+use std::mem;
+
+use compound::Compound;
+use serde::{Serialize, Serializer};
+use serde_json::{Error, Result};
+
+/// Prefix of the structs in which `RawValue` and a `Number` of arbitrary precision pass their text.
+const VERBATIM: &str = "$serde_json::private::";
+
+/// A serializer that appends compact JSON to a buffer.
+pub(super) struct Writer {
+    pub(super) buffer: Vec<u8>,
+    /// Whether the next string is already JSON.
+    is_verbatim: bool,
+}
+
+impl Writer {
+    pub(super) fn new(buffer: Vec<u8>) -> Self {
+        Self { buffer, is_verbatim: false }
+    }
+
+    #[inline]
+    fn push(&mut self, text: &str) {
+        self.buffer.extend_from_slice(text.as_bytes());
+    }
+
+    #[inline(never)]
+    fn delegate<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
+        serde_json::to_writer(&mut self.buffer, value)
+    }
+
+    /// Writes `"name":`. Where this is inlined, a constant name is checked and quoted at compile
+    /// time.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn name(&mut self, name: &'static str) -> Result<()> {
+        let mut quoted = [b'"'; 32];
+        if let Some([_, text @ .., _, colon]) = quoted.get_mut(..name.len() + 3)
+            && !name.bytes().any(needs_escape)
+        {
+            text.copy_from_slice(name.as_bytes());
+            *colon = b':';
+            self.buffer.extend_from_slice(&quoted[..name.len() + 3]);
+            return Ok(());
+        }
+        self.serialize_str(name)?;
+        self.push(":");
+        Ok(())
+    }
+
+    #[inline]
+    fn open(&mut self, start: &str, end: &'static str) -> Compound<'_> {
+        self.push(start);
+        Compound { writer: self, end }
+    }
+
+    /// Opens the object that names a variant with data.
+    fn variant(&mut self, name: &str, start: &str, end: &'static str) -> Result<Compound<'_>> {
+        self.push("{");
+        self.serialize_str(name)?;
+        self.push(":");
+        Ok(self.open(start, end))
+    }
+}
+
+#[inline]
+fn needs_escape(byte: u8) -> bool {
+    byte < b' ' || byte == b'"' || byte == b'\\'
+}
+
+/// Whether any byte needs an escape. Checks eight bytes at a time.
+#[inline]
+fn has_escapes(text: &[u8]) -> bool {
+    const ONES: u64 = u64::MAX / 255;
+    let in_word = |word: &[u8; 8]| {
+        let word = u64::from_ne_bytes(*word);
+        // Subtracting a larger value from an ASCII byte sets its high bit.
+        let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit));
+        let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+        (below(word, b' ') | equal(b'"') | equal(b'\\')) & !word & (ONES << 7) != 0
+    };
+    match text.last_chunk() {
+        Some(last) => in_word(last) || text.as_chunks().0.iter().any(in_word),
+        None => text.iter().copied().any(needs_escape),
+    }
+}
+
+macro_rules! delegate {
+    ($($method:ident: $type:ty,)*) => {$(
+        fn $method(self, value: $type) -> Result<()> {
+            self.delegate(&value)
+        }
+    )*};
+}
+
+impl<'w> Serializer for &'w mut Writer {
+    type Ok = ();
+    type Error = Error;
+    type SerializeSeq = Compound<'w>;
+    type SerializeTuple = Compound<'w>;
+    type SerializeTupleStruct = Compound<'w>;
+    type SerializeTupleVariant = Compound<'w>;
+    type SerializeMap = Compound<'w>;
+    type SerializeStruct = Compound<'w>;
+    type SerializeStructVariant = Compound<'w>;
+
+    delegate! {
+        serialize_bool: bool, serialize_char: char, serialize_bytes: &[u8],
+        serialize_i8: i8, serialize_i16: i16, serialize_i32: i32, serialize_i64: i64,
+        serialize_u8: u8, serialize_u16: u16, serialize_u32: u32, serialize_u64: u64,
+        serialize_i128: i128, serialize_u128: u128, serialize_f32: f32, serialize_f64: f64,
+    }
+
+    fn serialize_str(self, text: &str) -> Result<()> {
+        if mem::take(&mut self.is_verbatim) {
+            self.push(text);
+        } else if has_escapes(text.as_bytes()) {
+            return self.delegate(text);
+        } else {
+            self.buffer.reserve(text.len() + 2);
+            self.push("\"");
+            self.push(text);
+            self.push("\"");
+        }
+        Ok(())
+    }
+
+    fn collect_str<T: Display + ?Sized>(self, value: &T) -> Result<()> {
+        self.delegate(&format_args!("{value}"))
+    }
+
+    #[inline]
+    fn serialize_unit(self) -> Result<()> {
+        self.push("null");
+        Ok(())
+    }
+
+    fn serialize_none(self) -> Result<()> {
+        self.serialize_unit()
+    }
+
+    fn serialize_unit_struct(self, _: &'static str) -> Result<()> {
+        self.serialize_unit()
+    }
+
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<()> {
+        value.serialize(self)
+    }
+
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        value: &T,
+    ) -> Result<()> {
+        value.serialize(self)
+    }
+
+    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<()> {
+        self.serialize_str(variant)
+    }
+
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        value: &T,
+    ) -> Result<()> {
+        let mut object = self.variant(variant, "", "}")?;
+        object.element(value)?;
+        object.close()
+    }
+
+    fn serialize_tuple_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Compound<'w>> {
+        self.variant(variant, "[", "]}")
+    }
+
+    fn serialize_struct_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Compound<'w>> {
+        self.variant(variant, "{", "}}")
+    }
+
+    #[inline]
+    fn serialize_seq(self, _: Option<usize>) -> Result<Compound<'w>> {
+        Ok(self.open("[", "]"))
+    }
+
+    #[inline]
+    fn serialize_tuple(self, _: usize) -> Result<Compound<'w>> {
+        self.serialize_seq(None)
+    }
+
+    #[inline]
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Compound<'w>> {
+        self.serialize_seq(None)
+    }
+
+    #[inline]
+    fn serialize_map(self, _: Option<usize>) -> Result<Compound<'w>> {
+        Ok(self.open("{", "}"))
+    }
+
+    #[inline]
+    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Compound<'w>> {
+        Ok(if name.starts_with(VERBATIM) { self.open("", "") } else { self.open("{", "}") })
+    }
+}
+
+#[cfg(test)]
+mod tests;

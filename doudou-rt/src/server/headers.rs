@@ -1,0 +1,42 @@
+//! The server's single pass over the headers of a request.
+
+use http::HeaderMap;
+
+use crate::context::input::Input;
+
+/// The headers that are not copied for redaction, unless `GDD_LOG_REDACT` lists one of them.
+pub(super) const PUBLIC: [&str; 2] = ["host", "content-length"];
+
+/// Which of the headers that the server reads are present. One pass is cheaper than a lookup for
+/// each.
+#[derive(Default, Clone, Copy)]
+pub(super) struct Present {
+    pub(super) hosts: u32,
+    pub(super) transfer_encoding: bool,
+    pub(super) request_id: bool,
+    pub(super) traceparent: bool,
+    pub(super) request_timeout: bool,
+}
+
+impl Present {
+    /// Scans the headers and copies them to `input`, the [`PUBLIC`] ones only with `copies_all`.
+    #[inline]
+    pub(super) fn scan(headers: &HeaderMap, input: &mut Input, copies_all: bool) -> Self {
+        let mut present = Self::default();
+        for (name, value) in headers {
+            let name = name.as_str();
+            match name {
+                "host" => present.hosts += 1,
+                "transfer-encoding" => present.transfer_encoding = true,
+                "x-request-id" => present.request_id = true,
+                "traceparent" => present.traceparent = true,
+                "x-request-timeout" => present.request_timeout = true,
+                _ => {}
+            }
+            if copies_all || !PUBLIC.contains(&name) {
+                input.add_header(name, value.as_bytes());
+            }
+        }
+        present
+    }
+}

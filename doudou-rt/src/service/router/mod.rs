@@ -1,0 +1,189 @@
+//! Finds and calls the service of a request, at a cost that doesn't depend on the number of
+//! services.
+
+mod paths;
+
+use std::fmt;
+
+use http::Method;
+use http::request::Parts;
+
+use self::paths::{Paths, TextMap};
+use super::{BoxFuture, Response, Route, Service};
+use crate::Body;
+use crate::path::canonical;
+
+/// A matched route.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Match {
+    /// Index of the service in the flattened tuple.
+    member: usize,
+    /// Index among the routes of that service.
+    route: usize,
+}
+
+/// The methods of [`Service`] that the server needs, as a trait object.
+trait DynService: Send + Sync {
+    fn route(&self, method: &Method, path: &str) -> Option<usize>;
+
+    fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response>;
+}
+
+struct Erased<T>(T);
+
+impl<T: Service> DynService for Erased<T> {
+    fn route(&self, method: &Method, path: &str) -> Option<usize> {
+        T::route(method, path)
+    }
+
+    fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response> {
+        self.0.call_routed(route, parts, body)
+    }
+}
+
+/// A service that is not a tuple.
+struct Member {
+    service: Box<dyn DynService>,
+    /// Number of routes of the services before it.
+    offset: usize,
+}
+
+/// The services of a server, with nested tuples flattened.
+pub struct Router {
+    /// The service or tuple as it was given. It answers the requests without a route.
+    whole: Box<dyn DynService>,
+    members: Vec<Member>,
+    routes: Vec<&'static Route>,
+    /// The results for the declared routes without parameters.
+    literals: TextMap<Vec<(Method, Match)>>,
+    /// The paths of the generated members.
+    paths: Paths,
+    /// The other members, which may match paths that they don't declare.
+    handwritten: Vec<usize>,
+}
+
+impl Router {
+    pub(crate) fn new<T: Service>(service: T) -> Self {
+        let mut router = Self::empty(Box::new(Erased(service.clone())));
+        service.add_to_router(&mut router);
+        router.resolve_literals();
+        router
+    }
+
+    fn empty(whole: Box<dyn DynService>) -> Self {
+        Self {
+            whole,
+            members: Vec::new(),
+            routes: Vec::new(),
+            literals: TextMap::default(),
+            paths: Paths::default(),
+            handwritten: Vec::new(),
+        }
+    }
+
+    /// Adds a service that is not a tuple.
+    pub(super) fn add<T: Service>(&mut self, service: T) {
+        let offset = self.routes.len();
+        for description in T::descriptions() {
+            self.routes.extend(description.routes);
+        }
+        self.push(Member { service: Box::new(Erased(service)), offset }, T::IS_GENERATED);
+    }
+
+    fn push(&mut self, member: Member, is_generated: bool) {
+        let number = self.members.len();
+        if is_generated {
+            for route in &self.routes[member.offset..] {
+                self.paths.insert(route.path, number);
+            }
+        } else {
+            self.handwritten.push(number);
+        }
+        self.members.push(member);
+    }
+
+    fn resolve_literals(&mut self) {
+        if self.members.len() == 1 {
+            return;
+        }
+        for route in self.routes.iter().filter(|route| !route.path.contains('{')) {
+            if let Ok(method) = route.method.parse()
+                && let Some(found) = self.search(&method, route.path)
+            {
+                self.literals.entry(route.path).or_default().push((method, found));
+            }
+        }
+    }
+
+    /// Whether all services are generated.
+    pub(crate) fn is_generated(&self) -> bool {
+        self.handwritten.is_empty()
+    }
+
+    /// Whether [`call`](Self::call) has a use for a match. A single hand-written service has none.
+    pub(crate) fn uses_matches(&self) -> bool {
+        self.is_generated() || self.members.len() > 1
+    }
+
+    /// Returns the route of the first service that matches.
+    #[inline]
+    pub(crate) fn find(&self, method: &Method, path: &str) -> Option<Match> {
+        if self.members.len() == 1 {
+            return Some(Match { member: 0, route: self.whole.route(method, path)? });
+        }
+        self.literal(method, path).or_else(|| self.search(method, path))
+    }
+
+    fn literal(&self, method: &Method, path: &str) -> Option<Match> {
+        self.literals.get(path)?.iter().find(|(known, _)| known == method).map(|(_, found)| *found)
+    }
+
+    /// Tries only the services that may have the path.
+    fn search(&self, method: &Method, path: &str) -> Option<Match> {
+        let mut first = None::<Match>;
+        let mut try_members = |members: &[usize]| {
+            for &member in members {
+                if first.is_some_and(|first| first.member <= member) {
+                    break;
+                }
+                if let Some(route) = self.members[member].service.route(method, path) {
+                    first = Some(Match { member, route });
+                }
+            }
+        };
+        self.paths.visit(&canonical(path), &mut try_members);
+        try_members(&self.handwritten);
+        first
+    }
+
+    /// Returns the index of a match among the routes of all services.
+    pub(crate) fn index(&self, found: Match) -> usize {
+        self.members[found.member].offset.saturating_add(found.route)
+    }
+
+    /// Returns the route of a match, unless its service doesn't declare it.
+    pub(crate) fn route(&self, found: Match) -> Option<&'static Route> {
+        self.routes.get(self.index(found)).copied()
+    }
+
+    /// Returns the future that answers a request. `found` is its match, if that is known.
+    #[inline]
+    pub(crate) fn call(
+        &self,
+        found: Option<Match>,
+        parts: Parts,
+        body: Body,
+    ) -> BoxFuture<Response> {
+        let service = found.map_or(&self.whole, |found| &self.members[found.member].service);
+        service.call(found.map(|found| found.route), parts, body)
+    }
+}
+
+impl fmt::Debug for Router {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Router").field("routes", &self.routes).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -15,6 +15,7 @@ pub mod callgrind;
 pub mod calls;
 pub mod cpu;
 pub mod endpoints;
+pub mod fillers;
 pub mod generated;
 pub mod load;
 pub mod package;

@@ -8,7 +8,9 @@ use crate::package::{Package, ours};
 use crate::process::Program;
 
 const SERVICE: &str = include_str!("svc.rs");
-const MAIN: &str = "mod generated;
+const MAIN: &str = "use doudou_bench_rig::fillers;
+
+mod generated;
 mod svc;
 mod users;
 

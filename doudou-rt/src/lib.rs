@@ -40,7 +40,7 @@ pub use service::{Description, Peer, RequestBody, Response, Route, Service};
 /// Items that a generated server needs to implement `tower::Service`.
 #[doc(hidden)]
 pub mod tower {
-    pub use crate::service::{BoxFuture, call};
+    pub use crate::service::{BoxFuture, allocate, call};
     pub use tower_service::Service;
 }
 

@@ -243,6 +243,7 @@ impl<'a> Server<'a> {
                     self.call_routed(None, parts, body)
                 }}
 
+                #[inline]
                 fn call_routed(
                     &self,
                     route: ::core::option::Option<usize>,
@@ -250,7 +251,7 @@ impl<'a> Server<'a> {
                     mut body: ::doudou_rt::Body,
                 ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response> {{
                     let server = ::core::clone::Clone::clone(self);
-                    ::std::boxed::Box::pin(async move {{
+                    ::doudou_rt::tower::allocate().pin(async move {{
                         let answer = serve(&server, route, &mut parts, &mut body).await;
                         answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
                     }})

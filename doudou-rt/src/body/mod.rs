@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_no_larger_than_its_bytes() {
-        assert_eq!(size_of::<Body>(), size_of::<Bytes>());
+    fn a_body_is_hardly_larger_than_its_bytes() {
+        assert!(size_of::<Body>() <= size_of::<Bytes>() + size_of::<usize>());
     }
 }

@@ -13,7 +13,7 @@ use super::panic::{Panic, catch_panic_now};
 use super::refusal;
 use crate::body::Incoming;
 use crate::context::input;
-use crate::service::{BoxFuture, Panicked, Router};
+use crate::service::{BoxFuture, Panicked, Router, allocate};
 use crate::{Body, BoxError, Problem, Response};
 
 /// A service wrapped in its layers. Implemented for every cloneable tower HTTP service.
@@ -61,7 +61,7 @@ impl<S: Stack> DynStack for S {
 
     fn answer(&self, request: Request<Incoming>) -> BoxFuture<Response> {
         let mut stack = self.clone();
-        Box::pin(async move {
+        allocate().pin(async move {
             if let Err(error) = poll_fn(|context| stack.poll_ready(context)).await {
                 return after_error(&error.into());
             }

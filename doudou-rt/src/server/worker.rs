@@ -19,6 +19,7 @@ use super::handle::{Stage, reached};
 use super::handler::Layers;
 use super::panic::Panic;
 use super::ticks::Ticks;
+use crate::service::allocate;
 
 /// Time for which a draining server keeps idle connections open, in case a request is in transit.
 const IDLE_GRACE: Duration = Duration::from_millis(500);
@@ -156,9 +157,9 @@ impl Connections {
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
         let (layers, permit) = (self.layers.clone(), self.shared.connection_limit.try_acquire());
-        let work = connection::serve(stream, connection.clone(), layers, permit);
         // Boxing avoids repeated copies of the large future during the spawn.
-        self.open.push((connection, tokio::spawn(Box::pin(work))));
+        let work = allocate().pin(connection::serve(stream, connection.clone(), layers, permit));
+        self.open.push((connection, tokio::spawn(work)));
         if self.open.len() > self.reap_at {
             self.reap();
         }

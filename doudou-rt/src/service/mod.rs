@@ -13,6 +13,7 @@ pub(crate) use router::{Match, Router};
 use crate::{Body, BoxError, Scheme};
 use bytes::Bytes;
 use std::convert::Infallible;
+use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::pin::Pin;
 
@@ -21,6 +22,25 @@ pub type Response = http::Response<Body>;
 
 /// The future of a service that is called through tower, where the type must have a name.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+/// Memory for a future.
+#[derive(Debug)]
+pub struct Allocation<F>(Box<MaybeUninit<F>>);
+
+/// Allocates before a future is created, so that the compiler can build it in place. `Box::pin`
+/// builds it on the stack and copies it.
+#[inline]
+pub fn allocate<F>() -> Allocation<F> {
+    Allocation(Box::new_uninit())
+}
+
+impl<F> Allocation<F> {
+    /// Stores the future.
+    #[inline]
+    pub fn pin(self, future: F) -> Pin<Box<F>> {
+        Box::into_pin(Box::write(self.0, future))
+    }
+}
 
 /// Adapts [`Service::call`] to the signature of a tower service.
 pub fn call<S: Service, B: RequestBody>(
@@ -185,7 +205,7 @@ pub trait Service: Clone + Send + Sync + 'static {
         body: Body,
     ) -> BoxFuture<Response> {
         let service = self.clone();
-        Box::pin(async move { service.call(http::Request::from_parts(parts, body)).await })
+        allocate().pin(async move { service.call(http::Request::from_parts(parts, body)).await })
     }
 
     /// Adds this service, or each service of a tuple, to a router.

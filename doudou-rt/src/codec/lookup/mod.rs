@@ -3,6 +3,7 @@
 //! The first request builds a hash table of the routes. Routes therefore add no compile time, and
 //! the cost of a look-up doesn't depend on their number.
 
+use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use http::Method;
@@ -74,7 +75,15 @@ impl Lookup {
         // A path that equals a literal route is already canonical.
         match self.index().fixed(path) {
             Some(resource) => resource.choose(method).ok(),
-            None => self.index().search(method, &canonical(path), &mut []).ok(),
+            None => self.route_canonical(method, path),
+        }
+    }
+
+    #[inline(never)]
+    fn route_canonical(&'static self, method: &Method, path: &str) -> Option<usize> {
+        match canonical(path) {
+            Cow::Borrowed(path) => self.index().search(method, path, &mut []).ok(),
+            Cow::Owned(path) => self.search(method, &path, &mut []).ok(),
         }
     }
 
@@ -221,6 +230,7 @@ impl Index {
     }
 
     /// Finds the resource for a path without parameters.
+    #[inline(always)]
     fn fixed(&self, path: &str) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];

@@ -131,4 +131,11 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn a_literal_route_is_found_despite_needless_escapes() {
+        static LOOKUP: Lookup =
+            Lookup::new(&[Route::new("", "GET", "/{page}"), Route::new("", "GET", "/admin")]);
+        assert_eq!(LOOKUP.route(&http::Method::GET, "/%61dmin"), Some(1));
+    }
 }

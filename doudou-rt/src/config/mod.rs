@@ -5,6 +5,7 @@ mod error;
 mod host;
 mod network;
 mod notice;
+pub(crate) mod origin;
 mod parse;
 pub(crate) mod process;
 mod secret;
@@ -48,7 +49,8 @@ use doudou_cluster::OnConflict;
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
 ///
-/// `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are always read with [`var`].
+/// `GDD_CORS_*`, `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are always read with
+/// [`var`].
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.

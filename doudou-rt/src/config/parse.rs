@@ -158,7 +158,7 @@ pub(super) fn share(text: &str) -> Option<f64> {
 }
 
 /// Parses a comma-separated list, which may be empty.
-fn list<T>(text: &str, item: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
+pub(super) fn list<T>(text: &str, item: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
     if text.is_empty() {
         Some(Vec::new())
     } else {

@@ -22,11 +22,18 @@ pub(crate) fn non_empty(name: &str) -> Option<String> {
     var(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
+/// Parses a variable; `None` if it is unset or empty.
+pub(super) fn parsed<T>(
+    name: &'static str,
+    parse: fn(&str) -> Option<T>,
+) -> Result<Option<T>, ConfigError> {
+    let Some(value) = non_empty(name) else { return Ok(None) };
+    parse(&value).map(Some).ok_or_else(|| ConfigError::Values(vec![WrongValue::of(name, &value)]))
+}
+
 /// Reads `GDD_HEALTH_ENABLE`.
 pub(crate) fn health_enabled() -> Result<bool, ConfigError> {
-    let name = "GDD_HEALTH_ENABLE";
-    let Some(value) = non_empty(name) else { return Ok(true) };
-    parse::switch(&value).ok_or_else(|| ConfigError::Values(vec![WrongValue::of(name, &value)]))
+    Ok(parsed("GDD_HEALTH_ENABLE", parse::switch)?.unwrap_or(true))
 }
 
 /// Returns the directory for downloads.

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::path::PathBuf;
 
 use super::setting::Show;
-use super::{Config, parse, process};
+use super::{Config, origin, parse, process};
 use crate::path::root;
 
 /// A variable that the runtime reads.
@@ -145,6 +145,10 @@ pub const VARIABLES: &[Variable] = &[
         "prefix of all paths, including `/go-doudou/`; with `/api`, the route `/users` is served at `/api/users`"),
     variable!("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
         "proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted"),
+    fieldless!("GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", origin::origins,
+        "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"),
+    fieldless!("GDD_CORS_CREDENTIALS", SWITCH, "off", parse::switch,
+        "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"),
     variable!("GDD_TLS_CERT", "a file", "", tls_cert = path,
         "PEM file with the certificate chain; enables HTTPS together with `GDD_TLS_KEY`; SIGHUP reloads both"),
     variable!("GDD_TLS_KEY", "a file", "", tls_key = path,

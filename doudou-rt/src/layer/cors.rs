@@ -1,29 +1,21 @@
 //! Cross-origin resource sharing (CORS).
 
-use std::time::Duration;
-
-use http::header::{
-    CONTENT_DISPOSITION, CONTENT_LENGTH, ETAG, HeaderName, HeaderValue, LOCATION, RETRY_AFTER,
-};
-use http::{Method, Uri};
+use http::{HeaderName, HeaderValue, Method};
 pub use tower_http::cors::CorsLayer;
 use tower_http::cors::{AllowHeaders, AllowOrigin, Any};
 
-use crate::context::X_REQUEST_ID;
-
-/// Time for which a browser may cache a preflight response.
-const MAX_AGE: Duration = Duration::from_secs(600);
-
-/// Response headers that scripts may read in addition to the safelisted ones.
-const EXPOSED: [HeaderName; 6] =
-    [X_REQUEST_ID, CONTENT_DISPOSITION, CONTENT_LENGTH, ETAG, LOCATION, RETRY_AFTER];
+use super::{EXPOSED_HEADERS, PREFLIGHT_MAX_AGE};
+use crate::config::origin::canonical;
 
 /// Lets scripts of these origins call the service: `https://app.example.org`, or `*` alone for all
 /// ([CORS](https://fetch.spec.whatwg.org/#http-cors-protocol)).
 ///
-/// Allows all request headers and all methods that a service can have, and exposes common response
-/// headers. Browsers cache the preflight for ten minutes. Cookies and HTTP authentication need
+/// Allows all request headers and all methods that a service can have. Exposes common response
+/// headers, and in a [`Server`](crate::Server) all others too, unless `.expose_headers(…)` replaces
+/// the list. Browsers cache the preflight for ten minutes. Cookies and HTTP authentication need
 /// `.allow_credentials(true)`, which can't be combined with `*`.
+///
+/// The setting `GDD_CORS_ORIGINS` does the same without code.
 ///
 /// The layer answers preflight requests itself. Add it after layers that could reject them.
 ///
@@ -52,8 +44,8 @@ where
             Method::DELETE,
         ])
         .allow_headers(AllowHeaders::mirror_request())
-        .expose_headers(EXPOSED)
-        .max_age(MAX_AGE);
+        .expose_headers(Vec::from_iter(EXPOSED_HEADERS.split(',').map(HeaderName::from_static)))
+        .max_age(PREFLIGHT_MAX_AGE);
     if let [all] = origins.as_slice()
         && all.as_ref() == "*"
     {
@@ -66,18 +58,7 @@ where
 
 /// Parses an origin in the form that browsers send: lower case, without a default port.
 fn origin(text: &str) -> Result<HeaderValue, OriginError> {
-    let wrong = || OriginError { text: text.to_owned() };
-    let uri: Uri = text.parse().map_err(|_| wrong())?;
-    let (Some(scheme), Some(authority)) = (uri.scheme_str(), uri.authority()) else {
-        return Err(wrong());
-    };
-    let needless =
-        matches!((scheme, authority.port_u16()), ("http", Some(80)) | ("https", Some(443)));
-    let is_origin = text == format!("{scheme}://{authority}")
-        && text == text.to_ascii_lowercase()
-        && !authority.as_str().contains('@')
-        && !needless;
-    if is_origin { HeaderValue::from_str(text).map_err(|_| wrong()) } else { Err(wrong()) }
+    canonical(text).filter(|it| it == text).ok_or_else(|| OriginError { text: text.to_owned() })
 }
 
 /// An invalid origin passed to [`cors()`].

@@ -129,6 +129,13 @@ pub use timeout::{Timeout, TimeoutFuture, TimeoutLayer, timeout};
 
 pub use crate::context::{Forwarded, SpanId, TraceContext, TraceId};
 
+/// Time for which a browser may cache the response to a CORS preflight.
+pub(crate) const PREFLIGHT_MAX_AGE: std::time::Duration = std::time::Duration::from_secs(600);
+
+/// Response headers that CORS always exposes to scripts.
+pub(crate) const EXPOSED_HEADERS: &str =
+    "x-request-id,content-disposition,content-length,etag,location,retry-after";
+
 /// Switches for the built-in steps that run before all layers. [`Config`](crate::Config) has their
 /// settings.
 ///

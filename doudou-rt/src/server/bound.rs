@@ -18,6 +18,7 @@ use super::announce::Announcement;
 use super::cluster::{self, Cluster};
 use super::connection::{PortOptions, Shared};
 use super::cores::Workers;
+use super::cors::Cors;
 use super::handle::{Command, EndGuard, Handle, Stage};
 use super::handler::Layers;
 use super::listen::{self, Inherited, Listeners, Sockets};
@@ -119,6 +120,8 @@ impl Listening {
         let timeouts = services.timeouts()?;
         let Options { end_guard, defaults, layered, hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
+        let (cors, fallback) = (Cors::from_env()?, options.fallback);
+        let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
         let usage = Usage {
@@ -171,12 +174,13 @@ impl Listening {
                 pages,
                 timeouts.clone(),
             );
-            if !layered && !services.need_peer() {
+            if !reads_ids {
                 front.keep_ids_from_requests();
             }
             front
         };
-        let options = PortOptions { cancel_on_disconnect, per_core, only_manage: false };
+        let options =
+            PortOptions { cancel_on_disconnect, per_core, only_manage: false, cors, fallback };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {
                 // The management port stays reachable when the service is at its limit.

@@ -10,15 +10,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Version};
-use hyper::server::conn::{http1, http2};
+use hyper::server::conn::http1::{self, UpgradeableConnection};
+use hyper::server::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use hyper_util::server::graceful::GracefulConnection;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::activity::Activity;
+use super::cors::Cors;
 use super::exchange::Dispatcher;
+use super::fallback::Fallback;
 use super::framing;
 use super::handler::Layers;
 use super::head::HeadLimit;
@@ -28,6 +30,7 @@ use super::pipeline::Front;
 use super::root_path::RootStripper;
 use super::socket::Socket;
 use super::tls::Tls;
+use super::upgrade::Upgrade;
 use super::worker::ConnectionLimit;
 use crate::body::ServerConnection;
 use crate::manage::{Endpoints, Health};
@@ -49,6 +52,8 @@ pub(super) struct Shared {
     pub(super) peer: bool,
     /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
+    pub(super) cors: Option<Cors>,
+    pub(super) fallback: Option<Fallback>,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(super) draining: AtomicBool,
     /// Becomes true when the server stops listening, which ends the event streams.
@@ -58,12 +63,14 @@ pub(super) struct Shared {
 }
 
 /// Options for the connections of one port.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Default)]
 pub(super) struct PortOptions {
     pub(super) cancel_on_disconnect: bool,
     pub(super) per_core: bool,
     /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
+    pub(super) cors: Option<Cors>,
+    pub(super) fallback: Option<Fallback>,
 }
 
 impl Shared {
@@ -76,10 +83,10 @@ impl Shared {
         options: PortOptions,
         tls: Option<Arc<Tls>>,
     ) -> Self {
-        let (http1, http2) = protocols(&config, options);
+        let (http1, http2) = protocols(&config, &options);
         let (draining, connection_limit) =
             (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
-        let only_manage = options.only_manage;
+        let PortOptions { only_manage, cors, fallback, .. } = options;
         Self {
             config,
             http1,
@@ -89,6 +96,8 @@ impl Shared {
             health,
             peer,
             only_manage,
+            cors,
+            fallback,
             draining,
             stop_streams: watch::Sender::new(false),
             connection_limit,
@@ -105,7 +114,7 @@ impl Shared {
 /// Configures hyper for HTTP/1 and HTTP/2.
 fn protocols(
     config: &Config,
-    options: PortOptions,
+    options: &PortOptions,
 ) -> (http1::Builder, http2::Builder<TokioExecutor>) {
     /// hyper's default maximum buffer size for HTTP/1, in bytes.
     const BUFFER: usize = 8192 + 4096 * 100;
@@ -145,6 +154,8 @@ pub(super) struct Connection {
     pub(super) root_path: RootStripper,
     /// The response to a head that hyper refused. The next request is its substitute.
     bad_head: OnceLock<Box<Problem>>,
+    /// Set once a response has switched protocols.
+    pub(super) upgrade: OnceLock<Box<Upgrade>>,
 }
 
 impl ServerConnection for Connection {
@@ -182,6 +193,17 @@ impl Connection {
             activity,
             root_path: RootStripper::default(),
             bad_head: OnceLock::new(),
+            upgrade: OnceLock::new(),
+        }
+    }
+
+    /// Records that the response switches protocols. From then on the connection counts as an
+    /// event stream: it is never idle, and doesn't make a shutdown fail.
+    #[cold]
+    pub(super) fn begin_upgrade(&self) {
+        if !self.activity.is_multiplexed() && self.upgrade.set(Box::default()).is_ok() {
+            self.activity.begin();
+            self.activity.begin_event_stream();
         }
     }
 
@@ -253,8 +275,8 @@ async fn serve_http(
     let end = if version == Some(Version::HTTP_2) {
         Box::pin(serve_http2(stream, Bytes::new(), service)).await
     } else {
-        let mut http = shared.http1.serve_connection(TokioIo::new(stream), service);
-        match drive(Pin::new(&mut http), activity).await {
+        let mut http = shared.http1.serve_connection(TokioIo::new(stream), service).with_upgrades();
+        match drive(Pin::new(&mut http), activity, UpgradeableConnection::graceful_shutdown).await {
             Err(error) if error.is_parse() => {
                 Box::pin(after_parse_error(error, http.into_parts(), version.is_none())).await
             }
@@ -264,15 +286,18 @@ async fn serve_http(
     if let Err(error) = end {
         tracing::debug!(%peer, %error, "a connection ended with an error");
     }
+    if let Some(upgrade) = connection.upgrade.get() {
+        upgrade.supervise().await;
+    }
 }
 
 /// Continues with HTTP/2 after its preface, and otherwise answers the head that hyper refused.
 async fn after_parse_error(
     error: hyper::Error,
-    parts: http1::Parts<TokioIo<Intercept<impl Stream>>, Dispatcher>,
+    parts: Option<http1::Parts<TokioIo<Intercept<impl Stream>>, Dispatcher>>,
     may_switch: bool,
 ) -> hyper::Result<()> {
-    let http1::Parts { mut io, read_buf, service, .. } = parts;
+    let Some(http1::Parts { mut io, read_buf, service, .. }) = parts else { return Err(error) };
     let connection = service.connection.clone();
     let Connection { shared, activity, bad_head, .. } = &*connection;
     if may_switch && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
@@ -283,7 +308,8 @@ async fn after_parse_error(
         return Err(error);
     }
     bad_head.get_or_init(|| Box::new(problem));
-    drive(Pin::new(&mut shared.http1.serve_connection(io, service)), activity).await
+    let http = shared.http1.serve_connection(io, service).with_upgrades();
+    drive(pin!(http), activity, UpgradeableConnection::graceful_shutdown).await
 }
 
 /// Runs HTTP/2 on a stream from which the bytes `received` were already read.
@@ -296,14 +322,15 @@ async fn serve_http2(
     connection.activity.multiplex();
     stream.replay(received);
     let http = connection.shared.http2.serve_connection(TokioIo::new(stream), service);
-    drive(pin!(http), &connection.activity).await
+    drive(pin!(http), &connection.activity, http2::Connection::graceful_shutdown).await
 }
 
 /// Polls a connection to completion, and shuts it down gracefully on request.
-fn drive<C>(mut http: Pin<&mut C>, activity: &Activity) -> impl Future<Output = C::Output>
-where
-    C: GracefulConnection,
-{
+fn drive<C: Future>(
+    mut http: Pin<&mut C>,
+    activity: &Activity,
+    shut_down: fn(Pin<&mut C>),
+) -> impl Future<Output = C::Output> {
     let mut closing = false;
     poll_fn(move |context| {
         let poll = http.as_mut().poll(context);
@@ -314,7 +341,7 @@ where
             && !activity.is_within_head()
         {
             closing = true;
-            http.as_mut().graceful_shutdown();
+            shut_down(http.as_mut());
             return http.as_mut().poll(context);
         }
         poll

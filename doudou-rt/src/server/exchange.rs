@@ -17,7 +17,9 @@ use http::{Method, StatusCode};
 use http_body::Body as _;
 
 use super::connection::Connection;
+use super::cors::Grant;
 use super::event_streams::{StreamStop, is_event_stream};
+use super::fallback::Unrouted;
 use super::handler::{DynStack, Handler, Layers, after_panic};
 use super::outgoing::{InFlight, LogContext, Observers, Outgoing};
 use super::panic::catch_panic_now;
@@ -56,6 +58,7 @@ struct State {
     arrival: Arrival,
     /// The response that the request gets, whatever the layers do.
     refusal: Option<Box<Problem>>,
+    cors: Option<Box<Grant>>,
     is_bad_head: bool,
     is_management: bool,
 }
@@ -100,9 +103,24 @@ impl hyper::service::Service<Request> for Dispatcher {
             request.extensions_mut().insert(Peer(arrival.peer().unwrap_or(connection.peer)));
         }
 
+        let cors = shared.cors.as_ref().filter(|_| !is_management);
+        let cors = cors.map(|cors| Box::new(cors.grant(request.headers())));
+        let fallback = shared.fallback.as_ref().filter(|_| found.is_none() && !is_bad_head);
+        if let Some(fallback) = fallback {
+            // The only other refusal is the 404 outside the root path.
+            let is_outside_root = refusal.take().is_some();
+            let full_path = if root.is_empty() { None } else { input.target().parse().ok() };
+            let fallback = fallback.clone();
+            request.extensions_mut().insert(Unrouted { fallback, full_path, is_outside_root });
+        }
+
         let work = if is_management {
             self.manage(request, manage.is_some(), &arrival)
-        } else if self.layers.is_empty() && refusal.is_none() {
+        } else if let Some(cors) = &cors
+            && let Some(response) = cors.preflight(&method, request.headers())
+        {
+            Box::pin(ready(response))
+        } else if self.layers.is_empty() && refusal.is_none() && fallback.is_none() {
             let tee = arrival.tee(request.headers());
             let (parts, body) = request.into_parts();
             let body =
@@ -115,7 +133,7 @@ impl hyper::service::Service<Request> for Dispatcher {
         } else {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
         };
-        let state = State { method, input, arrival, refusal, is_bad_head, is_management };
+        let state = State { method, input, arrival, refusal, cors, is_bad_head, is_management };
         Exchange { work, in_flight, state }
     }
 }
@@ -218,7 +236,14 @@ impl State {
         }
         let Connection { shared, activity, .. } = &*in_flight.connection;
         shared.front.observe(&self.arrival, response.status());
-        if (self.is_bad_head || shared.draining.load(Ordering::Relaxed))
+        if let Some(cors) = self.cors.take() {
+            cors.apply(response.headers_mut());
+        }
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS
+            || self.method == Method::CONNECT && response.status().is_success()
+        {
+            in_flight.connection.begin_upgrade();
+        } else if (self.is_bad_head || shared.draining.load(Ordering::Relaxed))
             && !activity.is_multiplexed()
         {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));

@@ -9,6 +9,8 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http::Request;
 
+use super::cors::extend_default_list;
+use super::fallback::Unrouted;
 use super::panic::{Panic, catch_panic_now};
 use super::refusal;
 use crate::body::Incoming;
@@ -66,7 +68,10 @@ impl<S: Stack> DynStack for S {
                 return after_error(&error.into());
             }
             match stack.call(request).await {
-                Ok(response) => response.map(Body::new),
+                Ok(mut response) => {
+                    extend_default_list(response.headers_mut());
+                    response.map(Body::new)
+                }
                 Err(error) => after_error(&error.into()),
             }
         })
@@ -103,9 +108,12 @@ impl tower_service::Service<Request<Incoming>> for Handler {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: Request<Incoming>) -> Answer {
+    fn call(&mut self, mut request: Request<Incoming>) -> Answer {
         if let Some(problem) = refusal::of(&request) {
             return Answer(Box::pin(ready(problem.clone().into_response())));
+        }
+        if let Some(unrouted) = Unrouted::take(&mut request, &self.0) {
+            return Answer(unrouted.answer(request));
         }
         let find = || request.body().find(&self.0, request.method(), request.uri().path());
         let found = self.0.uses_matches().then(find).flatten();

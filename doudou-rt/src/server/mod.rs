@@ -8,12 +8,14 @@ mod bound;
 mod cluster;
 mod connection;
 mod cores;
+mod cors;
 mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod event_streams;
 mod exchange;
 mod exit;
+mod fallback;
 mod framing;
 mod handle;
 mod handler;
@@ -37,6 +39,7 @@ mod ticks;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod tls;
 mod unused;
+mod upgrade;
 mod worker;
 
 use std::convert::Infallible;
@@ -52,6 +55,7 @@ use bound::Hook;
 use cluster::NodeMetadata;
 pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
 pub use exit::exit_code;
+use fallback::Fallback;
 use handle::EndGuard;
 pub use handle::Handle;
 pub use handler::Stack;
@@ -153,6 +157,7 @@ struct Options {
     defaults: Defaults,
     /// Whether any layer was added.
     layered: bool,
+    fallback: Option<Fallback>,
     hooks: Vec<Hook>,
     checks: Vec<Check>,
     per_core: bool,
@@ -168,6 +173,7 @@ impl Options {
             end_guard: EndGuard::new(),
             defaults: Defaults::default(),
             layered: false,
+            fallback: None,
             hooks: Vec::new(),
             checks: Vec::new(),
             per_core: false,
@@ -216,6 +222,31 @@ impl<S> Server<S> {
         let Self { service, services, config, mut options } = self;
         options.layered = true;
         Server { service: layer.layer(service), services, config, options }
+    }
+
+    /// Passes requests whose path has no route to a tower service, such as an axum `Router` or
+    /// tower-http's `ServeDir`. A later call replaces it.
+    ///
+    /// ```no_run
+    /// # async fn serve(service: impl doudou_rt::Service) -> Result<(), doudou_rt::ServeError> {
+    /// let old = axum::Router::new().route("/old", axum::routing::get(async || "still here"));
+    /// doudou_rt::Server::new(service).fallback(old).run().await
+    /// # }
+    /// ```
+    ///
+    /// A path that has a route for another method still gets its 405. The fallback also receives
+    /// the paths outside `GDD_ROUTE_ROOT_PATH`, and always sees the full path. It runs inside all
+    /// layers and limits, but without the service's authentication. Its requests have the
+    /// [`Peer`](crate::Peer) extension, and an error or panic is logged and answered with 500.
+    ///
+    /// It may upgrade an HTTP/1.1 connection, for example to WebSocket. That connection has no idle
+    /// timeout, but counts towards `GDD_MAX_CONNECTIONS`. Its I/O fails after `GDD_WRITE_TIMEOUT`.
+    /// At shutdown, it fails after about three seconds without output, or after
+    /// `GDD_GRACE_TIMEOUT`; use [`Handle::stopping`] to close it properly before that.
+    #[must_use]
+    pub fn fallback(mut self, service: impl Stack) -> Self {
+        self.options.fallback = Some(Fallback::new(service));
+        self
     }
 
     /// Selects the built-in steps that run before all layers. By default all are enabled.

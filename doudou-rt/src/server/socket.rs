@@ -47,12 +47,23 @@ impl Socket {
     }
 }
 
+impl Drop for Socket {
+    fn drop(&mut self) {
+        if let Some(upgrade) = self.connection.upgrade.get() {
+            upgrade.release();
+        }
+    }
+}
+
 impl AsyncRead for Socket {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if let Some(upgrade) = self.connection.upgrade.get() {
+            upgrade.check_read(context)?;
+        }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
         if buffer.filled().len() > before {
@@ -70,6 +81,9 @@ impl AsyncWrite for Socket {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
+        if let Some(upgrade) = self.connection.upgrade.get() {
+            upgrade.check_write(context)?;
+        }
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.note(written)
     }
@@ -79,6 +93,9 @@ impl AsyncWrite for Socket {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if let Some(upgrade) = self.connection.upgrade.get() {
+            upgrade.check_write(context)?;
+        }
         let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
         self.note(written)
     }
@@ -108,7 +125,7 @@ impl AsyncWrite for Socket {
             }
             self.connection.activity.closing();
         }
-        if self.connection.activity.has_unread() {
+        if self.connection.activity.has_unread() && self.connection.upgrade.get().is_none() {
             ready!(self.poll_discard(context));
         }
         Poll::Ready(Ok(()))

@@ -9,7 +9,7 @@ use super::{RouteError, Router, other_methods};
 use crate::{Body, Description, Response, Route, Service};
 
 /// The HTTP methods that routes can have, probed to build the `allow` header.
-const METHODS: [Method; 6] =
+pub(super) const METHODS: [Method; 6] =
     [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::DELETE, Method::PATCH];
 
 /// Routes a request to the first service that matches it.

@@ -1,5 +1,6 @@
 //! Cross-origin requests.
 
+use doudou_rt::http::header::ETAG;
 use doudou_rt::{Config, Server, layer};
 
 use crate::service::{Running, Shown, config};
@@ -65,5 +66,19 @@ async fn panics_and_refusals_pass_the_layers_and_no_layer_can_lift_a_refusal() {
             server.client().await.request(method, path, &[("origin", origin), header], "x").await;
         assert!(answer.is_problem(status), "{status}: {answer:?}");
         assert_eq!(answer.header("access-control-allow-origin"), Some(origin), "{status}");
+    }
+}
+
+#[tokio::test]
+async fn the_headers_of_a_response_are_exposed_unless_the_application_lists_them() {
+    let page = axum::Router::new().fallback(async || [("x-total", "7"), ("set-cookie", "a=b")]);
+    let cors = layer::cors(["*"]).unwrap();
+    for (cors, is_exposed) in [(cors.clone(), true), (cors.expose_headers([ETAG]), false)] {
+        let server = Server::new(Shown::default()).fallback(page.clone()).layer(cors);
+        let server = Running::serve(server.config(config())).await;
+        let answer = server.client().await.get("/page", &[("origin", "https://any.org")]).await;
+        let exposed = answer.header("access-control-expose-headers").unwrap();
+        assert_eq!(exposed.contains("x-total"), is_exposed, "{exposed}");
+        assert!(exposed.contains("etag") && !exposed.contains("cookie"), "{exposed}");
     }
 }

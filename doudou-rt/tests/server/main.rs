@@ -3,6 +3,7 @@
 
 mod answers;
 mod exposition;
+mod fallback;
 mod http2;
 mod limits;
 mod listed;

@@ -6,6 +6,7 @@
 
 mod bodies;
 mod clients;
+mod cors;
 mod end;
 mod files;
 mod frames;

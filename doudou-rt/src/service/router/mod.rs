@@ -9,6 +9,7 @@ use http::Method;
 use http::request::Parts;
 
 use self::paths::{Paths, TextMap};
+use super::tuple::METHODS;
 use super::{BoxFuture, Response, Route, Service};
 use crate::Body;
 use crate::path::canonical;
@@ -132,6 +133,11 @@ impl Router {
             return Some(Match { member: 0, route: self.whole.route(method, path)? });
         }
         self.literal(method, path).or_else(|| self.search(method, path))
+    }
+
+    /// Whether the path has a route for `method` or for any usual method.
+    pub(crate) fn has_path(&self, method: &Method, path: &str) -> bool {
+        [method].into_iter().chain(&METHODS).any(|method| self.find(method, path).is_some())
     }
 
     fn literal(&self, method: &Method, path: &str) -> Option<Match> {

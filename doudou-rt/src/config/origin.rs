@@ -1,0 +1,70 @@
+//! The origins that may call a service from a browser.
+
+use http::{HeaderValue, Uri};
+
+use super::{ConfigError, WrongValue, parse, process};
+
+/// The value of `GDD_CORS_ORIGINS`.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Origins {
+    Any,
+    Listed(Vec<HeaderValue>),
+}
+
+/// Reads `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`; `None` if no origin is set.
+pub(crate) fn settings() -> Result<Option<(Origins, bool)>, ConfigError> {
+    let origins = process::parsed("GDD_CORS_ORIGINS", origins)?;
+    let credentials = process::parsed("GDD_CORS_CREDENTIALS", parse::switch)?.unwrap_or(false);
+    if credentials && !matches!(origins, Some(Origins::Listed(_))) {
+        return Err(ConfigError::Values(vec![WrongValue {
+            name: "GDD_CORS_CREDENTIALS",
+            value: "on".to_owned(),
+            accepts: "`off` unless GDD_CORS_ORIGINS lists the origins by name",
+        }]));
+    }
+    Ok(origins.map(|origins| (origins, credentials)))
+}
+
+/// Parses `*` or comma-separated origins.
+pub(super) fn origins(text: &str) -> Option<Origins> {
+    if text == "*" {
+        return Some(Origins::Any);
+    }
+    // Browsers never send a wildcard, so it would match nothing.
+    parse::list(text, |item| canonical(item).filter(|_| !item.contains('*'))).map(Origins::Listed)
+}
+
+/// Returns an origin as browsers send it: in lower case, without a default port or a final slash.
+pub(crate) fn canonical(text: &str) -> Option<HeaderValue> {
+    let text = text.strip_suffix('/').unwrap_or(text).to_ascii_lowercase();
+    let uri: Uri = text.parse().ok()?;
+    let (scheme, authority) = (uri.scheme_str()?, uri.authority()?);
+    if text != format!("{scheme}://{authority}") || text.contains('@') {
+        return None;
+    }
+    match (scheme, authority.port_u16()) {
+        ("http", Some(80)) | ("https", Some(443)) => format!("{scheme}://{}", authority.host()),
+        _ => text,
+    }
+    .try_into()
+    .ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn origins_are_normalised_or_refused() {
+        let expected = ["https://a.org", "http://[::1]", "tauri://localhost", "http://b:443"];
+        assert_eq!(
+            origins("HTTPS://A.org:443/, http://[::1]:80,tauri://localhost ,http://b:443"),
+            Some(Origins::Listed(expected.map(HeaderValue::from_static).into()))
+        );
+        for wrong in
+            ["a.org", "localhost:80", "https://*.a.org", "*,http://a", "http://a/x", "null"]
+        {
+            assert_eq!(origins(wrong), None, "{wrong}");
+        }
+    }
+}

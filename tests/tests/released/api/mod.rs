@@ -5,6 +5,7 @@
 
 fn uses() {
     include!("doudou_build.rs.in");
+    include!("doudou_db.rs.in");
     include!("doudou_ddl.rs.in");
     include!("doudou_rt.rs.in");
 }

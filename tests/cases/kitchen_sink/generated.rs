@@ -192,6 +192,8 @@ where
     S: crate::cases::kitchen_sink::svc::Shop,
     A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
 {
+    const IS_GENERATED: bool = true;
+
     fn descriptions() -> impl ::core::iter::Iterator<Item = ::doudou_rt::Description> {
         ::std::iter::once(::doudou_rt::Description {
             name: "Shop",
@@ -209,12 +211,22 @@ where
         self,
         request: ::doudou_rt::http::Request<::doudou_rt::Body>,
     ) -> impl ::core::future::Future<Output = ::doudou_rt::Response> + ::core::marker::Send {
-        // Splitting the request here avoids storing it twice in the future.
-        let (mut parts, mut body) = request.into_parts();
-        async move {
-            let answer = serve(&self, &mut parts, &mut body).await;
+        let (parts, body) = request.into_parts();
+        self.call_routed(None, parts, body)
+    }
+
+    #[inline]
+    fn call_routed(
+        &self,
+        route: ::core::option::Option<usize>,
+        mut parts: ::doudou_rt::http::request::Parts,
+        mut body: ::doudou_rt::Body,
+    ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response> {
+        let server = ::core::clone::Clone::clone(self);
+        ::doudou_rt::tower::allocate().pin(async move {
+            let answer = serve(&server, route, &mut parts, &mut body).await;
             answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
-        }
+        })
     }
 }
 
@@ -262,9 +274,10 @@ const BODY_KINDS: [::doudou_rt::codec::BodyKind; 17] = [
     ::doudou_rt::codec::BodyKind::NOTHING,
 ];
 
-/// Routes a request and calls its method.
+/// Calls the method of a request. `route` is its index, if that is already known.
 async fn serve<S, A>(
     server: &ShopServer<S, A>,
+    route: ::core::option::Option<usize>,
     parts: &mut ::doudou_rt::http::request::Parts,
     body: &mut ::doudou_rt::Body,
 ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
@@ -272,9 +285,8 @@ where
     S: crate::cases::kitchen_sink::svc::Shop,
     A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
 {
-    let uri = parts.uri.clone();
-    let path = ::doudou_rt::codec::canonical(uri.path());
-    let (operation, captures) = LOOKUP.find::<2>(&parts.method, &path)?;
+    let mut path = None;
+    let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
     let route = &ROUTES[operation];
     let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
     match operation / 16 {

@@ -35,6 +35,7 @@ case!(names);
 case!(places);
 case!(readme);
 case!(replies);
+case!(requests);
 case!(results);
 case!(routes);
 case!(scalars);

@@ -11,6 +11,7 @@ pub(crate) fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Buil
         "names",
         "places",
         "readme",
+        "requests",
         "results",
         "scalars",
         "types",

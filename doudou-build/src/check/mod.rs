@@ -1,6 +1,8 @@
 //! Checks that need the whole model.
 
 mod headers;
+mod request;
+mod routes;
 mod types;
 mod usage;
 
@@ -36,13 +38,14 @@ pub(crate) fn check(
     is_client_used: impl FnOnce() -> bool,
 ) -> Vec<Diagnostic> {
     let (mut diagnostics, mut client_only) = (Vec::new(), Vec::new());
-    routes(service, &mut diagnostics);
+    routes::check(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
     let setters = service.credential_setters();
     for method in &service.methods {
         parameter_names(method, &mut diagnostics);
         query_names(service, method, &mut diagnostics);
         reserved_path(method, &mut diagnostics);
+        request::check(service, method, &mut diagnostics, &mut client_only);
         headers::check(service, method, &mut diagnostics, &mut client_only);
         let is_setter = setters.iter().any(|(_, name)| *name == method.name);
         if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
@@ -64,30 +67,6 @@ pub(crate) fn check(
         diagnostics.extend(client_only.into_iter().map(|it| Diagnostic { severity, ..it }));
     }
     diagnostics
-}
-
-fn routes(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let mut by_length: BTreeMap<_, Vec<&Method>> = BTreeMap::new();
-    for method in &service.methods {
-        let others = by_length.entry(method.path.segments.len()).or_default();
-        let mut same_path = others.iter().filter(|first| first.path.collides_with(&method.path));
-        if let Some(first) = same_path.find(|first| first.verb == method.verb) {
-            let route = format!("{} {}", method.verb.as_str(), method.path);
-            diagnostics.push(
-                Diagnostic::error(
-                    format!("`{}` and `{}` have the same route", first.name, method.name),
-                    method.route_span,
-                    format!("`{route}` again"),
-                )
-                .with_secondary(
-                    first.route_span,
-                    format!("`{} {}` first", first.verb.as_str(), first.path),
-                )
-                .with_help("rename one of them, or give it a path of its own: `#[get(\"/…\")]`"),
-            );
-        }
-        others.push(method);
-    }
 }
 
 fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {

@@ -2,7 +2,7 @@
 
 use super::code::{Code, lines};
 use super::{Products, push_deprecation, without_arguments};
-use crate::model::{Method, Param, Place, Scheme, Segment, Service, Type, pascal};
+use crate::model::{Method, Param, Place, Scheme, Service, Type, pascal};
 
 /// The name of the client's type.
 pub(crate) fn type_name(service: &Service) -> String {
@@ -125,7 +125,7 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
     code.push("self.client");
     code.indent();
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
-    push_path(method, code);
+    super::request::push_path(method, code);
     push_annotations(method, code);
     for param in method.params.iter().filter(|param| param.place != Place::Path) {
         push_argument(service, param, code);
@@ -148,16 +148,17 @@ fn push_annotations(method: &Method, code: &mut Code) {
 
 fn push_argument(service: &Service, param: &Param, code: &mut Code) {
     let (ident, wire) = (&param.ident, &param.wire);
+    if let Some(separator) = param.separator {
+        let place = if param.place == Place::Form { "form" } else { "query" };
+        return lines!(code, ".{place}_separated({wire:?}, {separator:?}, &{ident})");
+    }
     match param.place {
         Place::Path | Place::Query => lines!(code, ".query({wire:?}, &{ident})"),
         Place::QueryFields => lines!(code, ".query_struct(&{ident})"),
         Place::Header => lines!(code, ".header({wire:?}, &{ident})"),
         Place::Cookie => lines!(code, ".cookie({wire:?}, &{ident})"),
         Place::Form => lines!(code, ".form({wire:?}, &{ident})"),
-        Place::Body => lines!(code, ".json(&{ident})"),
-        Place::Text => lines!(code, ".text_body({ident})"),
-
-        Place::Bytes => lines!(code, ".bytes_body({ident})"),
+        Place::Body | Place::Text | Place::Bytes => super::request::push_body(param, code),
         Place::Part => match &param.ty.ty {
             Type::Upload => lines!(code, ".part_upload({wire:?}, {ident})"),
             Type::Option(inner) if **inner == Type::Upload => {
@@ -197,27 +198,4 @@ fn push_send(service: &Service, method: &Method, code: &mut Code) {
         Type::Events(_) => ".send_events()",
         _ => ".send()",
     });
-}
-
-/// Emits the path, joining consecutive literal segments.
-fn push_path(method: &Method, code: &mut Code) {
-    let mut text = String::new();
-    for segment in &method.path.segments {
-        text.push('/');
-        match segment {
-            Segment::Literal(literal) => text.push_str(literal),
-            Segment::Param(wire) => {
-                let ident = method.params_in(Place::Path).find(|param| param.wire == *wire);
-                let ident = ident.map_or("", |param| &*param.ident);
-                lines!(code, ".literal({text:?})\n.path({wire:?}, &{ident})");
-                text.clear();
-            }
-        }
-    }
-    if method.path.segments.is_empty() {
-        text.push('/');
-    }
-    if !text.is_empty() {
-        lines!(code, ".literal({text:?})");
-    }
 }

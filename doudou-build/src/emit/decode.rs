@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{fresh, push_deprecation, rules};
+use super::{fresh, push_deprecation, request, rules};
 use crate::model::names::unique;
 use crate::model::{Method, Param, Place, Service, Type, Wrapper};
 
@@ -22,11 +22,11 @@ fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
     let has_no_rules = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
     match param.place {
-        Place::Body if has_no_rules => {
+        Place::Body if has_no_rules && !reads_parts(param) && !param.is_optional_body() => {
             Some(super::shapes::read_body(service, &param.ty.ty, "bytes"))
         }
         Place::Path if has_no_rules => {
-            Some(format!("::doudou_rt::codec::path({:?}, captures[0])?", param.wire))
+            Some(request::decode_path(service, method, param, "captures[0]"))
         }
         _ => None,
     }
@@ -39,6 +39,7 @@ pub(super) fn needs_parts(method: &Method) -> bool {
 
 fn reads_parts(param: &Param) -> bool {
     !matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes)
+        || !param.media_types.is_empty()
 }
 
 /// Emits the statements that decode a method's arguments, and returns their variables.
@@ -152,8 +153,8 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
     push_signature(service, method, "decode", &arguments, params, code);
     let (pairs, single): (Vec<&Param>, Vec<&Param>) =
         params.iter().partition(|param| matches!(param.place, Place::Query | Place::Form));
-    single.iter().for_each(|param| push_single(service, param, &names, code));
-    push_pairs(&pairs, &names, code);
+    single.iter().for_each(|param| push_single(service, method, param, &names, code));
+    push_pairs(service, &pairs, &names, code);
     push_end(service, method, params, code);
 }
 
@@ -178,30 +179,35 @@ impl Locals {
 }
 
 /// Decodes a parameter that is not a query parameter or form field.
-fn push_single(service: &Service, param: &Param, names: &Locals, code: &mut Code) {
+fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals, code: &mut Code) {
     let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
     let Locals { parts, bytes, .. } = names;
     let text = match param.place {
-        Place::Path => format!("::doudou_rt::codec::path({wire:?}, {ident})?"),
+        Place::Path => request::decode_path(service, method, param, ident),
         Place::QueryFields => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
-        Place::Body => super::shapes::read_body(service, &param.ty.ty, bytes),
-        Place::Text => format!("::doudou_rt::codec::from_text({bytes})?"),
-        Place::Bytes if param.ty.ty == Type::Bytes => bytes.clone(),
-        Place::Bytes => format!("{bytes}.into()"),
+        Place::Body | Place::Text | Place::Bytes => {
+            return request::push_body_decoder(service, param, [parts, bytes], code);
+        }
         Place::Header => {
             let read = if is_list(param) { "headers" } else { "header" };
-            decoded(param, &format!("::doudou_rt::codec::{read}(&{parts}.headers, {wire:?})?"))
+            decoded(
+                service,
+                param,
+                &format!("::doudou_rt::codec::{read}(&{parts}.headers, {wire:?})?"),
+            )
         }
-        Place::Cookie => {
-            decoded(param, &format!("::doudou_rt::codec::cookie(&{parts}.headers, {wire:?})?"))
-        }
+        Place::Cookie => decoded(
+            service,
+            param,
+            &format!("::doudou_rt::codec::cookie(&{parts}.headers, {wire:?})?"),
+        ),
         Place::Query | Place::Form | Place::Part => return,
     };
     lines!(code, "let {ident}: {rust} = {text};");
 }
 
 /// Decodes the parameters that are keys of the query or of a form, in one pass.
-fn push_pairs(params: &[&Param], names: &Locals, code: &mut Code) {
+fn push_pairs(service: &Service, params: &[&Param], names: &Locals, code: &mut Code) {
     if params.is_empty() {
         return;
     }
@@ -231,12 +237,12 @@ fn push_pairs(params: &[&Param], names: &Locals, code: &mut Code) {
     code.push("}");
     for param in params {
         let (ident, rust) = (&param.ident, &param.ty.rust);
-        lines!(code, "let {ident}: {rust} = {};", decoded(param, ident));
+        lines!(code, "let {ident}: {rust} = {};", decoded(service, param, ident));
     }
 }
 
 /// Returns an expression that parses the strings in the expression `text`.
-fn decoded(param: &Param, text: &str) -> String {
+fn decoded(service: &Service, param: &Param, text: &str) -> String {
     let decode = match param.ty.ty {
         Type::Option(_) => "optional",
         Type::List(..) => "list",
@@ -245,7 +251,9 @@ fn decoded(param: &Param, text: &str) -> String {
     let place = rules::place(param.place);
     let is_vec = param.ty.wrappers.first() == Some(&Wrapper::Vec);
     let collect = if is_list(param) && !is_vec { ".into_iter().collect()" } else { "" };
-    format!("::doudou_rt::codec::{decode}({place}, {:?}, {text})?{collect}", param.wire)
+    let (wire, text) = (&param.wire, request::strings(param, text));
+    let (wrapper, unwrap) = request::union_wrapper(service, param);
+    format!("::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {text})?{unwrap}{collect}")
 }
 
 fn is_list(param: &Param) -> bool {
@@ -302,7 +310,7 @@ fn push_form(service: &Service, method: &Method, params: &[&Param], code: &mut C
             }
             FormPart::Text => {
                 let read = if is_list(param) { "texts" } else { "text" };
-                decoded(param, &format!("{form}.{read}({wire:?})"))
+                decoded(service, param, &format!("{form}.{read}({wire:?})"))
             }
         };
         lines!(code, "let {ident}: {rust} = {text};");

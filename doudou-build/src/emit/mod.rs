@@ -7,6 +7,7 @@ mod errors;
 pub(crate) mod frame;
 mod mock;
 mod openapi;
+mod request;
 mod rules;
 mod server;
 mod shapes;

@@ -101,10 +101,13 @@ fn takes_body(method: &Method) -> bool {
 
 fn body_kind(method: &Method) -> String {
     let taken = method.params.iter().find_map(|param| match param.place {
+        // The decoding function checks declared media types.
+        Place::Body if !param.media_types.is_empty() => Some(("ANY_JSON", param.limit)),
+        Place::Body if param.is_optional_body() => Some(("OPTIONAL_JSON", param.limit)),
         Place::Body => Some(("JSON", param.limit)),
         Place::Form => Some(("FORM", None)),
-        Place::Text => Some(("TEXT", param.limit)),
-        Place::Bytes => Some(("BYTES", param.limit)),
+        Place::Text if param.media_types.is_empty() => Some(("TEXT", param.limit)),
+        Place::Text | Place::Bytes => Some(("BYTES", param.limit)),
         _ => None,
     });
     match taken {

@@ -7,12 +7,15 @@ pub(crate) mod buffering;
 mod credentials;
 pub(crate) mod names;
 mod path;
+mod request;
 mod rules;
 pub(crate) mod types;
 
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
+pub(crate) use path::Piece;
 pub use path::{PathTemplate, Segment};
+pub(crate) use request::is_scalar_union;
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
 pub use types::{
     Data, Enum, ExternType, Field, Fields, Integer, Reply, Tagging, Type, TypeDef, TypeId,
@@ -240,7 +243,7 @@ impl Verb {
         }
     }
 
-    /// Whether requests of this verb carry a body.
+    /// Whether parameters of this verb go into the body by default.
     #[must_use]
     pub fn has_body(self) -> bool {
         matches!(self, Self::Post | Self::Put | Self::Patch)
@@ -269,6 +272,12 @@ pub struct Param {
     pub rules: Rules,
     /// Maximum size of the body or multipart part, in bytes.
     pub limit: Option<u64>,
+    /// The character between the items of a list. `None` if each item repeats the key.
+    pub separator: Option<char>,
+    /// The value of `#[default]`.
+    pub default: Option<serde_json::Value>,
+    /// The accepted media types and ranges of a body; empty for the default of its kind.
+    pub media_types: Vec<String>,
     /// The value of `#[example]`.
     pub example: Option<serde_json::Value>,
     /// Whether the parameter has `#[deprecated]`.

@@ -1,7 +1,10 @@
 //! Paths with parameters: `/users/{id}/posts`.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
+
+const BRACES: [char; 2] = ['{', '}'];
 
 /// A path made of literal segments and parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,10 +16,23 @@ pub struct PathTemplate {
 /// One segment of a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Segment {
-    /// A literal segment, percent-encoded.
+    /// Percent-encoded text, which may contain parameters in braces: `users`, `{name}.json`. It is
+    /// empty after a trailing slash.
     Literal(String),
-    /// A named parameter.
+    /// A parameter that fills the segment. A `*` before its name marks a rest parameter, which may
+    /// span several segments.
     Param(String),
+}
+
+/// A part of a path.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Piece<'a> {
+    /// Percent-encoded text, including slashes.
+    Text(String),
+    /// The name of a parameter within one segment.
+    Param(&'a str),
+    /// The name of a rest parameter.
+    Rest(&'a str),
 }
 
 /// A syntax error in a path, with the byte range that caused it.
@@ -27,6 +43,16 @@ pub(crate) struct PathError {
     pub(crate) help: Option<String>,
 }
 
+impl PathError {
+    fn new(message: impl Into<String>, range: Range<usize>) -> Self {
+        Self { message: message.into(), range, help: None }
+    }
+
+    fn with_help(self, help: impl Into<String>) -> Self {
+        Self { help: Some(help.into()), ..self }
+    }
+}
+
 impl PathTemplate {
     /// Builds a path from literal segments, percent-encoding them.
     pub(crate) fn literal<S: Into<String>>(segments: impl IntoIterator<Item = S>) -> Self {
@@ -35,80 +61,145 @@ impl PathTemplate {
         Self { segments }
     }
 
-    /// Reads a path; every parameter is a whole segment.
+    /// Parses a path and percent-encodes its text.
     pub(crate) fn parse(text: &str) -> Result<Self, PathError> {
-        let problem = |message: String, range| Err(PathError { message, range, help: None });
         if !text.starts_with('/') {
-            return problem("a path must start with `/`".into(), 0..text.len());
+            return Err(PathError::new("a path must start with `/`", 0..text.len()));
         }
         let mut template = Self { segments: Vec::new() };
-        let mut at = 1;
         if text == "/" {
             return Ok(template);
         }
+        let (mut at, mut names) = (1, BTreeSet::new());
         for segment in text[1..].split('/') {
             let range = at..at + segment.len();
             at = range.end + 1;
-            if segment.is_empty() {
-                return problem(
-                    "a segment of the path is empty".into(),
-                    range.start - 1..range.end,
-                );
+            if segment.is_empty() && range.end < text.len() {
+                let range = range.start - 1..range.end;
+                return Err(PathError::new("a segment of the path is empty", range));
             }
             if let Some((message, help)) = foreign_syntax(text, segment) {
-                return Err(PathError { message: message.into(), range, help: Some(help) });
+                return Err(PathError::new(message, range).with_help(help));
             }
-            if let Some(name) = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
-                if !is_name(name) {
-                    return problem(format!("`{name}` isn't a valid parameter name"), range);
-                }
-                if template.params().any(|other| other == name) {
-                    return problem(format!("`{{{name}}}` appears in the path twice"), range);
-                }
-                template.segments.push(Segment::Param(name.to_owned()));
-                continue;
+            let segment = Segment::parse(segment, range.start)?;
+            if let Some(name) = segment.params().find(|name| !names.insert((*name).to_owned())) {
+                let message = format!("`{{{name}}}` appears in the path twice");
+                return Err(PathError::new(message, range));
             }
-            if segment.contains(['{', '}']) {
-                return problem("a parameter must be a whole segment".into(), range);
+            if segment.rest().is_some() && template.rest().is_some() {
+                let error = PathError::new("a path can have only one rest parameter", range);
+                return Err(error.with_help("remove a `*`; clients then encode slashes as `%2F`"));
             }
-            match canonical(segment) {
-                Ok(text) => template.segments.push(Segment::Literal(text)),
-                Err((at, bad)) => {
-                    let start = range.start + at;
-                    let message = format!("`{bad}` isn't allowed in a path");
-                    return problem(message, start..start + bad.len_utf8());
-                }
-            }
+            template.segments.push(segment);
         }
         Ok(template)
     }
 
     /// The names of the parameters, in order.
     pub fn params(&self) -> impl Iterator<Item = &str> {
-        self.segments.iter().filter_map(|segment| match segment {
-            Segment::Param(name) => Some(&**name),
-            Segment::Literal(_) => None,
-        })
+        self.segments.iter().flat_map(Segment::params)
+    }
+
+    /// Returns the name of the rest parameter.
+    pub(crate) fn rest(&self) -> Option<&str> {
+        self.segments.iter().find_map(Segment::rest)
+    }
+
+    /// Returns the texts and parameters of the path. They alternate, starting with a text.
+    pub(crate) fn pieces(&self) -> Vec<Piece<'_>> {
+        let (path, rest, mut names) = (self.to_string(), self.rest(), self.params());
+        let mut pieces = Vec::new();
+        for text in path.split(BRACES).step_by(2).filter(|text| !text.is_empty()) {
+            pieces.push(Piece::Text(text.to_owned()));
+            pieces.extend(names.next().map(|name| match Some(name) == rest {
+                true => Piece::Rest(name),
+                false => Piece::Param(name),
+            }));
+        }
+        pieces
     }
 
     /// Renames the parameters for which `rename` returns a name.
-    pub(crate) fn renamed(self, rename: impl Fn(&str) -> Option<String>) -> Self {
-        let segments = self.segments.into_iter().map(|segment| match segment {
-            Segment::Param(name) => Segment::Param(rename(&name).unwrap_or(name)),
-            literal @ Segment::Literal(_) => literal,
+    pub(crate) fn renamed(&self, rename: impl Fn(&str) -> Option<String>) -> Self {
+        let rename = |name: &str| rename(name).unwrap_or_else(|| name.to_owned());
+        let part = |(at, part): (usize, &str)| match at % 2 {
+            0 => part.to_owned(),
+            _ => format!("{{{}}}", rename(part)),
+        };
+        let segments = self.segments.iter().map(|segment| match (segment, segment.rest()) {
+            (_, Some(name)) => Segment::Param(format!("*{}", rename(name))),
+            (Segment::Param(name), _) => Segment::Param(rename(name)),
+            (Segment::Literal(text), _) => {
+                Segment::Literal(text.split(BRACES).enumerate().map(part).collect())
+            }
         });
         Self { segments: segments.collect() }
     }
 
-    /// Whether both templates match the same paths.
-    pub(crate) fn collides_with(&self, other: &Self) -> bool {
-        self.segments.len() == other.segments.len()
-            && self.segments.iter().zip(&other.segments).all(|pair| match pair {
-                (Segment::Literal(a), Segment::Literal(b)) => a == b,
-                (Segment::Param(_), Segment::Param(_)) => true,
-                _ => false,
-            })
+    /// Returns the path without parameter names, such as `/users/{}/files/{*}`.
+    pub(crate) fn unnamed(&self) -> String {
+        self.renamed(|_| Some(String::new())).to_string()
     }
+
+    /// Returns the path for OpenAPI, which has no syntax for a rest parameter.
+    pub(crate) fn to_openapi(&self) -> String {
+        self.to_string().replace("{*", "{")
+    }
+}
+
+impl Segment {
+    /// Parses a segment that begins at byte `start` of its path.
+    fn parse(text: &str, start: usize) -> Result<Self, PathError> {
+        let error = |message: &str| PathError::new(message, start..start + text.len());
+        let braces: String = text.matches(BRACES).collect();
+        if braces != "{}".repeat(braces.len() / 2) {
+            return Err(error("the braces of this segment don't match").with_help("write `{name}`"));
+        }
+        if text.contains("}{") {
+            let error = error("two parameters need text between them");
+            return Err(error.with_help("add a separator: `{first}-{second}`"));
+        }
+        let (mut encoded, mut at) = (String::new(), start);
+        for (index, part) in text.split(BRACES).enumerate() {
+            if index % 2 == 0 {
+                encoded += &canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
+            } else if !is_name(part.strip_prefix('*').unwrap_or(part)) {
+                return Err(error(&format!("`{part}` isn't a valid parameter name")));
+            } else if part.len() + 2 == text.len() {
+                return Ok(Self::Param(part.to_owned()));
+            } else if part.starts_with('*') {
+                let error = error("a rest parameter must be a whole segment");
+                return Err(error.with_help("remove the `*`, or split the value in the handler"));
+            } else {
+                encoded.extend(["{", part, "}"]);
+            }
+            at += part.len() + 1;
+        }
+        match &*encoded {
+            // Clients remove dot segments before sending (RFC 3986 §5.2.4).
+            "." | ".." => Err(forbidden('.', start)),
+            _ => Ok(Self::Literal(encoded)),
+        }
+    }
+
+    fn params(&self) -> impl Iterator<Item = &str> {
+        let (text, first) = match self {
+            Self::Literal(text) => (&**text, 1),
+            Self::Param(name) => (name.trim_start_matches('*'), 0),
+        };
+        text.split(BRACES).skip(first).step_by(2)
+    }
+
+    fn rest(&self) -> Option<&str> {
+        match self {
+            Self::Param(name) => name.strip_prefix('*'),
+            Self::Literal(_) => None,
+        }
+    }
+}
+
+fn forbidden(character: char, at: usize) -> PathError {
+    PathError::new(format!("`{character}` isn't allowed in a path"), at..at + character.len_utf8())
 }
 
 impl fmt::Display for PathTemplate {
@@ -125,9 +216,12 @@ impl fmt::Display for PathTemplate {
 
 /// Returns a message and help for a segment of `path` in the syntax of another framework.
 fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
-    if segment.trim_start_matches('{').starts_with('*') || segment.ends_with("..>") {
-        let help = "write one `{name}` per segment, or take the rest as a query parameter";
-        return Some(("wildcards aren't supported in a path", help.to_owned()));
+    if ["*", "{**", "{*}", "{+", "<path:"].iter().any(|start| segment.starts_with(start))
+        || ["..>", "..}", ":path}", ":.*}", ":.+}", "+}"].iter().any(|end| segment.ends_with(end))
+            && !segment.contains(['[', '\\'])
+    {
+        let help = "write `{*name}` with the name of the parameter";
+        return Some(("this isn't the syntax for the rest of a path", help.to_owned()));
     }
     foreign_param(segment)?;
     let fixed = path.split('/').map(|segment| {
@@ -173,8 +267,7 @@ fn canonical(segment: &str) -> Result<String, (usize, char)> {
             c.encode_utf8(&mut [0; 4]).bytes().for_each(|byte| push_byte(byte, &mut text));
         }
     }
-    // Clients remove dot segments before sending (RFC 3986 §5.2.4).
-    if text == "." || text == ".." { Err((0, '.')) } else { Ok(text) }
+    Ok(text)
 }
 
 fn push_byte(byte: u8, text: &mut String) {
@@ -195,7 +288,7 @@ mod tests {
 
     #[test]
     fn a_path_reads_back_as_it_was_written() {
-        for text in ["/", "/users", "/users/{id}/posts", "/a-b/c.d/{x_y}"] {
+        for text in ["/", "/users", "/users/{id}/posts", "/a-b/c.d/{x_y}", "/{*a}/{b}.{c}:d/"] {
             assert_eq!(PathTemplate::parse(text).map(|path| path.to_string()), Ok(text.to_owned()));
         }
     }
@@ -218,12 +311,19 @@ mod tests {
             ("users", 0..5),
             ("", 0..0),
             ("//a", 0..1),
-            ("/a/", 2..3),
+            ("/a//", 2..3),
             ("/a?b", 2..3),
             ("/a%2", 2..3),
             ("/a%+2", 2..3),
             ("/a/..", 3..4),
-            ("/x{id}", 1..6),
+            ("/x{*id}", 1..7),
+            ("/{a}{b}", 1..7),
+            ("/{a}?", 4..5),
+            ("/{a}.{a}", 1..8),
+            ("/{*a}/{*b}", 6..10),
+            ("/{{a}}", 1..6),
+            ("/}a{", 1..4),
+            ("/{a", 1..3),
             ("/{id}/{id}", 6..10),
             ("/{}", 1..3),
         ] {
@@ -236,13 +336,9 @@ mod tests {
     }
 
     #[test]
-    fn paths_collide_when_no_request_can_tell_them_apart() {
-        let collide = |a: &str, b: &str| {
-            let (Ok(a), Ok(b)) = (PathTemplate::parse(a), PathTemplate::parse(b)) else { panic!() };
-            a.collides_with(&b)
-        };
-        assert!(collide("/users/{id}", "/users/{name}"));
-        assert!(!collide("/users/{id}", "/users/me"));
-        assert!(!collide("/users/{id}", "/users/{id}/posts"));
+    fn parameters_of_every_kind_are_listed_and_renamed() {
+        let path = PathTemplate::parse("/{a}/{*b}/ä{c}..{d}/").unwrap();
+        assert_eq!(path.params().collect::<Vec<_>>(), ["a", "b", "c", "d"]);
+        assert_eq!(path.unnamed(), "/{}/{*}/%C3%A4{}..{}/");
     }
 }

@@ -158,6 +158,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The maximum size of a body or multipart part. A larger one gets a 413.",
     ),
     spec(
+        "default",
+        &[Target::Parameter],
+        "#[default(20)]",
+        "The JSON value that an absent parameter gets.",
+    ),
+    spec(
         "garde",
         &[Target::Parameter, Target::Field],
         "#[garde(length(chars, min = 1))]",
@@ -196,6 +202,10 @@ fn lookup(attribute: &Attribute) -> Option<&'static AttributeSpec> {
 
 /// Reports a misplaced or misspelled attribute.
 pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
+    // On a variant, `#[default]` belongs to `derive(Default)`.
+    if target == Target::Variant && attribute.path().is_ident("default") {
+        return None;
+    }
     if let Some(spec) = lookup(attribute) {
         let message = misplaced(spec, format_args!("#[{}]", spec.name), &target)?;
         return Some(Finding::new(attribute.path().span(), message, ""));
@@ -224,7 +234,9 @@ fn foreign_help(attribute: &Attribute, name: &str, target: Target) -> Option<Str
                     let name = pair.value.to_token_stream();
                     return Some(format!("write `#[query({name})]` or `#[form({name})]`"));
                 }
-                Some(meta) if meta.path().is_ident("default") => "take an `Option`",
+                Some(meta) if meta.path().is_ident("default") => {
+                    "write `#[default(…)]`, or take an `Option`"
+                }
                 _ => "put the parameter into a struct, and the attribute on its field",
             }
         }
@@ -273,19 +285,13 @@ pub(crate) fn status(
     })
 }
 
-/// Parses `#[body]`, `#[body(text)]` or `#[body(bytes)]` and returns the kind.
-pub(crate) fn body(attribute: &Attribute) -> Result<&'static str, Finding> {
-    if matches!(attribute.meta, Meta::Path(_)) {
-        return Ok("body");
-    }
-    let kind = attribute.parse_args::<syn::Ident>().map(|kind| kind.to_string());
-    match kind.as_deref() {
-        Ok("json") => Ok("body"),
-        Ok("text") => Ok("text"),
-        Ok("bytes") => Ok("bytes"),
-        _ => Err(Finding::over(attribute, "`#[body]` takes `json`, `text` or `bytes`", "")
-            .with_help("write `#[body]` for JSON, `#[body(text)]` for a `String` or `#[body(bytes)]` for a `Bytes`")),
-    }
+/// Parses `#[default(20)]`.
+pub(crate) fn default(attribute: &Attribute) -> Result<serde_json::Value, Finding> {
+    let list = attribute.meta.require_list().ok();
+    list.and_then(|list| super::example::json(list.tokens.clone())).ok_or_else(|| {
+        Finding::over(attribute, "`#[default]` takes a JSON value", "")
+            .with_help("write `#[default(20)]` or `#[default(\"name\")]`")
+    })
 }
 
 /// Parses the optional name in an attribute such as `#[header("x-tenant")]`.

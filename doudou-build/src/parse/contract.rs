@@ -33,6 +33,7 @@ pub(crate) struct ParamSyntax<'a> {
     pub(crate) attrs: &'a [Attribute],
     pub(crate) place: Option<PlaceSyntax>,
     pub(crate) limit: Option<u64>,
+    pub(crate) default: Option<serde_json::Value>,
 }
 
 /// A parameter's location attribute.
@@ -41,6 +42,21 @@ pub(crate) struct PlaceSyntax {
     pub(crate) kind: &'static str,
     /// The name on the wire, when one is given.
     pub(crate) name: Option<(String, Span)>,
+    pub(crate) separator: Option<char>,
+    pub(crate) media_types: Vec<String>,
+}
+
+impl PlaceSyntax {
+    fn read(kind: &'static str, attribute: &Attribute) -> Result<Self, Finding> {
+        if kind == "body" {
+            let super::body::BodySyntax { kind, media_types } = super::body::read(attribute)?;
+            return Ok(Self { kind, name: None, separator: None, media_types });
+        }
+        let mut attribute = attribute.clone();
+        let separator = super::separator::take(&mut attribute)?;
+        let name = attributes::wire_name(&attribute)?;
+        Ok(Self { kind, name, separator, media_types: Vec::new() })
+    }
 }
 
 /// Returns all errors that can be found without resolving types.
@@ -224,7 +240,7 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
         );
         return None;
     };
-    let (mut place, mut limit) = (None, None);
+    let (mut place, mut limit, mut default) = (None, None, None);
     for attribute in &param.attrs {
         findings.extend(attributes::stray(attribute, Target::Parameter));
         let ours = attributes::ATTRIBUTES.iter().find(|spec| attribute.path().is_ident(spec.name));
@@ -235,6 +251,14 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
             "limit" => {
                 match operation::limit(attribute) {
                     Ok(bytes) => limit = Some(bytes),
+                    Err(finding) => findings.push(finding),
+                }
+                continue;
+            }
+            "default" => {
+                match attributes::default(attribute).map(|value| default.replace(value)) {
+                    Ok(None) => {}
+                    Ok(_) => findings.push(Finding::over(attribute, "this is given twice", "")),
                     Err(finding) => findings.push(finding),
                 }
                 continue;
@@ -250,16 +274,19 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
                 "a second one",
             ));
         }
-        let read = match spec.name {
-            "body" => attributes::body(attribute).map(|kind| PlaceSyntax { kind, name: None }),
-            kind => attributes::wire_name(attribute).map(|name| PlaceSyntax { kind, name }),
-        };
-        match read {
+        match PlaceSyntax::read(spec.name, attribute) {
             Ok(read) => place = Some(read),
             Err(finding) => findings.push(finding),
         }
     }
-    Some(ParamSyntax { ident: &pattern.ident, ty: &param.ty, attrs: &param.attrs, place, limit })
+    Some(ParamSyntax {
+        ident: &pattern.ident,
+        ty: &param.ty,
+        attrs: &param.attrs,
+        place,
+        limit,
+        default,
+    })
 }
 
 /// Checks that path placeholders and path parameters correspond one to one.
@@ -307,7 +334,7 @@ impl ParamSyntax<'_> {
     /// Returns the placeholder name that would refer to this parameter.
     pub(crate) fn path_name(&self) -> String {
         match &self.place {
-            Some(PlaceSyntax { kind: "path", name: Some((name, _)) }) => name.clone(),
+            Some(PlaceSyntax { kind: "path", name: Some((name, _)), .. }) => name.clone(),
             _ => ident_text(self.ident),
         }
     }

@@ -168,11 +168,11 @@ impl Types<'_> {
                 let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
                 TypeRef::new(Type::Extern(ty), "::serde_json::value::RawValue".into(), span)
             }
-            // `Upload` may be nested in these two containers.
+            // `Upload` may be nested in these two containers, and a binary body may be optional.
             (false, _) => {
                 let read = self.read_any(module, held)?;
-                let is_allowed =
-                    read.ty == Type::Upload || (self.as_base64 && read.ty == Type::Bytes);
+                let is_allowed = read.ty == Type::Upload
+                    || (read.ty == Type::Bytes && (self.as_base64 || holder == Wrapper::Option));
                 match self.nesting_error(&read.ty).filter(|_| !is_allowed) {
                     None => read,
                     Some((message, help)) => {

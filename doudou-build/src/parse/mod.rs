@@ -2,6 +2,7 @@
 
 pub mod attribute_table;
 pub(crate) mod attributes;
+mod body;
 pub(crate) mod cfg;
 pub(crate) mod contract;
 mod defaults;
@@ -23,6 +24,7 @@ mod pattern;
 mod places;
 mod reply;
 mod schema;
+mod separator;
 mod serde;
 mod service;
 mod settle;

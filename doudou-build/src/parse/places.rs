@@ -9,7 +9,8 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
 use crate::model::types::is_text;
 use crate::model::{
-    Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text, kebab,
+    Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text,
+    is_scalar_union, kebab,
 };
 
 /// Builds a method's parameters. Returns `None` after reporting errors.
@@ -26,9 +27,11 @@ pub(super) fn place_params(
     let mut is_valid = true;
     for (param, ty) in params {
         let name = ident_text(param.ident);
-        let place = place(param, &ty.ty, path, body, &types.defs);
+        let scalar = union_as_scalar(param, ty, path, body, &types.defs);
+        let encoded = scalar.as_ref().unwrap_or(ty);
+        let place = place(param, &encoded.ty, path, body, &types.defs);
         let span = types.modules.span(module, param.ident.span());
-        let wrong = misplaced(place, ty, &name, verb, &types.defs)
+        let wrong = misplaced(place, encoded, param, verb, &types.defs)
             .or_else(|| misplaced_limit(place, param, span));
         let rules = types.read_rules(module, param.attrs, &ty.ty);
         let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
@@ -52,11 +55,36 @@ pub(super) fn place_params(
             ty: ty.clone(),
             rules,
             limit: param.limit,
+            separator: param.place.as_ref().and_then(|place| place.separator),
+            default: param.default.clone(),
+            media_types: param.place.iter().flat_map(|place| place.media_types.clone()).collect(),
             example: types.read_example(module, param.attrs),
             deprecated: attributes::is_deprecated(param.attrs),
         });
     }
     is_valid.then_some(placed)
+}
+
+/// Replaces an untagged enum of scalars with a string, unless the parameter is sent as JSON.
+fn union_as_scalar(
+    param: &ParamSyntax<'_>,
+    ty: &TypeRef,
+    path: &PathTemplate,
+    body: Body,
+    defs: &[TypeDef],
+) -> Option<TypeRef> {
+    let place = place(param, &ty.ty, path, body, defs);
+    if matches!(place, Place::Body | Place::Part | Place::Text)
+        || !is_scalar_union(ty.ty.item(), defs)
+    {
+        return None;
+    }
+    let scalar = match ty.ty {
+        Type::Option(_) => Type::Option(Box::new(Type::String)),
+        Type::List(_, length) => Type::List(Box::new(Type::String), length),
+        _ => Type::String,
+    };
+    Some(TypeRef { ty: scalar, ..ty.clone() })
 }
 
 /// Returns the variable for a parameter. A variable can't shadow a constant of the generated code.
@@ -74,7 +102,7 @@ fn variable(param: &ParamSyntax<'_>, all: &[(&ParamSyntax<'_>, TypeRef)]) -> Str
 /// The kind of request body that a method's parameters imply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Body {
-    /// The HTTP method has no body.
+    /// Parameters default to the query.
     None,
     /// Parameters default to fields of a urlencoded form.
     Form,
@@ -91,13 +119,14 @@ impl Body {
         params: &[(&ParamSyntax<'_>, TypeRef)],
         defs: &[TypeDef],
     ) -> Self {
-        if !verb.has_body() {
+        let has_file = params.iter().any(|(_, ty)| encoding(&ty.ty, defs) == Encoding::File);
+        if !(verb.has_body() || verb == Verb::Delete && has_file) {
             return Self::None;
         }
         let free = |param: &ParamSyntax<'_>| {
             param.place.is_none() && !path.params().any(|name| name == param.path_name())
         };
-        if params.iter().any(|(_, ty)| encoding(&ty.ty, defs) == Encoding::File) {
+        if has_file {
             return Self::Multipart;
         }
         let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {
@@ -168,7 +197,7 @@ fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
         Type::List(inner, None) if encoding(inner, defs) == Encoding::Text => Encoding::Texts,
         ty if is_text(ty, defs) => Encoding::Text,
         Type::Upload => Encoding::File,
-        Type::Bytes => Encoding::Bytes,
+        ty if *ty.item() == Type::Bytes => Encoding::Bytes,
         _ => Encoding::Data,
     }
 }
@@ -177,38 +206,41 @@ fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
 fn misplaced(
     place: Place,
     ty: &TypeRef,
-    name: &str,
+    param: &ParamSyntax<'_>,
     verb: Verb,
     defs: &[TypeDef],
 ) -> Option<Diagnostic> {
+    let name = &ident_text(param.ident);
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
     let encoding = encoding(&ty.ty, defs);
     if let Some((what, help)) = response_only(&ty.ty, defs) {
         return refuse(format!("{what} can only be a result, not a parameter"), help);
     }
-    let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part);
+    let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part)
+        && !matches!(param.location(), Some("body" | "bytes"));
     let help = redundant_option(&ty.ty, defs).filter(|_| takes_lists);
     if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, encoding)) {
         return refuse(format!("the type of `{name}` isn't supported in this location"), help);
     }
     match place {
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
-            if !verb.has_body() =>
+            if !verb.has_body() && verb != Verb::Delete =>
         {
             refuse(
                 format!("a {} request has no body", verb.as_str()),
                 "take the value from the query, or choose POST, PUT or PATCH",
             )
         }
-        Place::Text if ty.ty != Type::String || !ty.wrappers.is_empty() => {
+        Place::Text if !matches!(body_type(ty), (Type::String, [])) => {
             refuse(format!("the text body `{name}` has an unsupported type"), "take a `String`")
         }
         Place::Bytes if !is_bytes(ty) => refuse(
             format!("the binary body `{name}` has an unsupported type"),
             "take a `bytes::Bytes` or a `Vec<u8>`",
         ),
-        Place::Part | Place::Text | Place::Bytes => None,
+        Place::Text | Place::Bytes => None,
+        Place::Part if encoding != Encoding::Bytes || ty.ty == Type::Bytes => None,
         _ if encoding == Encoding::Bytes => refuse(
             format!("`{name}` is `Bytes`, which can only be the whole body"),
             "write `#[body(bytes)]`, or take a `doudou_rt::Base64`",
@@ -229,10 +261,15 @@ fn misplaced(
             format!("`{name}` can't be written as text"),
             "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",
         ),
-        Place::Body if matches!(ty.ty, Type::Option(_)) => refuse(
-            format!("the JSON body `{name}` can't be optional"),
-            "take the type itself and make its fields `Option`",
-        ),
+        Place::Body
+            if matches!(ty.ty, Type::Option(_))
+                && ty.wrappers.first() != Some(&Wrapper::Option) =>
+        {
+            refuse(
+                format!("the optional body `{name}` must be a plain `Option`"),
+                "make `Option` the outermost type",
+            )
+        }
         Place::QueryFields => query_fields(ty, name, defs),
         _ => None,
     }
@@ -304,8 +341,17 @@ fn redundant_option(ty: &Type, defs: &[TypeDef]) -> Option<&'static str> {
     }
 }
 
+/// Returns the type and the wrappers of a body, without the `Option` that makes it optional.
+fn body_type(ty: &TypeRef) -> (&Type, &[Wrapper]) {
+    match &ty.wrappers[..] {
+        [Wrapper::Option, inner @ ..] => (ty.ty.item(), inner),
+        all => (&ty.ty, all),
+    }
+}
+
 fn is_bytes(ty: &TypeRef) -> bool {
-    ty.ty == Type::Bytes || (ty.wrappers == [Wrapper::Vec] && *ty.ty.item() == Type::BYTE)
+    let (ty, wrappers) = body_type(ty);
+    *ty == Type::Bytes || (wrappers == [Wrapper::Vec] && *ty.item() == Type::BYTE)
 }
 
 /// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.

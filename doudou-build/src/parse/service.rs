@@ -100,7 +100,7 @@ pub(crate) fn read_methods(
 fn unify_paths(methods: &mut [Method]) {
     let mut spellings = BTreeMap::new();
     for method in methods {
-        let unnamed = method.path.clone().renamed(|_| Some(String::new())).to_string();
+        let unnamed = method.path.unnamed();
         let first = spellings.entry(unnamed).or_insert_with(|| method.path.clone());
         for param in method.params.iter_mut().filter(|param| param.place == Place::Path) {
             let mut names = method.path.params().zip(first.params());

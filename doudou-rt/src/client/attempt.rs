@@ -69,7 +69,7 @@ impl CallSpec {
                 }
             }
             Ok(response) => response,
-            Err(error) => return Attempt::unanswered(ClientError::transport(error)),
+            Err(error) => return Attempt::unanswered(self.request.failed(error)),
         };
         let mut failure = Failure::of_answer(response.status(), response.headers());
         let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;

@@ -94,7 +94,7 @@ impl DirectCall {
         result: reqwest::Result<reqwest::Response>,
         connection: Connection,
     ) -> Result<reqwest::Response, ClientError<Problem>> {
-        let response = result.map_err(ClientError::transport)?;
+        let response = result.map_err(|error| self.request.failed(error))?;
         self.channel.follow(&self.request, "", self.mode, connection, response).await
     }
 }

@@ -57,7 +57,7 @@ pub(super) async fn follow(
         }
         let mut next = request.to(base_url).map_err(ClientError::Request)?;
         *next.url_mut() = url;
-        let next = http.execute(next).await.map_err(ClientError::transport)?;
+        let next = http.execute(next).await.map_err(|error| request.failed(error))?;
         is_temporary |= !matches!(status, 301 | 308);
         if accepts_any_body && is_temporary && is_page(&next) {
             break Refusal::Page;

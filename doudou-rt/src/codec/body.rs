@@ -32,6 +32,8 @@ pub struct BodyKind {
 enum Content {
     Elsewhere,
     Json,
+    OptionalJson,
+    AnyJson,
     Form,
     Text,
     Bytes,
@@ -42,6 +44,10 @@ impl BodyKind {
     pub const NOTHING: Self = Self::all_of(Content::Elsewhere);
     /// A JSON body, which [`from_json`] decodes.
     pub const JSON: Self = Self::all_of(Content::Json);
+    /// A JSON body that may be empty, for [`optional_json`].
+    pub const OPTIONAL_JSON: Self = Self::all_of(Content::OptionalJson);
+    /// A JSON body of any content type.
+    pub const ANY_JSON: Self = Self::all_of(Content::AnyJson);
     /// A urlencoded form, for [`form_fields`](super::form_fields).
     pub const FORM: Self = Self::all_of(Content::Form);
     /// A text in UTF-8, for [`from_text`].
@@ -78,12 +84,14 @@ pub fn read(
         match kind.content {
             Content::Elsewhere => return Ok(Bytes::new()),
             Content::Json => check_json(headers, body.is_end_stream())?,
-            Content::Bytes | Content::Form | Content::Text => {}
+            _ => {}
         }
         check_encoding(headers)?;
         let bytes = collect(body, kind.limit).await?;
         match kind.content {
-            Content::Json => input::keep_fields(Fields::Json, &bytes),
+            Content::Json | Content::OptionalJson | Content::AnyJson => {
+                input::keep_fields(Fields::Json, &bytes);
+            }
             Content::Form => input::keep_fields(Fields::Form, &bytes),
             _ => input::keep_raw(&bytes),
         }
@@ -93,6 +101,9 @@ pub fn read(
             }
             Content::Text if !is_text(headers) && !bytes.is_empty() => {
                 Err(unsupported(headers, TEXT))
+            }
+            Content::OptionalJson if !bytes.is_empty() => {
+                check_json(headers, false).map(|()| bytes)
             }
             _ => Ok(bytes),
         }
@@ -118,6 +129,23 @@ pub fn from_json_limited<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Re
     from_json(bytes)
 }
 
+/// Decodes an optional JSON body with `decode`. Returns `None` for an empty body, and for a `null`
+/// that isn't a `T`.
+///
+/// # Errors
+///
+/// The error of `decode`.
+pub fn optional_json<T>(
+    bytes: &[u8],
+    decode: impl FnOnce() -> Result<T, Rejection>,
+) -> Result<Option<T>, Rejection> {
+    match bytes.trim_ascii() {
+        b"" => Ok(None),
+        b"null" => Ok(decode().ok()),
+        _ => decode().map(Some),
+    }
+}
+
 /// Converts a request body to a string.
 ///
 /// # Errors
@@ -141,6 +169,11 @@ fn is_form(headers: &HeaderMap) -> bool {
 }
 
 fn is_text(headers: &HeaderMap) -> bool {
+    content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(TEXT)) && is_utf8(headers)
+}
+
+/// Whether the content type has no charset, or one that is a subset of UTF-8.
+pub(super) fn is_utf8(headers: &HeaderMap) -> bool {
     let Some(value) = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()) else {
         return false;
     };
@@ -148,7 +181,7 @@ fn is_text(headers: &HeaderMap) -> bool {
     let is_utf8 = |charset: &str| {
         ["utf-8", "utf8", "us-ascii"].iter().any(|known| charset.eq_ignore_ascii_case(known))
     };
-    value.kind == TEXT && value.charset.as_deref().is_none_or(is_utf8)
+    value.charset.as_deref().is_none_or(is_utf8)
 }
 
 fn check_json(headers: &HeaderMap, is_empty: bool) -> Result<(), Rejection> {

@@ -14,6 +14,7 @@ mod formats;
 pub(crate) mod header_out;
 mod json;
 mod lookup;
+mod media_type;
 mod multipart;
 mod parameter;
 mod pointer;
@@ -22,6 +23,7 @@ mod reply;
 mod shorten;
 mod strict;
 pub(crate) mod text;
+mod untagged;
 mod urlencoded;
 #[cfg(feature = "garde")]
 mod valid;
@@ -37,7 +39,9 @@ pub use ::bytes::Bytes;
 #[doc(hidden)]
 pub use authenticate::{admit, authenticate, known};
 #[doc(hidden)]
-pub use body::{BodyKind, form_pairs, from_json, from_json_limited, from_text, read};
+pub use body::{
+    BodyKind, form_pairs, from_json, from_json_limited, from_text, optional_json, read,
+};
 #[doc(hidden)]
 pub use download::download;
 pub(crate) use events::disable_buffering;
@@ -48,14 +52,20 @@ pub use header_out::header_out;
 #[doc(hidden)]
 pub use lookup::Lookup;
 #[doc(hidden)]
+pub use media_type::{check_media_type, check_text_type};
+#[doc(hidden)]
 pub use multipart::{Multipart, Part, PartKind, multipart};
 #[doc(hidden)]
-pub use parameter::{Place, cookie, header, headers, list, optional, pairs, path, query, required};
+pub use parameter::{
+    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query, required,
+};
 pub use rejection::Rejection;
 #[doc(hidden)]
 pub use rejection::failed;
 #[doc(hidden)]
 pub use reply::{answer, answer_empty, empty, reply};
+#[doc(hidden)]
+pub use untagged::Untagged;
 #[doc(hidden)]
 pub use urlencoded::{Encoded, form_fields, query_fields};
 #[cfg(feature = "garde")]

@@ -3,6 +3,7 @@
 use super::text::{self, TextError};
 use super::{Rejection, urlencoded};
 use crate::Problem;
+use crate::path::template::check_rest;
 use crate::service::RouteError;
 use http::HeaderMap;
 use http::header::COOKIE;
@@ -50,6 +51,17 @@ impl fmt::Display for Place {
 /// 404 for an empty segment, 400 for one that isn't a `T`.
 pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejection> {
     required(Place::Path, name, Some(decode_segment(name, segment)?))
+}
+
+/// Like [`path`], for a rest parameter.
+///
+/// # Errors
+///
+/// Also 400 for a value that starts with a slash, contains NUL or has a `.` or `..` segment.
+pub fn path_rest<T: DeserializeOwned>(name: &str, segments: &str) -> Result<T, Rejection> {
+    let text = decode_segment(name, segments)?;
+    check_rest(&text).map_err(|reason| invalid(Place::Path, name, reason))?;
+    required(Place::Path, name, Some(text))
 }
 
 fn decode_segment<'a>(name: &str, segment: &'a str) -> Result<Cow<'a, str>, Rejection> {
@@ -112,6 +124,27 @@ pub fn list<T: DeserializeOwned>(
     texts: Vec<Cow<'_, str>>,
 ) -> Result<Vec<T>, Rejection> {
     texts.into_iter().map(|text| required(place, name, Some(text))).collect()
+}
+
+/// Returns the items in the values of a list parameter, or `default` if the parameter is absent.
+/// With a separator, an empty value has no items.
+pub fn items<'a>(
+    values: Vec<Cow<'a, str>>,
+    separator: Option<char>,
+    default: &[&'a str],
+) -> Vec<Cow<'a, str>> {
+    if values.is_empty() {
+        return default.iter().copied().map(Cow::Borrowed).collect();
+    }
+    let Some(separator) = separator else { return values };
+    let mut items = Vec::new();
+    for value in values.into_iter().filter(|value| !value.is_empty()) {
+        match value {
+            Cow::Borrowed(text) => items.extend(text.split(separator).map(Cow::Borrowed)),
+            Cow::Owned(text) => items.extend(text.split(separator).map(|it| it.to_owned().into())),
+        }
+    }
+    items
 }
 
 /// The names and values of a query, decoded. Invalid UTF-8 becomes U+FFFD.

@@ -14,6 +14,8 @@ use percent_encoding::percent_decode_str;
 use super::secrets::{HIDDEN, SecretNames, SecretValues};
 use crate::Route;
 use crate::config::hide_url_passwords;
+use crate::path::canonical;
+use crate::path::template::{capture, unnamed};
 
 /// Redacts the log lines of one request.
 pub(crate) struct Redactor {
@@ -96,17 +98,21 @@ impl Redactor {
     pub(crate) fn target(&self, target: &str, root: &str, route: Option<&Route>) -> String {
         let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
         let template = format!("{root}{}", route.map_or("", |route| route.path));
-        let mut patterns = template.split('/');
-        let mut is_secret = false;
+        // A rest parameter and the segments after it count as one pattern, because their positions
+        // are unknown in a path that only resembles the route.
+        let count = template.split('/').position(|it| it.starts_with("{*"));
+        let mut patterns = template.splitn(count.map_or(usize::MAX, |at| at + 1), '/');
+        let mut secret = None;
         let segments = path.split('/').map(|segment| {
             // Segments beyond the template belong to its last parameter.
             if let Some(pattern) = patterns.next() {
-                is_secret = pattern.contains('{') && self.names.contains(pattern);
+                secret = self.names.in_template(pattern).then(|| unnamed(pattern));
             }
-            if !is_secret {
-                return segment;
-            }
+            let Some(secret) = &secret else { return segment };
             self.remember_encoded(segment);
+            for pattern in secret.split('/') {
+                capture(pattern, &canonical(segment), |_, value| self.remember_encoded(value));
+            }
             HIDDEN
         });
         let path = segments.collect::<Vec<_>>().join("/");
@@ -343,6 +349,21 @@ mod tests {
             ("/a?%74oken=x=y&&token", "/a?%74oken=***&&token"),
         ] {
             assert_eq!(redact().target(target, "", None), expected);
+        }
+    }
+
+    #[test]
+    fn secret_path_parameters_are_hidden_and_remembered() {
+        for (template, target, expected) in [
+            ("/bot{token}/me", "/api/%62ot12%3Aab/me", "/api/***/me"),
+            ("/{id}-{token}.json", "/api/7-12:ab.json", "/api/***"),
+            ("/{token}/{*file}", "/api/12:ab/a/b", "/api/***/a/b"),
+            ("/a/{*token}", "/api/a/x/12:ab", "/api/a/***/***"),
+            ("/{*name}/k{token}/a", "/api/x/y/k12:ab/a", "/api/***/***/***/***"),
+        ] {
+            let (redactor, route) = (redact(), Route::new("", "GET", template));
+            assert_eq!(redactor.target(target, "/api", Some(&route)), expected);
+            assert_eq!(redactor.values().hide("no bot 12:ab", false), "no bot ***", "{template}");
         }
     }
 

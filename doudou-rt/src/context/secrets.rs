@@ -38,6 +38,11 @@ impl SecretNames {
         Self(names)
     }
 
+    /// Whether a route template, or a part of one, has a secret parameter.
+    pub(crate) fn in_template(&self, template: &str) -> bool {
+        template.split(['{', '}']).skip(1).step_by(2).any(|name| self.contains(name))
+    }
+
     /// Whether `name`, or a part of a nested name like `user[password]`, is secret.
     pub(crate) fn contains(&self, name: &str) -> bool {
         const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];

@@ -218,12 +218,8 @@ impl Conflict {
     /// Whether the paths have parameters in the same places, so reordering the services can't
     /// resolve the conflict.
     fn is_same_path(&self) -> bool {
-        let shape = |route: &Route| {
-            let is_parameter = |segment: &&str| segment.starts_with('{');
-            let segments = route.path.split('/');
-            segments.map(|it| if is_parameter(&it) { "{}" } else { it }).collect::<Vec<_>>()
-        };
-        shape(&self.route) == shape(&self.taken_by)
+        use crate::path::template::unnamed;
+        unnamed(self.route.path) == unnamed(self.taken_by.path)
     }
 }
 

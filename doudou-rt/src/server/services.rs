@@ -9,6 +9,7 @@ use http::Method;
 use super::{Conflict, ServeError, WrongAnnotation};
 use crate::config::duration;
 use crate::path::RootPath;
+use crate::path::template::probe;
 use crate::service::Router;
 use crate::{Description, Route, Service};
 
@@ -77,7 +78,7 @@ impl Services {
             .collect();
         let conflict = |&(number, description, route): &(usize, &Description, &Route)| {
             let method = Method::from_bytes(route.method.as_bytes()).ok()?;
-            let found = self.router.index(self.router.find(&method, route.path)?);
+            let found = self.router.index(self.router.find(&method, &probe(route.path))?);
             let &(winner_number, winner, taken_by) = routes.get(found)?;
             (winner_number < number).then_some(Conflict {
                 service: description.name,

@@ -90,6 +90,10 @@ async fn failed_calls_leak_nothing_into_errors_or_the_log() {
             for client in [client, with_key] {
                 let error = request(&client).send_empty::<Error>().await.unwrap_err();
                 assert_hidden(&(error.to_string(), error));
+                let bot = client.request(Method::GET).literal("/bot").path("token", SECRET);
+                let bot = bot.sensitive_path();
+                assert_hidden(&bot);
+                assert_hidden(&bot.send_empty::<Error>().await.unwrap_err());
                 match request(&client).send_download::<Error>().await {
                     Ok(download) => assert_hidden(&download.bytes().await.unwrap_err()),
                     Err(error) => assert_hidden(&error),

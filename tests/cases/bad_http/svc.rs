@@ -16,7 +16,7 @@ pub trait Service {
     async fn m4(&self, id: u64) -> Result<()>;
     #[get("/files/*id")]
     async fn m5(&self, id: u64) -> Result<()>;
-    #[get("/files/{*id}")]
+    #[get("/files/{id...}")]
     async fn m6(&self, id: u64) -> Result<()>;
     async fn m7(&self, #[path] id: u64) -> Result<()>;
     #[get("/a/{id}")]

@@ -12,7 +12,7 @@ pub trait Usersvc {
     async fn not_in_path(&self, #[path] id: u64) -> Result<u8>;
     #[get("/users/{id}/{id}")]
     async fn twice(&self, id: u64) -> Result<u8>;
-    #[get("/users/x{id}")]
+    #[get("/users/x{*id}")]
     async fn not_whole(&self, id: u64) -> Result<u8>;
     #[get("/users/größe")]
     async fn a_letter(&self) -> Result<u8>;

@@ -10,7 +10,7 @@ pub trait Usersvc {
     async fn get_with_form(&self, #[form] name: String) -> Result<u8>;
     async fn post_two_bodies(&self, a: Thing, b: Thing) -> Result<u8>;
     async fn post_both(&self, a: Thing, #[form] name: String) -> Result<u8>;
-    async fn post_maybe(&self, thing: Option<Thing>) -> Result<u8>;
+    async fn post_maybe(&self, thing: Box<Option<Thing>>) -> Result<u8>;
     async fn get_deep(&self, filter: Filter) -> Result<u8>;
     async fn get_same(&self, flat: Flat, limit: u8) -> Result<u8>;
     async fn get_closed(&self, closed: Closed, more: u8) -> Result<u8>;

@@ -9,6 +9,7 @@ mod mock;
 mod places;
 #[path = "../random/mod.rs"]
 mod random;
+mod requests;
 mod routes;
 mod samples;
 mod shop;
@@ -32,12 +33,13 @@ impl Running {
         Self::below(RootPath::default(), service).await
     }
 
-    /// Starts the server under a root path.
+    /// Starts the server under a root path, which also enables the management pages.
     async fn below(root: RootPath, service: impl Service) -> Self {
         let config = Config {
             host: "127.0.0.1".into(),
             port: 0,
             banner: false,
+            manage_enable: !root.is_empty(),
             route_root_path: root,
             ..Config::default()
         };

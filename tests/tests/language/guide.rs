@@ -40,6 +40,15 @@ async fn parameters() {
 }
 
 #[tokio::test]
+async fn lists_defaults_and_bodies() {
+    use crate::generated::photos;
+    let client = client!(photos, PhotosClient, PhotosServer, PhotosMock);
+    client.get_photos(vec![1, 2], 5).await.unwrap();
+    client.delete_photos(None).await.unwrap();
+    client.upload("a/b.png".into(), "image/png".into(), vec![1]).await.unwrap();
+}
+
+#[tokio::test]
 async fn results() {
     let client = client!(files, FilesClient, FilesServer, FilesMock);
     assert!(!client.post_file("a".into()).await.unwrap().location.is_empty());

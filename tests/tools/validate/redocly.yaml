@@ -13,3 +13,5 @@ rules:
   # Doc comments on methods and tags are optional.
   operation-summary: off
   tag-description: off
+  # A path may end in a slash.
+  no-path-trailing-slash: off

@@ -7,6 +7,8 @@ rules:
   operation-tags: off
   oas3-api-servers: off
   oas3-unused-component: off
+  # A path may end in a slash.
+  path-keys-no-trailing-slash: off
 
   duplicated-entry-in-enum: error
   no-eval-in-markdown: error
@@ -23,7 +25,6 @@ rules:
   operation-success-response: error
   operation-tag-defined: error
   path-declarations-must-exist: error
-  path-keys-no-trailing-slash: error
   path-not-include-query: error
   typed-enum: error
 

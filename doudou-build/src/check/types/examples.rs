@@ -38,6 +38,11 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
+/// Whether a JSON value matches a type, as far as the generator can tell.
+pub(crate) fn fits(service: &Service, value: &Value, ty: &Type) -> bool {
+    Checker { service, steps: &Cell::new(0) }.ty(value, ty)
+}
+
 /// A best-effort type checker for JSON values.
 #[derive(Clone, Copy)]
 struct Checker<'a> {

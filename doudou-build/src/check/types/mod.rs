@@ -4,6 +4,8 @@ mod examples;
 
 use std::collections::BTreeMap;
 
+pub(super) use examples::fits;
+
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Data, Field, Fields, Service, Tagging, Type, TypeDef, TypeId, TypeKind};
 

@@ -2,51 +2,49 @@
 
 use super::node::{Node, object};
 use super::schema::{Metadata, Schemas};
-use super::{JSON, content, is_required, text_schema};
+use super::{JSON, is_required, list_style, text_schema};
 use crate::model::{Method, Param, Place, Type};
 
 const FORM: &str = "application/x-www-form-urlencoded";
 const MULTIPART: &str = "multipart/form-data";
 
 pub(super) fn request_body(schemas: Schemas<'_>, method: &Method) -> Option<Node> {
-    let whole = method.params.iter().find_map(|param| {
-        let (media_type, schema) = match param.place {
-            Place::Body => (
-                JSON,
-                schemas.value(
-                    &param.ty.ty,
-                    &Metadata { rules: Some(&param.rules), ..Metadata::default() },
-                ),
-            ),
-            Place::Text => (
-                "text/plain",
-                schemas.value(
-                    &param.ty.ty,
-                    &Metadata { rules: Some(&param.rules), ..Metadata::default() },
-                ),
-            ),
-            Place::Bytes => ("application/octet-stream", schemas.schema(&Type::Bytes)),
-            _ => return None,
-        };
-        Some((param, media_type, schema))
-    });
-    if let Some((param, media_type, schema)) = whole {
-        let mut body = object();
-        let docs = with_limit(param);
-        if !docs.is_empty() {
-            body.set("description", docs);
-        }
-        let mut content = content(media_type, schema);
-        if let Some(example) = &param.example {
-            let Node::Object(types) = &mut content else { return None };
-            types[0].1.set("example", example.clone());
-        }
-        // A missing text or binary body is read as empty.
-        let needed = param.place == Place::Body || param.rules.refuse_empty_text();
-        return Some(body.with("content", content).with("required", needed));
+    if let Some(param) = method.params.iter().find(|param| param.is_whole_body()) {
+        return Some(whole(schemas, param));
     }
     form(schemas, method, Place::Part, MULTIPART)
         .or_else(|| form(schemas, method, Place::Form, FORM))
+}
+
+/// Describes a body that is one parameter.
+fn whole(schemas: Schemas<'_>, param: &Param) -> Node {
+    let about = Metadata { rules: Some(&param.rules), ..Metadata::default() };
+    let (default_type, schema) = match param.place {
+        Place::Body => (JSON, text_schema(schemas, &param.ty.ty, &about)),
+        Place::Text => ("text/plain", text_schema(schemas, &param.ty.ty, &about)),
+        _ => ("application/octet-stream", schemas.schema(&Type::Bytes)),
+    };
+    let mut media = object().with("schema", schema);
+    if let Some(example) =
+        param.example.as_ref().filter(|it| !(it.is_null() && param.is_optional_body()))
+    {
+        media.set("example", example.clone());
+    }
+    let content = match &param.media_types[..] {
+        [] => object().with(default_type, media),
+        types => types.iter().fold(object(), |content, name| content.with(name, media.clone())),
+    };
+    let mut body = object();
+    let docs = with_limit(param);
+    if !docs.is_empty() {
+        body.set("description", docs);
+    }
+    let needed = match param.is_optional_body() {
+        true => param.rules.is_required(),
+        // A missing text or binary body is read as empty.
+        false => param.place == Place::Body || param.rules.refuse_empty_text(),
+    };
+    body.with("content", content).with("required", needed)
 }
 
 /// Describes a form whose fields are the parameters in `place`.
@@ -58,6 +56,7 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
         let about = Metadata {
             docs: &docs,
             rules: Some(&param.rules),
+            default: param.default.as_ref(),
             example: param.example.as_ref(),
             deprecated: param.deprecated,
             ..Metadata::default()
@@ -68,8 +67,11 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
         if is_json {
             encoding.set(&param.wire, object().with("contentType", JSON));
         }
+        if let Some(separator) = param.separator {
+            encoding.set(&param.wire, list_style(separator));
+        }
         let is_json = is_json && !matches!(param.ty.ty, Type::Option(_));
-        if is_json || is_required(&param.ty.ty, &param.rules) {
+        if is_json || param.default.is_none() && is_required(&param.ty.ty, &param.rules) {
             required.push(Node::from(&param.wire));
         }
     }

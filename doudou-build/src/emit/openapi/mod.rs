@@ -45,7 +45,7 @@ fn document(service: &Service, version: OpenApiVersion, audience: Audience) -> N
     let mut paths: Vec<(String, Node)> = Vec::new();
     let mut places = std::collections::BTreeMap::new();
     for method in &methods {
-        let (path, verb) = (method.path.to_string(), method.verb.as_str().to_lowercase());
+        let (path, verb) = (method.path.to_openapi(), method.verb.as_str().to_lowercase());
         let at = *places.entry(path.clone()).or_insert_with(|| {
             paths.push((path, object()));
             paths.len() - 1
@@ -140,7 +140,7 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     }
     operation.set("operationId", &method.name);
     let parameters: Vec<Node> =
-        method.params.iter().flat_map(|param| parameters(schemas, param)).collect();
+        method.params.iter().flat_map(|param| parameters(schemas, method, param)).collect();
     if !parameters.is_empty() {
         operation.set("parameters", Node::list(parameters));
     }
@@ -168,7 +168,7 @@ fn summary(docs: &str) -> (String, &str) {
 }
 
 /// Returns the OpenAPI parameters for one method parameter.
-fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
+fn parameters(schemas: Schemas<'_>, method: &Method, param: &Param) -> Vec<Node> {
     let place = match param.place {
         Place::Path => "path",
         Place::Query => "query",
@@ -177,9 +177,13 @@ fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
         Place::QueryFields => return query_fields(schemas, &param.ty.ty),
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part => return Vec::new(),
     };
-    let about = Metadata { rules: Some(&param.rules), ..Metadata::default() };
+    let about = Metadata {
+        rules: Some(&param.rules),
+        default: param.default.as_ref(),
+        ..Metadata::default()
+    };
     let mut node = parameter(&param.wire, place, &param.docs);
-    if is_required(&param.ty.ty, &param.rules) {
+    if param.default.is_none() && is_required(&param.ty.ty, &param.rules) {
         node.set("required", true);
     }
     if param.deprecated {
@@ -189,7 +193,20 @@ fn parameters(schemas: Schemas<'_>, param: &Param) -> Vec<Node> {
     if let Some(example) = &param.example {
         node.set("example", example.clone());
     }
-    vec![node]
+    if param.place == Place::Path && method.path.rest() == Some(&param.wire) {
+        node.set("x-multi-segment", true);
+    }
+    vec![node.merged(param.separator.map_or_else(object, list_style))]
+}
+
+/// Describes a list whose items are joined by a separator.
+fn list_style(separator: char) -> Node {
+    let style = match separator {
+        ' ' => "spaceDelimited",
+        '|' => "pipeDelimited",
+        _ => "form",
+    };
+    object().with("style", style).with("explode", false)
 }
 
 /// Whether a non-JSON parameter is required. An absent list is read as empty.

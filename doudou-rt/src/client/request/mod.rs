@@ -2,6 +2,7 @@
 
 mod parts;
 mod send;
+mod styles;
 
 use super::identity::{self, HeaderNames, Identity};
 use super::options::{self, Options};
@@ -24,6 +25,9 @@ use std::time::{Duration, Instant};
 
 const JSON: &str = "application/json";
 
+/// Placeholder for a path that contains a secret.
+const HIDDEN_PATH: &str = "/***";
+
 /// Bytes preallocated for the path and query.
 const PATH: usize = 64;
 
@@ -45,7 +49,7 @@ impl fmt::Debug for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Request")
             .field("method", &self.inner.method)
-            .field("url", &redact_url(&self.inner.url))
+            .field("url", &shown_url(&self.inner.url, self.inner.sensitive_path))
             .field("headers", &HeaderNames(&self.inner.headers))
             .field("identity", &self.inner.identity)
             .field("options", &self.inner.options)
@@ -58,6 +62,7 @@ struct Inner {
     method: Method,
     url: String,
     has_query: bool,
+    sensitive_path: bool,
     headers: HeaderMap,
     cookies: String,
     body: Option<Payload>,
@@ -72,6 +77,7 @@ pub(super) struct Prepared {
     pub(super) method: Method,
     /// The full URL, or only the path and query for a load-balanced client.
     url: String,
+    sensitive_path: bool,
     headers: HeaderMap,
     body: Option<Source>,
     /// Whether the total timeout of a custom HTTP client is disabled.
@@ -81,6 +87,15 @@ pub(super) struct Prepared {
 impl Prepared {
     pub(super) fn headers_mut(&mut self) -> &mut HeaderMap {
         &mut self.headers
+    }
+
+    /// Wraps a transport error of this request without the secrets in its URL.
+    #[cold]
+    pub(super) fn failed(&self, mut error: reqwest::Error) -> super::ClientError<crate::Problem> {
+        if let Some(url) = error.url_mut().filter(|_| self.sensitive_path) {
+            url.set_path(HIDDEN_PATH);
+        }
+        super::ClientError::transport(error)
     }
 
     /// Returns the size of the body in bytes.
@@ -94,6 +109,10 @@ impl Prepared {
 
     /// Builds the request for the node at `base_url`, which is empty if the URL is complete.
     pub(super) fn to(&self, base_url: &str) -> Result<reqwest::Request, String> {
+        let url = |text: &str| {
+            Url::parse(text)
+                .map_err(|error| format!("URL `{}`: {error}", shown_url(text, self.sensitive_path)))
+        };
         let url =
             if base_url.is_empty() { url(&self.url) } else { url(&[base_url, &self.url].concat()) };
         let mut request = reqwest::Request::new(self.method.clone(), url?);
@@ -112,8 +131,14 @@ impl Prepared {
     }
 }
 
-fn url(text: &str) -> Result<Url, String> {
-    Url::parse(text).map_err(|error| format!("URL `{}`: {error}", redact_url(text)))
+/// Returns a URL without its secrets.
+fn shown_url(text: &str, sensitive_path: bool) -> String {
+    let url = redact_url(text);
+    let host = url.find("://").map_or(0, |at| at + 3);
+    match url[host..].find('/').filter(|_| sensitive_path) {
+        Some(length) => [&url[..host + length], HIDDEN_PATH].concat(),
+        None => url,
+    }
 }
 
 impl Request {
@@ -132,6 +157,7 @@ impl Request {
             method,
             url,
             has_query: false,
+            sensitive_path: false,
             headers: HeaderMap::new(),
             cookies: String::new(),
             body: None,
@@ -161,6 +187,12 @@ impl Request {
         });
         self.check_segment(name, start, is_list);
         self.note(Place::Path, name, result);
+        self
+    }
+
+    /// Hides the path in transport errors and `Debug` output, because it contains a secret.
+    pub fn sensitive_path(mut self) -> Self {
+        self.inner.sensitive_path = true;
         self
     }
 
@@ -275,6 +307,7 @@ impl Request {
         Ok(Prepared {
             method: self.inner.method,
             url: self.inner.url,
+            sensitive_path: self.inner.sensitive_path,
             headers: self.inner.headers,
             body,
             overrides_timeout: false,

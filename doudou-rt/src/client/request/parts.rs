@@ -21,6 +21,25 @@ impl Request {
         self
     }
 
+    /// Applies `add` to the request if there is a value.
+    pub fn optional<T>(self, value: Option<T>, add: impl FnOnce(Self, T) -> Self) -> Self {
+        match value {
+            Some(value) => add(self, value),
+            None => self,
+        }
+    }
+
+    /// Replaces the media type of the JSON, text or binary body, if one is set. A `content-type`
+    /// header takes precedence. The call fails unless the type is printable ASCII.
+    pub fn media_type(mut self, media_type: &'static str) -> Self {
+        if !media_type.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) {
+            self.refuse(&format_args!("`{}` isn't a media type", media_type.escape_debug()));
+        } else if let Some(Payload::Bytes(content_type, _)) = &mut self.inner.body {
+            *content_type = media_type;
+        }
+        self
+    }
+
     /// Adds a text part to a `multipart/form-data` body, replacing any other kind of body.
     pub fn part_text<T: Serialize + ?Sized>(self, name: &str, value: &T) -> Self {
         let mut request = self.with_parts();

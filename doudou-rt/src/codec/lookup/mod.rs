@@ -1,13 +1,17 @@
 //! Routing: maps a request to a service method and its path parameters.
 //!
 //! The first request builds a hash table of the routes. Routes therefore add no compile time, and
-//! the cost of a look-up doesn't depend on their number.
+//! the cost of a look-up doesn't depend on their number. Paths that the table lacks are then
+//! searched in a tree of the less common kinds of routes.
+
+mod tree;
 
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use http::Method;
 
+use self::tree::Tree;
 use crate::Route;
 use crate::path::canonical;
 use crate::service::RouteError;
@@ -23,9 +27,9 @@ const FREE: u32 = 0;
 
 /// Finds the methods of a service by their routes.
 ///
-/// A literal segment takes precedence over a parameter, from left to right. The path is matched
-/// first; other paths aren't tried if it lacks the HTTP method. Of two identical routes, the first
-/// wins. `HEAD` falls back to `GET`.
+/// From left to right, a literal segment takes precedence over text with parameters, then over a
+/// parameter, then over a rest parameter. The path is matched first; other paths aren't tried if it
+/// lacks the HTTP method. Of two identical routes, the first wins. `HEAD` falls back to `GET`.
 ///
 /// ```
 /// use doudou_rt::Route;
@@ -131,7 +135,19 @@ impl Index {
                 return resource.choose(method);
             }
         }
-        Err(RouteError::NotFound)
+        self.search_tree(method, path, values)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn search_tree<'p>(
+        &'static self,
+        method: &Method,
+        path: &'p str,
+        values: &mut [&'p str],
+    ) -> Result<usize, RouteError> {
+        let found = self.tree.as_ref().and_then(|tree| tree.find(path, values));
+        self.resources[found.ok_or(RouteError::NotFound)?].choose(method)
     }
 }
 
@@ -145,6 +161,8 @@ struct Index {
     shapes: Vec<Vec<Shape>>,
     /// The number of segments of the longest path with parameters.
     longest: usize,
+    /// The routes that the table can't hold, and those that they may take precedence over.
+    tree: Option<Tree>,
 }
 
 /// The positions of literals and parameters in a path.
@@ -159,7 +177,7 @@ struct Shape {
 }
 
 /// The routes that share a path.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Resource {
     path: &'static str,
     /// Hash seed of the path's [`Shape`]; `None` for a path without parameters.
@@ -172,22 +190,39 @@ struct Resource {
 
 impl Index {
     fn new(routes: &'static [Route]) -> Self {
-        let longest = routes.iter().filter_map(|route| Some(segments(route)?.len())).max();
+        let (special, ordinary): (Vec<_>, Vec<_>) =
+            routes.iter().enumerate().partition(|(_, route)| Tree::is_needed(route.path));
+        let longest = ordinary.iter().filter_map(|(_, route)| Some(segments(route)?.len())).max();
         let longest = longest.unwrap_or(0);
         let mut index = Self {
             table: Table::new(routes.len()),
             resources: Vec::new(),
             shapes: std::iter::repeat_with(Vec::new).take(longest + 1).collect(),
             longest,
+            tree: None,
         };
-        for (number, route) in routes.iter().enumerate() {
-            index.add(number, route);
+        for (number, route) in special {
+            index.add_to_tree(number, route);
+        }
+        for (number, route) in ordinary {
+            match &index.tree {
+                Some(tree) if tree.may_precede(route.path) => index.add_to_tree(number, route),
+                _ => index.add(number, route),
+            }
         }
         index.resources.iter_mut().for_each(Resource::finish);
         for shapes in &mut index.shapes {
             shapes.sort_by(|a, b| a.is_param.cmp(&b.is_param));
         }
         index
+    }
+
+    fn add_to_tree(&mut self, number: usize, route: &'static Route) {
+        let at = *self.tree.get_or_insert_default().entry(route.path).get_or_insert_with(|| {
+            self.resources.push(Resource::default());
+            self.resources.len() - 1
+        });
+        self.resources[at].add(number, route.method);
     }
 
     fn add(&mut self, number: usize, route: &'static Route) {
@@ -391,7 +426,7 @@ fn is_param(segment: &str) -> bool {
 }
 
 /// Splits a path at its slashes. Returns an empty slice if a segment is empty or if `segments` is
-/// too short, because no route can match then.
+/// too short, because no route of the table can match then.
 fn split<'s, 'p>(path: &'p str, segments: &'s mut [&'p str]) -> &'s [&'p str] {
     let Some(mut rest) = path.strip_prefix('/') else { return &[] };
     for count in 0..segments.len() {

@@ -1,5 +1,10 @@
 use super::*;
 
+thread_local! {
+    /// Number of tree nodes that searches have visited.
+    pub(super) static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 fn lookup(routes: &[(&'static str, &'static str)]) -> &'static Lookup {
     let routes = routes.iter().map(|(verb, path)| Route::new("", verb, path)).collect::<Vec<_>>();
     Box::leak(Box::new(Lookup::new(routes.leak())))
@@ -170,4 +175,73 @@ fn a_look_up_takes_few_steps_however_many_routes_there_are() {
     let chains = slots.split(|slot| slot.tag == FREE).map(<[Slot]>::len);
     assert!(slots.len() >= 4 * routes.len());
     assert!(chains.max().unwrap() < 12);
+}
+
+/// Kinds of segments in order of precedence, for the reference implementation.
+const KINDS: [&str; 8] = ["", "a", "ab", "{p}bb", "a{p}", "{p}", "{*p}", "end"];
+
+/// Returns the parameters of `path` if it matches the template, by trying every split.
+fn backtrack<'p>(template: &str, path: &'p str) -> Option<Vec<&'p str>> {
+    let Some((text, after)) = template.split_once('{') else {
+        return (template == path).then(Vec::new);
+    };
+    let (path, (name, after)) = (path.strip_prefix(text)?, after.split_once('}')?);
+    (1..=path.len())
+        .filter(|&end| name.starts_with('*') || !path[..end].contains('/'))
+        .find_map(|end| Some([vec![&path[..end]], backtrack(after, &path[end..])?].concat()))
+}
+
+#[test]
+fn all_kinds_of_segments_follow_the_documented_precedence() {
+    let rank = |template: &str| {
+        let (left, right) =
+            template.split_at(template.find("*p}").map_or(template.len(), |at| at + 3));
+        let mut segments: Vec<_> = right.split('/').skip(1).collect();
+        segments.reverse();
+        let segments = left.split('/').chain(segments).chain(["end"]);
+        segments.map(|it| KINDS.iter().position(|kind| *kind == it)).collect::<Vec<_>>()
+    };
+    let mut state = 3;
+    let mut path = |segments: &[&str]| {
+        let mut below = |end: usize| {
+            state = mix(state);
+            (state >> 33) as usize % end
+        };
+        (0..=below(4)).flat_map(|_| ["/", segments[below(segments.len())]]).collect::<String>()
+    };
+    let mut hits = 0;
+    for count in (1..40).cycle().take(200) {
+        let templates =
+            (0..count).map(|_| path(&["", "a", "a", "ab", "{p}bb", "a{p}", "{p}", "{p}", "{*p}"]));
+        let valid = templates.filter(|it| !it.contains("//") && it.matches('*').count() < 2);
+        let routes: Vec<_> = valid.map(|template| ("GET", &*template.leak())).collect();
+        let lookup = lookup(&routes);
+        for _ in 0..40 {
+            let path = path(&["", "a", "a", "ab", "abb", "c"]);
+            let matches =
+                (0..routes.len()).filter_map(|at| Some((at, backtrack(routes[at].1, &path)?)));
+            let expected = matches.min_by_key(|(at, _)| rank(routes[*at].1));
+            let found = lookup.find::<4>(&Method::GET, &path).ok().map(|(at, values)| {
+                (at, values.into_iter().take_while(|it| !it.is_empty()).collect())
+            });
+            assert_eq!(found, expected, "{path} among {routes:?}");
+            assert_eq!(lookup.route(&Method::GET, &path), expected.map(|(at, _)| at));
+            hits += usize::from(found.is_some());
+        }
+    }
+    assert!(hits > 2000, "{hits}");
+}
+
+#[test]
+fn the_tree_is_skipped_for_ordinary_routes_and_does_not_grow_with_the_request() {
+    let paths = ["/a/{x}", "/a/{x}/", "/a/{x}/{y}", "/a/{*x}/b/{y}", "/{*x}/{y}-{z}/c"];
+    let lookup = lookup(&paths.map(|path| ("GET", path)));
+    let visits = |path: &str| {
+        VISITS.set(0);
+        lookup.route(&Method::GET, path);
+        VISITS.get()
+    };
+    assert_eq!([visits("/a/1"), visits("/a/1/2")], [0, 0]);
+    assert!(visits(&"/a/b".repeat(3)) > 0);
+    assert_eq!(visits(&"/a/b".repeat(3)), visits(&"/a/b".repeat(3000)));
 }

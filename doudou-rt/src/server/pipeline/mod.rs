@@ -245,9 +245,7 @@ impl Front {
     fn similar_secret_route(&self, path: &str) -> Option<&'static Route> {
         let path = path.strip_prefix(self.root.as_str()).filter(|_| self.has_secret_paths)?;
         self.routes.iter().copied().find(|route| {
-            std::iter::zip(route.path.split('/'), path.split('/'))
-                .take_while(|(pattern, segment)| pattern.contains('{') || pattern == segment)
-                .any(|(pattern, _)| pattern.contains('{') && self.secret_names.contains(pattern))
+            crate::path::template::reaches(route.path, path, |it| self.secret_names.in_template(it))
         })
     }
 

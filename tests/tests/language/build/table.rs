@@ -5,10 +5,9 @@
 
 /// All locations. `field` is a field of a query struct, and `reply` is a response header.
 const SCALAR: &str = "path query header cookie form field reply part body";
-const OPTIONAL: &str = "query header cookie form field reply part";
+const OPTIONAL: &str = "query header cookie form field reply part body";
 const LIST: &str = "query header form field part body";
 const JSON: &str = "part body";
-const OPTIONAL_JSON: &str = "part";
 
 /// Types with a sample value. Each is used bare, in an `Option`, a `Vec` and a newtype.
 const TYPES: &[(&str, &str, &str)] = &[
@@ -51,7 +50,7 @@ const BARE_TYPES: &[(&str, &str, &str)] = &[
     ("Cow<'static, [u8]>", LIST, "[1]"),
     ("Box<Vec<u8>>", "field body", "[1]"),
     ("Box<Option<u8>>", "field reply", "1"),
-    ("Option<Option<u8>>", OPTIONAL_JSON, "1"),
+    ("Option<Option<u8>>", JSON, "1"),
     ("Vec<Option<u8>>", JSON, "[1,null]"),
     ("HashMap<String, u8>", JSON, r#"{"a":1}"#),
     ("std::time::Duration", JSON, r#"{"secs":1,"nanos":2}"#),
@@ -78,7 +77,7 @@ const RULES: &[[&str; 6]] = &[
     ["Vec<i8>", "length(min = 1)", LIST, "[1]", "[]", "length"],
     ["Vec<i8>", "inner(custom(crate::matrix::even))", LIST, "[2]", "[2,1]", "custom/1"],
     ["BTreeSet<String>", "inner(ipv4)", LIST, "[]", r#"["a"]"#, "ipv4/0"],
-    ["Option<Queue>", "inner(length(max = 1))", OPTIONAL_JSON, "[1]", "[1,2]", "length"],
+    ["Option<Queue>", "inner(length(max = 1))", JSON, "[1]", "[1,2]", "length"],
     ["Vec<Queue>", "inner(inner(range(max = 1)))", JSON, "[[1]]", "[[],[2]]", "range/1/0"],
     ["Level", "", SCALAR, "9", "10", "range"],
     ["Option<Level>", "", OPTIONAL, "null", "10", "range"],
@@ -87,7 +86,7 @@ const RULES: &[[&str; 6]] = &[
     ["Even", "", SCALAR, "2", "1", "custom"],
     ["Converted", "", SCALAR, "1", "2", "range"],
     ["Vec<Link>", "", JSON, "[]", r#"[{"to":"a"}]"#, "prefix/0/to"],
-    ["Option<Box<Link>>", "", OPTIONAL_JSON, "null", r#"{"to":"a"}"#, "prefix/to"],
+    ["Option<Box<Link>>", "", JSON, "null", r#"{"to":"a"}"#, "prefix/to"],
     ["HashMap<String, Link>", "", JSON, "{}", r#"{"target":{"to":"a"}}"#, "prefix/target/to"],
     ["Links", "", JSON, "[]", r#"[{"to":"a"}]"#, "prefix/0/to"],
     ["Either", "", JSON, r#"{"top":1}"#, r#"{"top":10}"#, "range/top"],
@@ -144,7 +143,7 @@ pub(crate) fn rows() -> Vec<Row> {
     for &(ty, accepted, value) in TYPES {
         let (optional, list, newtype) = match accepted {
             SCALAR => (OPTIONAL, LIST, SCALAR),
-            _ => (OPTIONAL_JSON, JSON, JSON),
+            _ => (JSON, JSON, JSON),
         };
         rows.extend([
             row(ty, accepted, &[value]),

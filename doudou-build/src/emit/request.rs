@@ -1,0 +1,118 @@
+//! Generated code for paths, defaults, separated lists and whole bodies.
+
+use serde_json::Value;
+
+use super::code::{Code, lines};
+use super::shapes::read_body;
+use crate::model::{Method, Param, Piece, Place, Service, Type};
+
+const CODEC: &str = "::doudou_rt::codec";
+
+/// Endings of the names of path parameters that the client keeps out of its errors.
+const SECRET_NAMES: [&str; 4] = ["token", "secret", "password", "apikey"];
+
+/// Returns the expression that decodes a path parameter from the expression `text`.
+pub(super) fn decode_path(service: &Service, method: &Method, param: &Param, text: &str) -> String {
+    let function = if method.path.rest() == Some(&param.wire) { "path_rest" } else { "path" };
+    let (wrapper, unwrap) = union_wrapper(service, param);
+    format!("{CODEC}::{function}{wrapper}({:?}, {text})?{unwrap}", param.wire)
+}
+
+/// Returns the type argument that decodes an untagged enum of scalars, and the code that unwraps
+/// the result. Both are empty for other types.
+pub(super) fn union_wrapper(service: &Service, param: &Param) -> (&'static str, &'static str) {
+    if !crate::model::is_scalar_union(param.ty.ty.item(), &service.types) {
+        return ("", "");
+    }
+    let unwrap = match param.ty.ty {
+        Type::Option(_) => ".map(|it| it.0)",
+        Type::List(..) => ".into_iter().map(|it| it.0).collect::<::std::vec::Vec<_>>()",
+        _ => ".0",
+    };
+    ("::<::doudou_rt::codec::Untagged<_>>", unwrap)
+}
+
+/// Applies a parameter's separator and default to the expression for its received strings.
+pub(super) fn strings(param: &Param, received: &str) -> String {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    match (&param.default, param.separator) {
+        (None, None) => received.to_owned(),
+        (Some(value), _) if !value.is_array() => {
+            format!("{received}.or(Some({:?}.into()))", text(value))
+        }
+        (default, separator) => {
+            let items = default.iter().filter_map(Value::as_array).flatten();
+            let default: Vec<String> = items.map(text).collect();
+            format!("{CODEC}::items({received}, {separator:?}, &{default:?})")
+        }
+    }
+}
+
+/// Emits the statements that decode a whole body from the variable `bytes`.
+pub(super) fn push_body_decoder(
+    service: &Service,
+    param: &Param,
+    [parts, bytes]: [&str; 2],
+    code: &mut Code,
+) {
+    if !param.media_types.is_empty() {
+        let check = if param.place == Place::Text { "check_text_type" } else { "check_media_type" };
+        lines!(code, "{CODEC}::{check}(&{parts}.headers, &{bytes}, &{:?})?;", param.media_types);
+    }
+    let value = match param.place {
+        Place::Body => read_body(service, &param.ty.ty, bytes),
+        Place::Text => format!("{CODEC}::from_text({bytes})?"),
+        _ if *param.ty.ty.without_option() == Type::Bytes => bytes.to_owned(),
+        _ => format!("{bytes}.into()"),
+    };
+    let value = match param.place {
+        _ if !param.is_optional_body() => value,
+        Place::Body => {
+            format!("{CODEC}::optional_json(&{bytes}, || {})?", value.trim_end_matches('?'))
+        }
+        _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
+    };
+    lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
+}
+
+/// Emits the client's calls that set a whole body.
+pub(super) fn push_body(param: &Param, code: &mut Code) {
+    let set = |value: &str| match param.place {
+        Place::Body => format!(".json(&{value})"),
+        Place::Text => format!(".text_body({value})"),
+        _ => format!(".bytes_body({value})"),
+    };
+    match param.is_optional_body() {
+        true => lines!(code, ".optional({}, |request, body| request{})", param.ident, set("body")),
+        false => code.push(&set(&param.ident)),
+    }
+    if let Some(media_type) = param.sent_media_type() {
+        lines!(code, ".media_type({media_type:?})");
+    }
+}
+
+/// Emits the client's calls that build the path.
+pub(super) fn push_path(method: &Method, code: &mut Code) {
+    let ident = |wire: &str| {
+        method.params_in(Place::Path).find(|param| param.wire == wire).map_or("", |it| &*it.ident)
+    };
+    for pair in method.path.pieces().chunks(2) {
+        match pair {
+            [Piece::Text(text), Piece::Param(wire)] if !text.contains('/') => {
+                lines!(code, ".path_after({text:?}, {wire:?}, &{})", ident(wire));
+            }
+            [Piece::Text(text), Piece::Param(wire)] => {
+                lines!(code, ".literal({text:?})\n.path({wire:?}, &{})", ident(wire));
+            }
+            [Piece::Text(text), Piece::Rest(wire)] => {
+                lines!(code, ".literal({text:?})\n.path_rest({wire:?}, &{})", ident(wire));
+            }
+            [Piece::Text(text)] => lines!(code, ".literal({text:?})"),
+            _ => {}
+        }
+    }
+    let mut names = method.path.params().map(|name| name.replace(['-', '_'], "").to_lowercase());
+    if names.any(|name| SECRET_NAMES.iter().any(|secret| name.ends_with(secret))) {
+        code.push(".sensitive_path()");
+    }
+}

@@ -1,0 +1,35 @@
+use doudou_rt::{Result, Upload};
+
+#[doudou_rt::service]
+pub trait Requests {
+    #[get("/a{x}")]
+    async fn prefix(&self, x: u8) -> Result<()>;
+    #[post("/{x}b")]
+    async fn suffix(&self, x: u8) -> Result<()>;
+    #[get("/files/{*x}")]
+    async fn rest(&self, x: String) -> Result<()>;
+    #[put("/files/{x}")]
+    async fn one(&self, #[default("a")] x: String) -> Result<()>;
+    async fn get_a(&self, #[query(separator = ";")] x: Vec<u8>) -> Result<()>;
+    async fn get_b(&self, #[query(separator = ",")] x: u8) -> Result<()>;
+    async fn get_c(&self, #[header(separator = ",")] x: Vec<u8>) -> Result<()>;
+    async fn get_d(&self, #[default] x: u8, #[default(1)] #[default(2)] y: u8) -> Result<()>;
+    async fn get_e(&self, #[default(256)] x: u8, #[default(null)] y: Option<u8>) -> Result<()>;
+    async fn get_f(&self, #[default([0])] #[garde(inner(range(min = 1)))] x: Vec<u8>) -> Result<()>;
+    async fn get_g(&self, #[default("")] #[garde(length(chars, min = 1))] x: String) -> Result<()>;
+    async fn put_a(&self, #[body] #[default(1)] x: u8) -> Result<()>;
+    async fn put_b(&self, #[body(media_type = "json")] x: u8) -> Result<()>;
+    async fn put_c(&self, #[body(media_type = "application/xml")] x: u8) -> Result<()>;
+    async fn put_d(&self, #[body(text, media_type = "a/b; charset=gbk")] x: String) -> Result<()>;
+    async fn put_e(&self, #[body(bytes, media_type = "image/*")] x: Vec<u8>) -> Result<()>;
+    async fn put_f(&self, #[body(media_type = "a/b")] x: u8, file: Upload) -> Result<()>;
+    async fn derived_default_is_accepted(&self) -> Result<(), Failure>;
+}
+
+#[derive(Debug, Default, thiserror::Error, doudou_rt::Problem)]
+pub enum Failure {
+    #[default]
+    #[error("gone")]
+    #[status(410)]
+    Gone,
+}

@@ -18,6 +18,10 @@ macro_rules! case {
     };
 }
 
+case!(api_go_doudou);
+case!(api_meilisearch);
+case!(api_omicron);
+case!(api_realworld);
 case!(constraints);
 case!(defaults);
 case!(docs);
@@ -36,6 +40,7 @@ case!(places);
 case!(readme);
 case!(replies);
 case!(requests);
+case!(responses);
 case!(results);
 case!(routes);
 case!(scalars);

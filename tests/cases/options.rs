@@ -12,6 +12,7 @@ pub(crate) fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Buil
         "places",
         "readme",
         "requests",
+        "responses",
         "results",
         "scalars",
         "types",

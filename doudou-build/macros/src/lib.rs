@@ -116,19 +116,19 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
     syn::Error::new_spanned(tokens, message).to_compile_error()
 }
 
-/// Allows `#[status]` on the variants of an error enum. Generates no code.
+/// Allows `#[status]`, `#[header]` and `#[body]` in an error enum. Generates no code.
 ///
 /// The build script implements `ProblemType` for the enum.
-#[proc_macro_derive(Problem, attributes(status))]
+#[proc_macro_derive(Problem, attributes(status, header, body))]
 pub fn problem(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }
 
-/// Allows `#[schema]`, `#[example]`, `#[header]` and `#[body]` on a request or response type and on
-/// its fields. Generates no code.
+/// Allows `#[schema]`, `#[example]`, `#[header]`, `#[body]` and `#[status]` in a request or response
+/// type. Generates no code.
 ///
 /// The build script reads these attributes.
-#[proc_macro_derive(Schema, attributes(schema, example, header, body))]
+#[proc_macro_derive(Schema, attributes(schema, example, header, body, status))]
 pub fn schema(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }

@@ -2,10 +2,9 @@
 
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::is_token;
-use crate::model::{Method, Place, Service, Verb};
+use crate::model::{Field, Method, Place};
 
 pub(super) fn check(
-    service: &Service,
     method: &Method,
     diagnostics: &mut Vec<Diagnostic>,
     client_only: &mut Vec<Diagnostic>,
@@ -29,10 +28,13 @@ pub(super) fn check(
             client_only.push(reserved(&param.wire, param.span).with_help(help));
         }
     }
-    for field in method.reply(service).iter().flat_map(|reply| &reply.headers) {
+}
+
+pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
+    for field in headers {
         diagnostics.extend(invalid_name("header", &field.wire, field.span));
         let is_reserved = match &*field.wire.to_ascii_lowercase() {
-            "content-length" => method.verb != Verb::Head,
+            "content-length" => !is_head,
             "transfer-encoding" => true,
             _ => false,
         };

@@ -2,6 +2,7 @@
 
 mod headers;
 mod request;
+mod responses;
 mod routes;
 mod types;
 mod usage;
@@ -46,7 +47,7 @@ pub(crate) fn check(
         query_names(service, method, &mut diagnostics);
         reserved_path(method, &mut diagnostics);
         request::check(service, method, &mut diagnostics, &mut client_only);
-        headers::check(service, method, &mut diagnostics, &mut client_only);
+        headers::check(method, &mut diagnostics, &mut client_only);
         let is_setter = setters.iter().any(|(_, name)| *name == method.name);
         if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
             let message =
@@ -60,6 +61,7 @@ pub(crate) fn check(
         output(service, method, &mut diagnostics);
     }
     callers(service, &mut diagnostics);
+    responses::check(service, &mut diagnostics, &mut client_only);
     types::check(service, &mut diagnostics);
     usage::check(service, sides, &mut diagnostics, &mut client_only);
     if sides.client && !client_only.is_empty() {
@@ -80,7 +82,7 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         std::iter::once((&ty.name, ty.span)).chain(variants)
     });
     let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let errors = variants.map(|variant| (&variant.schema, variant.span));
+    let errors = variants.filter(|it| it.is_problem).map(|variant| (&variant.schema, variant.span));
     let mut seen: BTreeMap<&str, Span> = BTreeMap::new();
     for (name, span) in types.chain(errors) {
         if OWN_SCHEMAS.contains(&&**name) {
@@ -163,13 +165,14 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
         _ => {}
     }
     let empty = method.reply(service).is_some_and(|reply| reply.body.is_none());
-    if !empty && method.verb == Verb::Head {
+    let has_body = !empty || method.responses(service).iter().any(|it| it.reply.body.is_some());
+    if has_body && method.verb == Verb::Head {
         refuse(
             "an answer to HEAD has no body".into(),
             "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too",
         );
     }
-    if !empty && [204, 205].contains(&method.status) {
+    if !empty && [204, 205, 304].contains(&method.status) {
         let message = format!("a response with status {} has no body", method.status);
         diagnostics.push(
             Diagnostic::error(message, output.span, "this would be lost")
@@ -193,6 +196,13 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                 "put `#[security(bearer)]` above the method, or take a plain `Context`",
             ));
         }
+        let Some(caller) = method.principal() else {
+            let message = "authentication is optional, so the principal may be absent";
+            let name = caller.rsplit("::").next().filter(|_| !caller.contains('<')).unwrap_or("…");
+            let help = format!("take a `Context<Option<{name}>>`");
+            diagnostics.push(Diagnostic::error(message, method.span, "").with_help(help));
+            continue;
+        };
         match first {
             None => first = Some((method, caller)),
             Some((other, known)) if known != caller => diagnostics.push(
@@ -202,7 +212,7 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                     format!("`{caller}`"),
                 )
                 .with_secondary(other.span, format!("`{known}`"))
-                .with_help("take the same type in every `Context`"),
+                .with_help("take the same type in every `Context`, in an `Option` only with `#[security(none | …)]`"),
             ),
             Some(_) => {}
         }

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::Sides;
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Direction, Field, Method, Service, Type, TypeDef, TypeRef, Wrapper, types};
+use crate::model::{
+    Direction, ErrorVariant, Field, Method, Reply, Service, Type, TypeDef, TypeRef, Wrapper, types,
+};
 
 /// Checks the request and response types for the sides that are generated.
 pub(super) fn check(
@@ -51,12 +53,13 @@ pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
 /// Lists the outermost types of the requests and of the responses.
 fn roots<'a>(service: &'a Service, methods: &'a [Method]) -> [Vec<&'a TypeRef>; 2] {
     let requests = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
-    let bodies =
-        methods.iter().filter_map(|method| Some(&method.reply(service)?.body.as_ref()?.ty));
-    let outputs = methods.iter().filter_map(|method| method.output.as_ref());
+    let outputs =
+        methods.iter().filter_map(|method| method.output.as_ref()).chain(&service.envelope);
+    let replies = outputs.clone().filter_map(|output| service.reply_of(output));
+    let bodies = replies.flat_map(Reply::fields).map(|field| &field.ty);
     let errors: BTreeSet<_> = methods.iter().filter_map(|method| method.error).collect();
     let variants = errors.into_iter().flat_map(|error| &service.errors[error].variants);
-    let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
+    let members = variants.flat_map(ErrorVariant::all_fields).map(|field| &field.ty);
     [requests.collect(), outputs.chain(bodies).chain(members).collect()]
 }
 

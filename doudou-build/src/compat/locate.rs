@@ -108,13 +108,13 @@ fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change)
             part.or_else(|| method.params_in(Place::Body).next()).map(|param| param.span)
         }
         ["responses", ..] if change.kind == ChangeKind::SuccessChanged => None,
-        ["responses", status, ..] if *status == method.status.to_string() => {
+        ["responses", status, ..] if status.starts_with(['2', '3']) => {
             method.output.as_ref().map(|output| output.span)
         }
         ["responses", status, ..] => {
             let error = method.error.map(|error| &service.errors[error]);
             let mut variants = error.into_iter().flat_map(|error| &error.variants);
-            let variant = variants.find(|variant| variant.status.to_string() == *status);
+            let variant = variants.find(|variant| variant.statuses.to_string() == *status);
             variant.map(|variant| variant.span)
         }
         _ => None,

@@ -1,7 +1,7 @@
 //! Generates the client, with one function per service method.
 
 use super::code::{Code, lines};
-use super::{Products, push_deprecation, without_arguments};
+use super::{Products, envelope, push_deprecation, replies};
 use crate::model::{Method, Param, Place, Scheme, Service, Type, pascal};
 
 /// The name of the client's type.
@@ -92,6 +92,13 @@ fn push_credentials(service: &Service, code: &mut Code) {
                 &format!("{function}(self, token: &str)"),
                 "with_bearer(token)",
             ),
+            Scheme::Token { prefix } => push(
+                &format!("sends `Authorization: {prefix} …`"),
+                &format!("{function}(self, token: &str)"),
+                &format!(
+                    "with_api_key(::doudou_rt::KeyPlace::Header, \"authorization\", &[{prefix:?}, token].join(\" \"))"
+                ),
+            ),
             Scheme::ApiKey { place, name } => push(
                 &format!("sends an API key in the {place} `{}`", name.escape_debug()),
                 &format!("{function}(self, key: &str)"),
@@ -118,7 +125,7 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
         code.push("#[deprecated]");
     }
     let output = method.output.as_ref().map_or("()", |output| &output.rust);
-    let error = method.error.map_or("::doudou_rt::Error", |error| &service.errors[error].rust);
+    let error = envelope::client_error(service, method);
     let params = method.params.iter().map(|param| format!(", {}: {}", param.ident, param.ty.rust));
     let signature = format!("{}(&self{})", method.ident, params.collect::<String>());
     lines!(code, "pub fn {signature} -> ::doudou_rt::client::Call<{output}, {error}> {{");
@@ -131,6 +138,7 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
         push_argument(service, param, code);
     }
     push_send(service, method, code);
+    replies::decode::push_expected(service, method, code);
     super::shapes::push_call_limit(service, method, code);
     code.dedent();
     code.push("}");
@@ -179,19 +187,8 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
 /// Emits the call that sends the request and decodes the response.
 fn push_send(service: &Service, method: &Method, code: &mut Code) {
     let Some(output) = &method.output else { return code.push(".send_empty()") };
-    if let Some(reply) = method.reply(service) {
-        code.push(".send_with(|answer| {");
-        if reply.body.is_none() {
-            code.push("answer.reject_html()?;");
-        }
-        lines!(code, "Ok({} {{", without_arguments(&output.rust));
-        for header in &reply.headers {
-            lines!(code, "{}: answer.header({:?})?,", header.ident, header.wire);
-        }
-        if let Some(body) = &reply.body {
-            lines!(code, "{}: answer.json()?,", body.ident);
-        }
-        return code.push("})\n})");
+    if method.reply(service).is_some() {
+        return replies::decode::push_send(service, method, output, code);
     }
     code.push(match output.ty {
         Type::Download => ".send_download()",

@@ -1,6 +1,8 @@
 //! Implements `ProblemType` for error enums: the conversion to and from problem details.
 
 use super::code::{Code, lines};
+use super::replies::encode::Access;
+use super::replies::{decode, encode};
 use crate::model::{ErrorDef, ErrorVariant, Service};
 
 pub(super) fn emit(service: &Service, errors: &[&ErrorDef], code: &mut Code) {
@@ -28,49 +30,85 @@ fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
     code.push(
         "fn from_problem(problem: ::doudou_rt::Problem) -> Result<Self, ::doudou_rt::Problem> {",
     );
-    if let [only] = &error.variants[..] {
+    let (problems, declared): (Vec<_>, _) = error.variants.iter().partition(|it| it.is_problem);
+    if let [only] = problems[..] {
         lines!(code, "if problem.code() == Some({:?}) {{", only.code);
         push_read(service, only, code);
         code.push("}");
-    } else {
+    } else if !problems.is_empty() {
         code.push("match problem.code() {");
-        for variant in &error.variants {
+        for variant in problems {
             lines!(code, "Some({:?}) => {{", variant.code);
             push_read(service, variant, code);
             code.push("}");
         }
         code.push("_ => {}\n}");
     }
+    push_read_declared(service, declared, code);
     code.push("Err(problem)\n}\n}");
 }
 
+/// Emits code that tries the variants with a body of their own, the most specific first.
+fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code: &mut Code) {
+    variants.sort_by_key(|variant| (variant.statuses, variant.reply.format));
+    for (index, variant) in variants.iter().enumerate() {
+        // The last media type of a status also takes the responses with a wrong one.
+        let is_strict = variants[index..].iter().any(|later| {
+            later.statuses == variant.statuses
+                && later.reply.media_types() != variant.reply.media_types()
+        });
+        lines!(
+            code,
+            "if {} {{",
+            decode::error_condition(variant.statuses, &variant.reply, is_strict)
+        );
+        push_read(service, variant, code);
+        code.push("}");
+    }
+}
+
 fn push_write(variant: &ErrorVariant, code: &mut Code) {
-    let fields: Vec<&str> = variant
-        .fields
-        .iter()
-        .filter(|field| !field.write_only)
-        .map(|field| &*field.ident)
-        .collect();
-    let pattern = match (variant.braces, fields.len() == variant.fields.len()) {
+    let bindings = encode::bindings(&variant.reply);
+    let members = variant.fields.iter().filter(|field| !field.write_only).map(|field| &field.ident);
+    let fields: Vec<&str> = members.chain(&bindings).map(String::as_str).collect();
+    let pattern = match (variant.braces, variant.fields.iter().all(|field| !field.write_only)) {
         (false, _) => String::new(),
         (true, _) if fields.is_empty() => " { .. }".to_owned(),
         (true, true) => format!(" {{ {} }}", fields.join(", ")),
         (true, false) => format!(" {{ {}, .. }}", fields.join(", ")),
     };
     let (ident, wire, status) = (&variant.ident, &variant.code, variant.status);
-    lines!(code, "Self::{ident}{pattern} => ::doudou_rt::Problem::new({status})");
+    let is_plain = variant.is_problem && bindings.is_empty();
+    let block = if is_plain { "" } else { "{\n" };
+    lines!(code, "Self::{ident}{pattern} => {block}::doudou_rt::Problem::new({status})");
     code.indent();
     lines!(code, ".with_code({wire:?})");
     for field in variant.fields.iter().filter(|field| !field.write_only) {
         lines!(code, ".with({:?}, {})", field.wire, field.ident);
     }
-    code.push(".with_detail(self),");
+    if is_plain {
+        code.push(".with_detail(self),");
+        return code.dedent();
+    }
+    let function = if variant.is_problem { "with_head" } else { "with_response" };
+    lines!(code, ".with_detail(self)\n.{function}(|| {{");
+    encode::push_response(variant.response(), Access::Borrowed, code);
+    code.push("})");
     code.dedent();
+    code.push("}");
 }
 
 /// Emits code that returns the variant if the problem has all its fields.
 fn push_read(service: &Service, variant: &ErrorVariant, code: &mut Code) {
     let ident = &variant.ident;
+    if !encode::bindings(&variant.reply).is_empty() {
+        lines!(code, "let read = || {{\nSome(Self::{ident} {{");
+        for field in &variant.fields {
+            lines!(code, "{}: {}?,", field.ident, super::shapes::read_member(service, field));
+        }
+        decode::push_error_fields(service, &variant.reply, code);
+        return code.push("})\n};\nif let Some(error) = read() {\nreturn Ok(error);\n}");
+    }
     if variant.fields.is_empty() {
         let braces = if variant.braces { " {}" } else { "" };
         lines!(code, "return Ok(Self::{ident}{braces});");

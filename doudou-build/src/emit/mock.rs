@@ -1,8 +1,8 @@
 //! Generates the mock, which implements the trait with fake data derived from the document.
 
 use super::code::{Code, lines};
-use super::{Products, context_type, push_deprecation, without_arguments};
-use crate::model::{Method, Service, Type, Wrapper};
+use super::{Products, context_type, push_deprecation, replies};
+use crate::model::{BodyFormat, Method, Service, TypeRef, Wrapper};
 
 /// The name of the mock's type.
 pub(crate) fn type_name(service: &Service) -> String {
@@ -29,19 +29,31 @@ pub(super) fn emit(
 fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> {
     let (ident, name) = (&method.ident, &method.name);
     let Some(output) = &method.output else { return Vec::new() };
-    let whole = |rust: &str| (ident.clone(), rust.to_owned(), format!("mock.answer({name:?})?"));
-    if let Some(reply) = method.reply(service) {
-        let headers = reply.headers.iter().enumerate().map(|(index, header)| {
-            let made = format!("mock.header({name:?}, {:?})?", header.wire);
-            (header_field(service, method, index), header.ty.rust.clone(), made)
-        });
-        return headers.chain(reply.body.iter().map(|body| whole(&body.ty.rust))).collect();
-    }
-    match (&output.ty, output.wrappers.first()) {
-        (Type::Download, _) => Vec::new(),
-        (_, Some(Wrapper::Events(event))) => vec![whole(event)],
-        _ => vec![whole(&output.rust)],
-    }
+    let body = |ty: &TypeRef, format, made| match (format, ty.wrappers.first()) {
+        (BodyFormat::Download | BodyFormat::Bytes, _) => None,
+        (_, Some(Wrapper::Events(event))) => Some((ident.clone(), event.clone(), made)),
+        _ => Some((ident.clone(), ty.rust.clone(), made)),
+    };
+    let Some(&response) = method.responses(service).first() else {
+        return Vec::from_iter(body(
+            output,
+            BodyFormat::of(&output.ty),
+            format!("mock.answer({name:?})?"),
+        ));
+    };
+    let reply = response.reply;
+    let (of_body, of_header, place) = if response.is_basic() {
+        ("answer", "header", format!("{name:?}"))
+    } else {
+        let media_type = reply.media_types().into_iter().next().unwrap_or_else(|| "*/*".to_owned());
+        ("body_of", "header_of", format!("{name:?}, \"{}\", {media_type:?}", response.statuses))
+    };
+    let headers = reply.headers.iter().enumerate().map(|(index, header)| {
+        let made = format!("mock.{of_header}({place}, {:?})?", header.wire);
+        (header_field(service, method, index), header.ty.rust.clone(), made)
+    });
+    let made = format!("mock.{of_body}({place})?");
+    headers.chain(reply.body.as_ref().and_then(|it| body(&it.ty, reply.format, made))).collect()
 }
 
 /// Returns the name of the mock's field for one response header of a method.
@@ -136,17 +148,30 @@ fn push_implementation(service: &Service, code: &mut Code) {
 fn answer(service: &Service, method: &Method) -> String {
     let ident = &method.ident;
     let Some(output) = &method.output else { return "()".to_owned() };
-    if let Some(reply) = method.reply(service) {
-        let headers = reply.headers.iter().enumerate().map(|(index, header)| {
-            format!("{}: self.{}.get()", header.ident, header_field(service, method, index))
-        });
-        let body = reply.body.iter().map(|body| format!("{}: self.{ident}.get()", body.ident));
-        let fields = headers.chain(body).collect::<Vec<_>>().join(", ");
-        return format!("{} {{ {fields} }}", without_arguments(&output.rust));
-    }
-    match &output.ty {
-        Type::Download => "::doudou_rt::mock::download()".to_owned(),
-        Type::Events(_) => format!("::core::iter::FromIterator::from_iter([self.{ident}.get()])"),
+    let value = |format| match format {
+        BodyFormat::Download => "::doudou_rt::mock::download()".to_owned(),
+        BodyFormat::Bytes => "b\"made up\".to_vec().into()".to_owned(),
+        BodyFormat::Events => {
+            format!("::core::iter::FromIterator::from_iter([self.{ident}.get()])")
+        }
         _ => format!("self.{ident}.get()"),
-    }
+    };
+    let responses = method.responses(service);
+    let Some(&response) = responses.first() else { return value(BodyFormat::of(&output.ty)) };
+    let reply = response.reply;
+    let is_free =
+        |status: &u16| responses.iter().all(|it| it.statuses.range() != (*status..=*status));
+    let free = response.statuses.range().find(is_free).unwrap_or(method.status);
+    let status = reply.status_field.iter().map(|field| format!("{field}: {free}"));
+    let headers = reply.headers.iter().enumerate().map(|(index, header)| {
+        format!("{}: self.{}.get()", header.ident, header_field(service, method, index))
+    });
+    let body = reply.body.iter().map(|body| match (reply.format, reply.declared_types.first()) {
+        (BodyFormat::Download, Some(declared)) => {
+            format!("{}: ::doudou_rt::mock::download_as({declared:?})", body.ident)
+        }
+        (format, _) => format!("{}: {}", body.ident, value(format)),
+    });
+    let fields = status.chain(headers).chain(body).collect::<Vec<_>>().join(", ");
+    format!("{} {{ {fields} }}", replies::path(output, response))
 }

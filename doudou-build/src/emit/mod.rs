@@ -3,10 +3,12 @@
 mod client;
 pub(crate) mod code;
 mod decode;
+mod envelope;
 mod errors;
 pub(crate) mod frame;
 mod mock;
 mod openapi;
+mod replies;
 mod request;
 mod rules;
 mod server;
@@ -120,6 +122,7 @@ pub(crate) fn rust(
         server::emit(service, products, &mut code);
     }
     errors::emit(service, errors, &mut code);
+    envelope::emit(service, products, &mut code);
     shapes::emit(service, &mut code);
     if products.client {
         client::emit(service, products, &mut code);

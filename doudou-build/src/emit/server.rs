@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{Products, decode, push_deprecation, wire_names};
+use super::{Products, decode, envelope, replies, wire_names};
 use crate::model::names::unique;
-use crate::model::{Method, Place, Scheme, Service, Type};
+use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 
 /// Number of methods that share a coroutine.
 const GROUP: usize = 16;
@@ -35,7 +35,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     }
     for method in &service.methods {
         decode::emit(service, method, code);
-        push_encoder(service, method, code);
+        replies::encode::push_function(service, method, code);
     }
 }
 
@@ -49,6 +49,9 @@ fn push_routes(service: &Service, code: &mut Code) {
             let schemes: Vec<String> = method.security.iter().map(scheme).collect();
             let (schemes, roles) = (schemes.join(", "), &method.roles);
             route.push_str(&format!(".secured(&[{schemes}], &{roles:?})"));
+        }
+        if method.anonymous {
+            route.push_str(".or_anonymous()");
         }
         if !method.annotations.is_empty() {
             route.push_str(&format!(".annotated(&{:?})", method.annotations));
@@ -67,6 +70,7 @@ fn scheme(scheme: &Scheme) -> String {
     match scheme {
         Scheme::Basic => "::doudou_rt::Scheme::Basic".to_owned(),
         Scheme::Bearer => "::doudou_rt::Scheme::Bearer".to_owned(),
+        Scheme::Token { prefix } => format!("::doudou_rt::Scheme::Token {{ prefix: {prefix:?} }}"),
         Scheme::ApiKey { place, name } => {
             let place = match *place {
                 "query" => "Query",
@@ -197,13 +201,15 @@ impl<'a> Server<'a> {
             false => ("::std::sync::Arc<S>", "service", "::std::sync::Arc::clone(&self.service)"),
         };
         let fields = if self.secured { "service, auth" } else { "service" };
+        let enable =
+            service.envelope.as_ref().map_or("", |_| "::doudou_rt::codec::Envelope::enable();\n");
         lines!(
             code,
             "}}
 
             impl<{generics}> ::core::convert::From<{parts}> for {server}<{generics}> {{
                 fn from({pattern}: {parts}) -> Self {{
-                    Self {{ {fields} }}
+                    {enable}Self {{ {fields} }}
                 }}
             }}
 
@@ -236,7 +242,7 @@ impl<'a> Server<'a> {
 
                 fn route(method: &::doudou_rt::http::Method, path: &str) -> ::core::option::Option<usize> {{
                     LOOKUP.route(method, path)
-                }}
+                }}{envelope}
 
                 fn call(
                     self,
@@ -256,7 +262,7 @@ impl<'a> Server<'a> {
                     let server = ::core::clone::Clone::clone(self);
                     ::doudou_rt::tower::allocate().pin(async move {{
                         let answer = serve(&server, route, &mut parts, &mut body).await;
-                        answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
+                        {response}
                     }})
                 }}
             }}
@@ -282,6 +288,8 @@ impl<'a> Server<'a> {
                 }}
             }}",
             name = service.name,
+            envelope = envelope::service_function(service),
+            response = envelope::applied(service, "answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)"),
             openapi = if products.openapi { "Some(OPENAPI)" } else { "None" },
             peer = self.contexts || self.secured,
         );
@@ -376,7 +384,7 @@ impl<'a> Server<'a> {
             || methods.iter().any(|method| {
                 method.context.is_some()
                     || decode::needs_parts(method)
-                    || is_download(method)
+                    || is_download(self.service, method)
                     || answers_json(self.service, method)
             });
         lines!(
@@ -425,9 +433,12 @@ impl<'a> Server<'a> {
         }
         let mut values = decode::push_bindings(self.service, method, &locals, code);
         if method.context.is_some() {
-            let principal =
-                if knows_caller(method) { "::doudou_rt::codec::known(caller)?" } else { "()" };
-            if is_download(method) {
+            let principal = match knows_caller(method) {
+                true if method.anonymous => "caller",
+                true => "::doudou_rt::codec::known(caller)?",
+                false => "()",
+            };
+            if is_download(self.service, method) {
                 code.push("let headers = parts.headers.clone();");
             }
             let arguments = format!("&ROUTES[operation], parts, {principal}");
@@ -442,14 +453,20 @@ impl<'a> Server<'a> {
         };
         lines!(code, "let result = {function}({}).await;", values.join(", "));
         let output = "result.map_err(::doudou_rt::codec::failed)?";
+        let headers = if method.context.is_some() { "&headers" } else { "&parts.headers" };
         match method.output.as_ref().map(|output| &output.ty) {
             None => lines!(code, "{CODEC}::answer_empty({status}, result)"),
             Some(Type::Download) => {
-                let headers = if method.context.is_some() { "&headers" } else { "&parts.headers" };
                 lines!(code, "{CODEC}::download(&parts.method, {headers}, {status}, {output})");
             }
             Some(Type::Events(_)) => lines!(code, "{CODEC}::events({status}, {output})"),
-            Some(_) if method.reply(self.service).is_some() => lines!(code, "{encode}({output})"),
+            Some(_) if method.reply(self.service).is_some() => {
+                let mut arguments = vec![output];
+                if is_download(self.service, method) {
+                    arguments.extend(["&parts.method", headers]);
+                }
+                lines!(code, "{encode}({})", arguments.join(", "));
+            }
             Some(_) => lines!(code, "{CODEC}::answer({status}, result, &mut parts.headers)"),
         }
         code.push("}");
@@ -460,8 +477,8 @@ fn is_multipart(method: &Method) -> bool {
     method.params_in(Place::Part).next().is_some()
 }
 
-fn is_download(method: &Method) -> bool {
-    method.output.as_ref().is_some_and(|output| output.ty == Type::Download)
+fn is_download(service: &Service, method: &Method) -> bool {
+    method.may_send(service, BodyFormat::Download)
 }
 
 /// Whether the response is JSON without custom headers.
@@ -474,29 +491,4 @@ fn answers_json(service: &Service, method: &Method) -> bool {
 
 fn knows_caller(method: &Method) -> bool {
     method.context.as_deref().is_some_and(|caller| caller != "()")
-}
-
-/// Emits the function that encodes a result struct with response headers.
-fn push_encoder(service: &Service, method: &Method, code: &mut Code) {
-    let (Some(reply), Some(output)) = (method.reply(service), &method.output) else { return };
-    let (name, rust, status) = (&method.name, &output.rust, method.status);
-    lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
-    push_deprecation(service, method, code);
-    lines!(
-        code,
-        "fn encode_{name}(reply: {rust}) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection> {{"
-    );
-    match &reply.body {
-        Some(body) => lines!(
-            code,
-            "let mut response = ::doudou_rt::codec::reply({status}, &reply.{})?;",
-            body.ident
-        ),
-        None => lines!(code, "let mut response = ::doudou_rt::codec::empty({status})?;"),
-    }
-    for header in &reply.headers {
-        let (wire, ident) = (header.wire.to_ascii_lowercase(), &header.ident);
-        lines!(code, "::doudou_rt::codec::header_out(&mut response, {wire:?}, &reply.{ident})?;");
-    }
-    code.push("Ok(response)\n}");
 }

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use crate::model::{Data, Enum, Field, Fields, Method, Service, Tagging, Type, TypeKind};
+use crate::model::{
+    Data, Enum, ErrorVariant, Field, Fields, Method, Reply, Service, Tagging, Type, TypeKind,
+};
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
-fn of(service: &Service, ty: &Type) -> Option<String> {
+pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
     let mut costly = false;
     ty.each_named(&mut |id| costly |= service.costly_types[id.0]);
     costly.then(|| format!("&json_shapes::{}", name(service, ty)))
@@ -51,7 +53,12 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
     let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
     let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
     let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let members = variants.flat_map(|variant| &variant.fields).map(|field| &field.ty);
+    let outputs = outputs.chain(&service.envelope);
+    let replies = outputs.clone().filter_map(|output| service.reply_of(output));
+    let members = variants
+        .flat_map(ErrorVariant::all_fields)
+        .chain(replies.flat_map(Reply::fields))
+        .map(|field| &field.ty);
     let roots = params.chain(outputs).chain(members).map(|root| &root.ty);
     let pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
     if pending.is_empty() {

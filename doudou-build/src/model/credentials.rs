@@ -1,8 +1,20 @@
-//! Names of the client functions that set credentials.
+//! Principal types, and the names of the client functions that set credentials.
 
 use std::collections::BTreeSet;
 
-use super::{Scheme, Service};
+use super::{Method, Scheme, Service};
+
+impl Method {
+    /// Returns `P` of a `Context<P>`, or of a `Context<Option<P>>` if authentication is optional.
+    pub(crate) fn principal(&self) -> Option<&str> {
+        let argument = self.context.as_deref().filter(|argument| *argument != "()")?;
+        if !self.anonymous {
+            return Some(argument);
+        }
+        let (path, inner) = argument.strip_suffix('>')?.split_once('<')?;
+        (path == "Option" || path.ends_with("::option::Option")).then_some(inner)
+    }
+}
 
 impl Service {
     /// Returns the authentication schemes in use, each with a unique client function name.
@@ -14,14 +26,15 @@ impl Service {
             self.methods.iter().flat_map(|method| &method.security).collect();
         let keys = schemes.iter().filter_map(|scheme| match scheme {
             Scheme::ApiKey { name, .. } => Some(identifier(name)),
-            Scheme::Basic | Scheme::Bearer => None,
+            Scheme::Basic | Scheme::Bearer | Scheme::Token { .. } => None,
         });
         let keys: Vec<String> = keys.collect();
-        let mut taken = BTreeSet::new();
+        let mut taken = BTreeSet::from(["with_context".to_owned()]);
         let setters = schemes.into_iter().map(|scheme| {
             let base = match scheme {
                 Scheme::Basic => "with_basic".to_owned(),
                 Scheme::Bearer => "with_bearer".to_owned(),
+                Scheme::Token { prefix } => format!("with_{}", identifier(prefix)),
                 Scheme::ApiKey { .. } if keys.len() == 1 => "with_api_key".to_owned(),
                 Scheme::ApiKey { place, name } => {
                     let name = identifier(name);

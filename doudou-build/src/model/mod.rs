@@ -7,6 +7,7 @@ pub(crate) mod buffering;
 mod credentials;
 pub(crate) mod names;
 mod path;
+mod replies;
 mod request;
 mod rules;
 pub(crate) mod types;
@@ -15,11 +16,13 @@ pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
 pub(crate) use path::Piece;
 pub use path::{PathTemplate, Segment};
+pub use replies::Reply;
+pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
 pub(crate) use request::is_scalar_union;
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
 pub use types::{
-    Data, Enum, ExternType, Field, Fields, Integer, Reply, Tagging, Type, TypeDef, TypeId,
-    TypeKind, TypeRef, Variant,
+    Data, Enum, ExternType, Field, Fields, Integer, Tagging, Type, TypeDef, TypeId, TypeKind,
+    TypeRef, Variant,
 };
 pub(crate) use types::{Direction, GardeOptions, Wrapper};
 
@@ -49,6 +52,8 @@ pub struct Service {
     pub types: Vec<TypeDef>,
     /// The error types, in order of first use.
     pub errors: Vec<ErrorDef>,
+    /// The type of `#[errors(…)]`, which replaces problem details.
+    pub(crate) envelope: Option<TypeRef>,
     /// For each of `types`, whether decoding it needs the work limit.
     pub(crate) costly_types: Vec<bool>,
 }
@@ -94,8 +99,7 @@ impl Service {
     /// Returns the principal type `P` if any method takes a `Context<P>`.
     #[must_use]
     pub fn caller(&self) -> Option<&str> {
-        let mut callers = self.methods.iter().filter_map(|method| method.context.as_deref());
-        callers.find(|caller| *caller != "()")
+        self.methods.iter().find_map(Method::principal)
     }
 
     /// Whether any method requires authentication.
@@ -149,7 +153,7 @@ pub struct Method {
     pub context: Option<String>,
     /// The parameters, excluding `&self` and the context.
     pub params: Vec<Param>,
-    /// The HTTP status of a successful response.
+    /// The HTTP status of a successful response; for a result enum, that of its first variant.
     pub status: u16,
     /// The success type; `None` for `()`.
     pub output: Option<TypeRef>,
@@ -157,6 +161,8 @@ pub struct Method {
     pub error: Option<usize>,
     /// The accepted authentication schemes. Any one is enough; empty if the method is public.
     pub security: Vec<Scheme>,
+    /// Whether authentication is optional: `#[security(none | …)]`.
+    pub anonymous: bool,
     /// The accepted roles. Any one is enough; empty if no role is required.
     pub roles: Vec<String>,
     /// The `#[annotation]` pairs, which middleware can read from the route.
@@ -169,14 +175,10 @@ impl Method {
         self.params.iter().filter(move |param| param.place == place)
     }
 
-    /// Returns the result type if it is a struct with response headers.
+    /// Returns the result type if it is a struct or enum with response headers, bodies or statuses.
     #[must_use]
     pub fn reply<'a>(&self, service: &'a Service) -> Option<&'a Reply> {
-        let Some(TypeRef { ty: Type::Named(id), .. }) = self.output else { return None };
-        match &service.type_def(id).kind {
-            TypeKind::Reply(reply) => Some(reply),
-            _ => None,
-        }
+        service.reply_of(self.output.as_ref()?)
     }
 }
 
@@ -194,6 +196,11 @@ pub enum Scheme {
         place: &'static str,
         /// The name of the header, query parameter or cookie.
         name: String,
+    },
+    /// A bearer token after another word than `Bearer`.
+    Token {
+        /// The word before the token, such as `Token`.
+        prefix: String,
     },
 }
 
@@ -327,7 +334,7 @@ pub struct ErrorDef {
     pub has_internal: bool,
 }
 
-/// An error variant that is sent to the client as problem details.
+/// An error variant that is sent to the client.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ErrorVariant {
@@ -339,8 +346,13 @@ pub struct ErrorVariant {
     pub span: Span,
     /// The value of `code` in the problem details.
     pub code: String,
-    /// The HTTP status of the response.
+    /// The HTTP status of the response, or the first status of its class.
     pub status: u16,
+    pub(crate) statuses: Statuses,
+    /// The `#[header]`, `#[body]` and `#[status]` fields.
+    pub(crate) reply: Reply,
+    /// Whether the body is problem details, because there is no `#[body]`.
+    pub(crate) is_problem: bool,
     /// The doc comment.
     pub docs: String,
     /// Whether this is a struct variant rather than a unit variant.

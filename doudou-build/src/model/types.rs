@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Number, Value};
 
-use super::Rules;
+use super::{Reply, Rules};
 use crate::diagnostics::Span;
 
 /// An index into [`Service::types`](super::Service::types).
@@ -351,7 +351,7 @@ pub enum TypeKind {
     Newtype(TypeRef, Rules),
     /// An enum.
     Enum(Enum),
-    /// A result made of response headers and at most one body.
+    /// A result made of response headers and at most one body, or an enum of such responses.
     Reply(Box<Reply>),
 }
 
@@ -369,7 +369,7 @@ impl TypeKind {
                 });
                 fields.flatten().collect()
             }
-            Self::Reply(reply) => reply.headers.iter().chain(&reply.body).collect(),
+            Self::Reply(reply) => reply.fields(),
         }
     }
 
@@ -387,9 +387,7 @@ impl TypeKind {
                 });
                 parts.collect()
             }
-            Self::Reply(reply) => {
-                reply.headers.iter().chain(reply.body.as_ref()).map(|field| &field.ty).collect()
-            }
+            Self::Reply(reply) => reply.fields().into_iter().map(|field| &field.ty).collect(),
         }
     }
 }
@@ -529,14 +527,4 @@ pub enum Data {
     Value(TypeRef),
     /// A struct variant.
     Fields(Fields),
-}
-
-/// A result struct with response headers.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct Reply {
-    /// The headers; `wire` is the header's name.
-    pub headers: Vec<Field>,
-    /// The field that is the JSON body.
-    pub body: Option<Field>,
 }

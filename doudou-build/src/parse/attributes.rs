@@ -22,7 +22,7 @@ pub enum Target {
     Method,
     /// A parameter of a method.
     Parameter,
-    /// A variant of an error enum.
+    /// A variant of a result or error enum.
     Variant,
     /// A struct or enum used in a request or response.
     Type,
@@ -36,7 +36,7 @@ impl fmt::Display for Target {
             Self::Trait => "the trait",
             Self::Method => "a method",
             Self::Parameter => "a parameter",
-            Self::Variant => "a variant of an error",
+            Self::Variant => "a variant",
             Self::Type => "a type",
             Self::Field => "a field",
         })
@@ -86,9 +86,15 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     ),
     spec(
         "status",
-        &[Target::Method, Target::Variant],
+        &[Target::Method, Target::Variant, Target::Field],
         "#[status(201)]",
-        "The HTTP status of a successful response, or of an error variant.",
+        "The HTTP status of a result or an error. A class such as `\"4XX\"` takes it from a field.",
+    ),
+    spec(
+        "errors",
+        &[Target::Trait],
+        "#[errors(MyError)]",
+        "The body of all errors, in place of problem details.",
     ),
     spec(
         "summary",
@@ -113,7 +119,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         &[Target::Trait, Target::Method],
         "#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]",
         "The accepted authentication schemes. On the trait it applies to every method; \
-         `#[security(none)]` makes a method public.",
+         `#[security(none)]` makes a method public, and `none` beside a scheme makes it optional.",
     ),
     spec(
         "roles",
@@ -139,17 +145,17 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "header",
         &[Target::Parameter, Target::Field],
         "#[header(\"x-tenant\")]",
-        "A request header, or a response header on a field of a result. Without \
+        "A request header, or a response header on a field of a result or error. Without \
          a name, `x_tenant` becomes `x-tenant`.",
     ),
     spec("cookie", &[Target::Parameter], "#[cookie(\"session\")]", "A cookie."),
     spec("form", &[Target::Parameter], "#[form(\"name\")]", "A field of a urlencoded form."),
     spec(
         "body",
-        &[Target::Parameter, Target::Field],
+        &[Target::Parameter, Target::Field, Target::Variant],
         "#[body]",
         "The JSON body. `#[body(text)]` takes a `String`, `#[body(bytes)]` raw bytes. On a field \
-         of a result: the JSON response body.",
+         of a result or error: the response body. `#[body(none)]` on a variant sends none.",
     ),
     spec(
         "limit",

@@ -222,7 +222,7 @@ fn read_method_attributes(
             }
         }
         if name == "status" {
-            match attributes::status(attribute, 200..=299) {
+            match attributes::status(attribute, super::status::RESULTS) {
                 Ok(read) => status = Some(read),
                 Err(finding) => findings.push(finding),
             }

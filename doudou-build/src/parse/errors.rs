@@ -8,6 +8,7 @@ use super::cfg;
 use super::enums::{of_variant, variant_name};
 use super::externs::is_builtin;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
+use super::reply::{has, is_marked, name_span};
 use super::serde::{On, SerdeAttributes};
 use super::types::{Types, last_name};
 use crate::diagnostics::{Diagnostic, Reporter};
@@ -121,7 +122,15 @@ impl Types<'_> {
                 }
             }
             match variant.attrs.iter().find(|attribute| attribute.path().is_ident("status")) {
-                None => self.errors[number].has_internal = true,
+                None => {
+                    self.errors[number].has_internal = true;
+                    if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
+                        let message =
+                            "a variant without `#[status]` sends no body or headers of its own";
+                        let help = "give the variant a status: `#[status(500)]`";
+                        self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
+                    }
+                }
                 Some(status) => {
                     if let Some(read) =
                         self.read_error_variant(module, &item.ident, variant, status, &container)
@@ -143,18 +152,22 @@ impl Types<'_> {
         status: &syn::Attribute,
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
-        let status = match attributes::status(status, 400..=599) {
-            Ok(status) => status,
-            Err(finding) => {
-                self.modules.found(module, finding, Reporter::Build);
-                return None;
-            }
-        };
+        let statuses = self.read_statuses(module, variant, status, super::status::ERRORS)?;
+        let reply = self.read_reply_fields(module, &variant.fields, is_marked);
+        let is_problem = !self.read_no_body(module, variant, &reply)
+            && !variant.fields.iter().any(|field| has(&field.attrs, "body"));
+        let members = variant.fields.iter().filter(|it| cfg::hold(&it.attrs) && !is_marked(it));
+        let named: Vec<_> = members.collect();
+        if let Some(field) = named.first().filter(|_| !is_problem) {
+            let message = "this field would be lost: the variant declares its whole body";
+            let help = "move it into the body's type, or mark it as a `#[header]`";
+            return self.refuse(module, name_span(field), message, Some(help.into()));
+        }
         let serde = self.read_serde(module, &variant.attrs, On::Variant);
         let (braces, fields) = match &variant.fields {
             syn::Fields::Unit => (false, Vec::new()),
-            syn::Fields::Named(named) => {
-                let named: Vec<_> = named.named.iter().collect();
+            _ if named.is_empty() => (true, Vec::new()),
+            syn::Fields::Named(_) => {
                 for field in &named {
                     self.reject_attributes(module, &field.attrs, &["garde"]);
                     let own = super::serde::read(&field.attrs, On::Field, &mut Vec::new());
@@ -170,7 +183,7 @@ impl Types<'_> {
             }
             syn::Fields::Unnamed(unnamed) => {
                 let message = format!("the fields of `{}` have no names", variant.ident);
-                let help = "name them: each becomes a member of the problem; or remove `#[status]` to send a 500 without details";
+                let help = "name them: each becomes a member of the problem; or mark one as the `#[body]`; or remove `#[status]` to send a 500 without details";
                 return self.refuse(module, unnamed.span(), message, Some(help.into()));
             }
         };
@@ -187,7 +200,7 @@ impl Types<'_> {
                 let message = format!("`{}` is a reserved member of problem details", field.wire);
                 self.modules.diagnostics.push(
                     Diagnostic::error(message, field.span, "")
-                        .with_help("give the field another name"),
+                        .with_help("give the field another name, or send your own JSON: put the fields into a struct and write `#[body] body: MyError`"),
                 );
             }
         }
@@ -196,7 +209,10 @@ impl Types<'_> {
             schema: format!("{error}{}", ident_text(&variant.ident)),
             span: self.modules.span(module, variant.ident.span()),
             code: variant_name(variant, &serde, container),
-            status,
+            status: statuses.first(),
+            statuses,
+            reply,
+            is_problem,
             docs: attributes::docs(&variant.attrs),
             braces,
             fields,

@@ -8,6 +8,7 @@ pub(crate) mod contract;
 mod defaults;
 mod dives;
 mod enums;
+mod envelope;
 mod errors;
 pub(crate) mod example;
 mod extern_check;
@@ -28,6 +29,7 @@ mod separator;
 mod serde;
 mod service;
 mod settle;
+mod status;
 mod traits;
 mod types;
 mod unknown;
@@ -91,6 +93,7 @@ pub(crate) fn parse(
             methods,
             types: Vec::new(),
             errors: Vec::new(),
+            envelope: types.read_envelope(root, &item.attrs),
             costly_types: Vec::new(),
         });
     }

@@ -15,6 +15,8 @@ use crate::model::{Scheme, annotation, closest, ident_text};
 pub(crate) struct OperationSyntax {
     /// The accepted schemes; empty for `#[security(none)]`.
     pub(crate) security: Option<Vec<Scheme>>,
+    /// Whether `none` is among the schemes.
+    pub(crate) has_none: bool,
     pub(crate) roles: Option<Vec<String>>,
     /// Span of `#[roles]`.
     pub(crate) roles_at: Option<Span>,
@@ -41,7 +43,11 @@ impl OperationSyntax {
 
     fn take(&mut self, name: &str, attribute: &Attribute) -> Result<(), Finding> {
         match name {
-            "security" => once(&mut self.security, attribute, security(attribute)?),
+            "security" => {
+                let (schemes, has_none) = security(attribute)?;
+                self.has_none = has_none;
+                once(&mut self.security, attribute, schemes)
+            }
             "roles" => {
                 self.roles_at = Some(attribute.span());
                 once(&mut self.roles, attribute, texts(attribute)?)
@@ -84,6 +90,7 @@ impl OperationSyntax {
         annotations.retain(|(key, _)| self.annotations.iter().all(|(own, _)| own != key));
         annotations.extend(self.annotations);
         Self {
+            has_none: if self.security.is_some() { self.has_none } else { inherited.has_none },
             security: self.security.or_else(|| inherited.security.clone()),
             roles: self.roles.or_else(|| inherited.roles.clone()),
             roles_at: self.roles_at,
@@ -105,6 +112,10 @@ impl OperationSyntax {
                 )
                 .with_help("put `#[security(bearer)]` above it, or on the trait"),
             );
+        } else if let Some(span) = self.roles_at.filter(|_| self.has_none) {
+            let message = "`#[roles]` can't restrict a method whose authentication is optional";
+            let help = "give it a `#[security]` without `none`, or check the role in the method";
+            findings.push(Finding::new(span, message, "").with_help(help));
         }
     }
 }
@@ -180,8 +191,9 @@ impl Parse for SchemeSyntax {
     }
 }
 
-/// Reads `#[security(basic | bearer | api_key(header = "X-Api-Key"))]`.
-fn security(attribute: &Attribute) -> Result<Vec<Scheme>, Finding> {
+/// Reads `#[security(basic | bearer | api_key(header = "X-Api-Key"))]`. Also returns whether `none`
+/// is listed.
+fn security(attribute: &Attribute) -> Result<(Vec<Scheme>, bool), Finding> {
     let form = "write `#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]`, or `#[security(none)]`";
     let parse = Punctuated::<SchemeSyntax, Token![|]>::parse_separated_nonempty;
     let tokens = match &attribute.meta {
@@ -194,20 +206,29 @@ fn security(attribute: &Attribute) -> Result<Vec<Scheme>, Finding> {
     let written = parse.parse2(tokens).map_err(|error| {
         Finding::new(error.span(), "this isn't an authentication scheme", "").with_help(form)
     })?;
-    if let [SchemeSyntax { name, key: None }] = &written.iter().collect::<Vec<_>>()[..]
-        && name == "none"
-    {
-        return Ok(Vec::new());
-    }
+    let is_none = |scheme: &SchemeSyntax| scheme.name == "none" && scheme.key.is_none();
     let mut schemes = Vec::new();
-    for written in &written {
+    for written in written.iter().filter(|scheme| !is_none(scheme)) {
         let scheme = scheme(written)?;
         if schemes.contains(&scheme) {
             return Err(Finding::new(written.name.span(), "this is given twice", ""));
         }
         schemes.push(scheme);
     }
-    Ok(schemes)
+    Ok((schemes, written.iter().any(is_none)))
+}
+
+/// Reads the value in `bearer(prefix = "Token")`.
+fn prefixed(text: &LitStr) -> Result<Scheme, Finding> {
+    let prefix = text.value().trim().to_owned();
+    match &*prefix.to_ascii_lowercase() {
+        "bearer" => Ok(Scheme::Bearer),
+        word if !word.is_empty() && word != "basic" && is_token(word) => {
+            Ok(Scheme::Token { prefix })
+        }
+        _ => Err(Finding::new(text.span(), "the prefix must be one word other than `Basic`", "")
+            .with_help("for `Authorization: Token …`, write `bearer(prefix = \"Token\")`")),
+    }
 }
 
 fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> {
@@ -215,6 +236,7 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
     match (&*text, key) {
         ("basic", None) => Ok(Scheme::Basic),
         ("bearer", None) => Ok(Scheme::Bearer),
+        ("bearer", Some((key, prefix))) if key == "prefix" => prefixed(prefix),
         ("api_key", Some((place, key))) => {
             let places = ["header", "query", "cookie"];
             let written = ident_text(place);
@@ -243,10 +265,10 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
             format!("`{text}` always uses the `Authorization` header"),
             "",
         )
-        .with_help(format!("write `{text}`"))),
-        ("none", _) => {
-            Err(Finding::new(name.span(), "`none` can't be combined with other schemes", ""))
-        }
+        .with_help(format!(
+            "write `{text}`, or `bearer(prefix = \"Token\")` for another scheme name"
+        ))),
+        ("none", _) => Err(Finding::new(name.span(), "`none` takes no arguments", "")),
         _ => {
             let suggestion = closest(&text, ["basic", "bearer", "api_key", "none"]);
             let finding =
@@ -297,7 +319,8 @@ mod tests {
             ("#[security]", "takes authentication schemes"),
             ("#[security()]", "isn't an authentication scheme"),
             ("#[security(baerer)]", "did you mean `bearer`?"),
-            ("#[security(basic | none)]", "can't be combined with other schemes"),
+            ("#[security(basic | none)] #[roles(\"A\")]", "authentication is optional"),
+            ("#[security(bearer(prefix = \"a b\"))]", "must be one word"),
             ("#[security(basic | basic)]", "given twice"),
             ("#[security(basic)] #[security(bearer)]", "given twice"),
             ("#[security(api_key)]", "`api_key` needs a location"),

@@ -308,7 +308,7 @@ fn response_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static 
         Type::Download => Some(("a `Download`", "take an `Upload`")),
         Type::Events(_) => Some(("an `EventStream`", "take a `Vec`")),
         Type::Named(id) if matches!(defs[id.0].kind, TypeKind::Reply(_)) => Some((
-            "a struct with headers",
+            "a type that describes a response",
             "take each header as a parameter: `#[header] name: String`",
         )),
         _ => None,
@@ -349,7 +349,7 @@ fn body_type(ty: &TypeRef) -> (&Type, &[Wrapper]) {
     }
 }
 
-fn is_bytes(ty: &TypeRef) -> bool {
+pub(super) fn is_bytes(ty: &TypeRef) -> bool {
     let (ty, wrappers) = body_type(ty);
     *ty == Type::Bytes || (wrappers == [Wrapper::Vec] && *ty.item() == Type::BYTE)
 }

@@ -14,7 +14,7 @@ use super::places::place_params;
 use super::types::Types;
 use super::{Options, RouteStyle, attributes, cfg};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
-use crate::model::{Method, Param, PathTemplate, Place, Verb, ident_text};
+use crate::model::{Method, Param, PathTemplate, Place, Type, TypeKind, TypeRef, Verb, ident_text};
 
 /// Finds the file's one `#[service]` trait.
 pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, ItemTrait)> {
@@ -165,23 +165,36 @@ fn read_method(
         hidden: operation.hidden,
         context,
         security: operation.security.clone().unwrap_or_default(),
-        // A method with `#[security(none)]` does not inherit the roles of its trait.
-        roles: operation
-            .roles
-            .clone()
-            .filter(|_| operation.security != Some(Vec::new()))
-            .unwrap_or_default(),
+        anonymous: operation.has_none && operation.security != Some(Vec::new()),
+        // A method with `none` in its `#[security]` does not inherit the roles of its trait.
+        roles: operation.roles.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         annotations: operation.annotations.clone(),
         deprecated: attributes::is_deprecated(&syntax.function.attrs),
         verb,
         path,
         route_span,
         params,
-        status: syntax.status.unwrap_or(if output.is_some() { 200 } else { 204 }),
+        status: success_status(types, syntax.status, output.as_ref()),
         output,
         error: error.ok()?,
         name,
     })
+}
+
+/// Returns a method's status: the declared one, that of its first result variant, or the default.
+fn success_status(types: &mut Types<'_>, declared: Option<u16>, output: Option<&TypeRef>) -> u16 {
+    let Some(output) = output else { return declared.unwrap_or(204) };
+    if let Type::Named(id) = output.ty
+        && let TypeKind::Reply(reply) = &types.defs[id.0].kind
+        && let Some(first) = reply.variants.first().map(|variant| variant.statuses.first())
+    {
+        if declared.is_some() {
+            let message = "the variants of this result already have statuses";
+            types.report(output.span, message, "remove `#[status]` from the method");
+        }
+        return first;
+    }
+    declared.unwrap_or(200)
 }
 
 /// Splits off a leading `Context` and returns its principal type and the remaining parameters.

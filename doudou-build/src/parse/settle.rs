@@ -259,14 +259,14 @@ impl Types<'_> {
             }
             Deferred::Header(ty, span) => {
                 let ty = match ty {
-                    Type::Option(inner) => inner,
+                    Type::Option(inner) | Type::List(inner, None) => inner,
                     ty => ty,
                 };
                 if !is_text(ty, &self.defs) {
                     self.report(
                         *span,
                         "a response header must be a scalar",
-                        "use a scalar, an enum without data, or an `Option` of one",
+                        "use a scalar, an enum without data, or an `Option` or a `Vec` of one",
                     );
                 }
             }

@@ -228,7 +228,7 @@ fn type_attributes(item: &Item) -> Option<&[Attribute]> {
 }
 
 /// Whether a type has no derive or attribute whose effect is unknown.
-fn has_only_known_derives(attrs: &[Attribute]) -> bool {
+pub(super) fn has_only_known_derives(attrs: &[Attribute]) -> bool {
     let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
     let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
     names.all(is_known)

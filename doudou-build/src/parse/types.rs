@@ -16,7 +16,7 @@ use super::settle::Deferred;
 use super::{Options, attributes, defaults, example, serde};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
 use crate::model::{
-    ErrorDef, Fields, Reply, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text,
+    ErrorDef, Fields, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text,
 };
 
 /// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
@@ -151,7 +151,7 @@ impl<'a> Types<'a> {
             Type::Option(inner) | Type::List(inner, _) => self.nesting_error(inner),
             Type::Named(id) => match &self.defs[id.0] {
                 TypeDef { kind: TypeKind::Reply(_), name, .. } => Some((
-                    format!("`{name}` has headers: it can't be nested in another type"),
+                    format!("`{name}` is a whole response: it can't be nested in another type"),
                     format!("return it as the whole result: `Result<{name}>`"),
                 )),
                 _ => None,
@@ -318,7 +318,7 @@ impl<'a> Types<'a> {
         rust: &str,
     ) -> Option<TypeId> {
         // Generated code names the field types of a reply, so `Box<str>` and `String` differ there.
-        let is_reply = matches!(item, Item::Struct(item) if super::reply::is_reply(item));
+        let is_reply = super::reply::is_reply(item);
         let key = (id, if is_reply { arguments.text() } else { arguments.key() });
         if let Some(known) = self.known.get(&key) {
             return Some(*known);
@@ -334,7 +334,7 @@ impl<'a> Types<'a> {
         let name = ident_text(ident);
         // Needed before the body is parsed, because it restricts where the type may be used.
         let kind = match is_reply {
-            true => TypeKind::Reply(Box::new(Reply { headers: Vec::new(), body: None })),
+            true => TypeKind::Reply(Box::default()),
             false => TypeKind::Struct(Fields::default()),
         };
         self.known.insert(key, number);
@@ -387,8 +387,9 @@ impl<'a> Types<'a> {
             self.check_derives(id, ident, attrs);
             self.defs[number.0].missing_derives = self.missing_derives(number, attrs);
         }
+        self.reject_status(id.0, &item, attrs);
         let kind = match &*item {
-            Item::Struct(item) if super::reply::is_reply(item) => self.read_reply(id.0, item),
+            item if super::reply::is_reply(item) => self.read_reply(id.0, item),
             _ if container.from.is_some() || container.into.is_some() => {
                 self.read_conversion(id.0, ident, &container, number)
             }
@@ -451,8 +452,12 @@ impl<'a> Types<'a> {
             if let Some(name) = name.filter(|name| unsupported.contains(&&**name)) {
                 let message = format!("`#[{name}]` has no meaning here");
                 let help = match &*name {
-                    "header" => "headers are the named fields of a struct that a method returns",
-                    "body" => "use it in a result struct that also has `#[header]` fields",
+                    "header" => {
+                        "put it on a field of a result struct, or of a variant with `#[status]`"
+                    }
+                    "body" => {
+                        "put it on the one field of a result or error that isn't a `#[header]`"
+                    }
                     "schema" => "put it on a field that has `#[serde(with = \"…\")]`",
                     "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",

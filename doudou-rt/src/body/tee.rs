@@ -34,6 +34,8 @@ pub(crate) enum Direction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
     Problem,
+    /// An error in another format, any part of which may quote the request.
+    Error,
     Form,
     Text,
     /// Not logged: binary, compressed, or in a format that cannot be redacted.
@@ -78,6 +80,14 @@ impl Tee {
         }
     }
 
+    /// Sets the status of a response.
+    pub(crate) fn with_status(mut self, status: http::StatusCode) -> Self {
+        if self.content == Content::Text && status.as_u16() >= 400 {
+            self.content = Content::Error;
+        }
+        self
+    }
+
     /// Counts `bytes` and copies them, up to the limit.
     pub(crate) fn pass(&mut self, bytes: &Bytes) {
         self.total += bytes.len() as u64;
@@ -103,6 +113,7 @@ impl Tee {
         let text = String::from_utf8_lossy(&self.bytes);
         match self.content {
             Content::Problem => self.redact.text(&self.redact.problem(&text)),
+            Content::Error => self.redact.error(&text),
             Content::Form => self.redact.pairs(&text),
             Content::Text | Content::Other => self.redact.text(&text),
         }
@@ -129,5 +140,28 @@ impl Drop for Tee {
             body,
             "{message}"
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::secrets::SecretNames;
+
+    #[test]
+    fn an_error_in_any_format_is_hidden_if_it_may_quote_a_secret() {
+        for (status, body, is_shown) in [
+            (400, r#"{"message":"`password` can't be hunter2"}"#, false),
+            (400, r#"{"message":"`name` can't be hunter2"}"#, true),
+            (200, r#"{"message":"`password` can't be hunter2"}"#, true),
+        ] {
+            let names = Arc::new(SecretNames::new(&crate::Config::default().log_redact, &[]));
+            let headers =
+                HeaderMap::from_iter([(CONTENT_TYPE, "application/json".parse().unwrap())]);
+            let tee = Tee::new(Direction::Response, None, &headers, Arc::new(Redactor::new(names)));
+            let mut tee = tee.with_status(http::StatusCode::from_u16(status).unwrap());
+            tee.pass(&body.into());
+            assert_eq!(tee.redacted().contains("hunter2"), is_shown, "{status} {body}");
+        }
     }
 }

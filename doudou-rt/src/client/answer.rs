@@ -2,8 +2,9 @@
 
 use super::{ClientError, redirect};
 use crate::Problem;
+pub(super) use crate::body::media_type::of as media_type;
+use crate::error::Message;
 use bytes::{Bytes, BytesMut};
-use http::header::CONTENT_TYPE;
 use http::{HeaderMap, StatusCode};
 use reqwest::Response;
 use serde::Deserialize;
@@ -36,21 +37,24 @@ pub(super) async fn body(response: &mut Response) -> reqwest::Result<Bytes> {
 pub(super) async fn refusal(mut response: Response) -> ClientError<Problem> {
     let redirect = redirect::describe(&response);
     let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
-    let body = beginning(response).await;
-    ClientError::Problem(problem(status, &headers, &body, redirect))
+    let (body, is_complete) = beginning(response).await;
+    let problem = problem(status, &headers, &body, redirect);
+    let body = is_complete.then(|| body.into());
+    ClientError::Problem(problem.with_message(Message { headers, body, is_declared: false }))
 }
 
-/// Reads the start of an error body. A truncated body is fine, since the status is known.
-async fn beginning(mut response: Response) -> Vec<u8> {
+/// Reads the start of an error body, and returns whether that is all of it.
+async fn beginning(mut response: Response) -> (Vec<u8>, bool) {
     let mut body = Vec::new();
-    while let Ok(Some(chunk)) = response.chunk().await {
+    while let Ok(chunk) = response.chunk().await {
+        let Some(chunk) = chunk else { return (body, true) };
         let room = PROBLEM_LIMIT - body.len();
         body.extend_from_slice(&chunk[..chunk.len().min(room)]);
-        if body.len() == PROBLEM_LIMIT {
+        if chunk.len() > room {
             break;
         }
     }
-    body
+    (body, false)
 }
 
 fn problem(
@@ -82,10 +86,4 @@ fn problem(
 pub(super) fn has_html_type(headers: &HeaderMap) -> bool {
     let found = media_type(headers);
     ["text/html", "application/xhtml+xml"].iter().any(|html| found.eq_ignore_ascii_case(html))
-}
-
-/// Returns the content type without parameters, or an empty string.
-pub(super) fn media_type(headers: &HeaderMap) -> &str {
-    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    content_type.and_then(|value| value.split(';').next()).unwrap_or_default().trim()
 }

@@ -71,6 +71,15 @@ impl<T, E> Call<T, E> {
         Self { shape: Some(shape), ..self }
     }
 
+    /// Declares the statuses and media types of the result. For generated code.
+    #[doc(hidden)]
+    pub fn expecting(mut self, expected: &'static super::Expected) -> Self {
+        if let State::Waiting(_, mode) = &mut self.state {
+            *mode = ReadMode::Declared(expected);
+        }
+        self
+    }
+
     fn change(mut self, change: impl FnOnce(Request) -> Request) -> Self {
         if let State::Waiting(request, _) = &mut self.state {
             *request = request.take().map(change);

@@ -10,7 +10,7 @@ use super::idle_timeout::IdleTimeoutBody;
 use super::request::Request;
 use super::spec::CallSpec;
 use super::transport::Transport;
-use super::{Answer, ClientError, answer, direct};
+use super::{Answer, ClientError, Expected, Variant, answer, direct};
 use crate::context::X_REQUEST_TIMEOUT;
 use crate::{Body, Problem};
 
@@ -19,13 +19,21 @@ use crate::{Body, Problem};
 pub(super) enum ReadMode {
     /// The head and the whole body.
     Whole,
-    /// Only the head; the body is streamed. Holds the `Accept` value.
-    Head(&'static str),
+    /// The whole response or only its head, as the matching variant declares.
+    Declared(&'static Expected),
 }
 
 impl ReadMode {
+    /// Whether any response is streamed.
     pub(super) fn is_streamed(self) -> bool {
-        matches!(self, Self::Head(_))
+        matches!(self, Self::Declared(it) if it.variants.iter().any(|variant| variant.streamed))
+    }
+
+    /// Returns the declared variant of a response, with its index.
+    pub(super) fn variant(self, response: &reqwest::Response) -> Option<(usize, &'static Variant)> {
+        let Self::Declared(expected) = self else { return None };
+        let index = expected.select(response.status(), response.headers())?;
+        Some((index, &expected.variants[index]))
     }
 }
 
@@ -34,7 +42,7 @@ impl ReadMode {
 /// Boxing a future larger than 1 KiB is measurably slow. Large temporaries are therefore consumed
 /// before the future is created, and each attempt is boxed separately.
 pub(super) fn begin(mut request: Request, mode: ReadMode) -> Exchange {
-    if let ReadMode::Head(accept) = mode {
+    if let ReadMode::Declared(Expected { accept, .. }) = mode {
         request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static(accept));
     }
     match request.transport().clone() {
@@ -68,24 +76,26 @@ pub(super) fn timeout_header(left: Duration) -> HeaderValue {
     HeaderValue::from(u64::try_from(left.as_millis()).unwrap_or(u64::MAX).max(1))
 }
 
-/// Reads a successful response, or converts any other to an error.
+/// Reads a successful or declared response, or converts any other to an error.
 pub(super) async fn read(
     mut response: reqwest::Response,
     mode: ReadMode,
     idle_timeout: Option<Duration>,
 ) -> Result<Answer, ClientError<Problem>> {
-    if !response.status().is_success() {
+    let variant = mode.variant(&response);
+    if !response.status().is_success() && variant.is_none() {
         return Err(Box::pin(answer::refusal(response)).await);
     }
-    if mode.is_streamed() {
+    let index = variant.map(|(index, _)| index);
+    if variant.is_some_and(|(_, variant)| variant.streamed) {
         let (parts, body) = http::Response::from(response).into_parts();
         let body = match idle_timeout {
             Some(longest) => Body::stream(IdleTimeoutBody::new(body, longest)),
             None => Body::stream(body),
         };
-        return Ok(Answer::stream(parts.status, parts.headers, body));
+        return Ok(Answer::stream(parts.status, parts.headers, body).of_variant(index));
     }
     let body = answer::body(&mut response).await.map_err(ClientError::transport)?;
     let headers = std::mem::take(response.headers_mut());
-    Ok(Answer::whole(response.status(), headers, body))
+    Ok(Answer::whole(response.status(), headers, body).of_variant(index))
 }

@@ -29,6 +29,7 @@ mod connections;
 mod direct;
 mod error;
 mod exchange;
+mod expected;
 mod failure;
 mod hedge;
 mod held;
@@ -54,6 +55,8 @@ pub use budget::Retries;
 pub use builder::ClientBuilder;
 pub use call::Call;
 pub use error::{AddressError, ClientError};
+#[doc(hidden)]
+pub use expected::{Expected, Variant};
 pub use hedge::Hedge;
 pub use reply::Answer;
 pub use request::Request;

@@ -29,7 +29,7 @@ enum Refusal {
 }
 
 /// Follows the redirects that begin with `response`. Returns the final response, or the redirect
-/// that was refused.
+/// that was refused or that the method declares.
 pub(super) async fn follow(
     http: &reqwest::Client,
     request: &Prepared,
@@ -38,10 +38,13 @@ pub(super) async fn follow(
     mut response: Response,
 ) -> Result<Response, ClientError<Problem>> {
     // Other calls notice a page when they decode the body.
-    let accepts_any_body = mode.is_streamed() || request.method == Method::HEAD;
+    let accepts_any_body = matches!(mode, ReadMode::Declared(it) if it.accepts_any_body())
+        || request.method == Method::HEAD;
     let (mut count, mut is_temporary) = (0, false);
     let refusal = loop {
-        let Some(url) = target(&response) else { return Ok(response) };
+        let Some(url) = target(&response).filter(|_| mode.variant(&response).is_none()) else {
+            return Ok(response);
+        };
         let status = response.status().as_u16();
         // Credentials must not reach another origin.
         if url.origin() != response.url().origin() {

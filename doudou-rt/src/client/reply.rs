@@ -30,6 +30,8 @@ pub struct Answer {
     content: Content,
     /// Set if the content is decoded under the work limit.
     pub(super) shape: Option<&'static Shape>,
+    /// The index of the declared variant that the response matches.
+    variant: Option<u16>,
 }
 
 /// Omits header values and the body, which may contain session cookies or tokens.
@@ -49,11 +51,47 @@ enum Content {
 
 impl Answer {
     pub(super) fn whole(status: StatusCode, headers: HeaderMap, bytes: Bytes) -> Self {
-        Self { status, headers, content: Content::Whole(bytes), shape: None }
+        Self { status, headers, content: Content::Whole(bytes), shape: None, variant: None }
     }
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
-        Self { status, headers, content: Content::Stream(body), shape: None }
+        Self { status, headers, content: Content::Stream(body), shape: None, variant: None }
+    }
+
+    pub(super) fn of_variant(self, index: Option<usize>) -> Self {
+        Self { variant: index.and_then(|index| index.try_into().ok()), ..self }
+    }
+
+    /// Returns the index of the declared variant. Fails if no variant has the status.
+    #[doc(hidden)]
+    pub fn variant<E>(&self) -> Result<u16, ClientError<E>> {
+        self.variant
+            .ok_or_else(|| self.wrong(Error::custom("the method doesn't declare this status")))
+    }
+
+    /// Decodes the body under the work limit. For generated code.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn limit_work(self, shape: &'static Shape) -> Self {
+        Self { shape: Some(shape), ..self }
+    }
+
+    /// Decodes the body as text: ISO 8859-1 if its `charset` says so, otherwise UTF-8.
+    ///
+    /// # Errors
+    ///
+    /// [`Decode`](ClientError::Decode) if the body has another encoding.
+    pub fn text<E>(&self) -> Result<String, ClientError<E>> {
+        let text = crate::body::media_type::decode_text(&self.headers, self.bytes());
+        text.ok_or_else(|| self.wrong(Error::custom("the body isn't UTF-8")))
+    }
+
+    /// Returns the body.
+    pub fn into_bytes(self) -> Bytes {
+        match self.content {
+            Content::Whole(bytes) => bytes,
+            Content::Stream(_) => Bytes::new(),
+        }
     }
 
     /// Keeps the request in flight until a streamed body ends.
@@ -79,7 +117,12 @@ impl Answer {
     ///
     /// [`Decode`](ClientError::Decode) if the body is an HTML page, such as a proxy's sign-in form.
     pub fn reject_html<E>(&self) -> Result<(), ClientError<E>> {
-        if self.is_html() { Err(self.wrong(self.unexpected("an API response"))) } else { Ok(()) }
+        // Most servers add a small page to a redirect.
+        if self.is_html() && !self.status.is_redirection() {
+            Err(self.wrong(self.unexpected("an API response")))
+        } else {
+            Ok(())
+        }
     }
 
     fn bytes(&self) -> &[u8] {
@@ -131,8 +174,8 @@ impl Answer {
         })
     }
 
-    /// Decodes a header. An `Option` may be absent. A list collects all lines and comma-separated
-    /// items.
+    /// Decodes a header. An `Option` may be absent. A list collects all lines and their
+    /// comma-separated items. `set-cookie` and authentication challenges aren't split.
     ///
     /// # Errors
     ///
@@ -151,7 +194,8 @@ impl Answer {
     }
 
     /// Converts the response to a download.
-    pub(super) fn download(self) -> Download {
+    #[doc(hidden)]
+    pub fn download(self) -> Download {
         let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
             Content::Stream(body) => body,
@@ -160,7 +204,8 @@ impl Answer {
     }
 
     /// Converts the response to an event stream, checking its content type.
-    pub(super) fn events<T, E>(self) -> Result<EventStream<T>, ClientError<E>>
+    #[doc(hidden)]
+    pub fn events<T, E>(self) -> Result<EventStream<T>, ClientError<E>>
     where
         T: DeserializeOwned + Send + 'static,
     {

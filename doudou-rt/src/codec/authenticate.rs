@@ -56,7 +56,8 @@ pub fn authenticate<A: Authenticate>(
     }
 }
 
-/// Authenticates the caller of a secured route. Returns `None` for a public route.
+/// Authenticates the caller of a secured route. Returns `None` for a public route, and for a
+/// request without credentials if authentication is optional.
 ///
 /// # Errors
 ///
@@ -70,6 +71,7 @@ pub fn admit<A: Authenticate>(
     async move {
         match route.security {
             [] => Ok(None),
+            _ if route.anonymous && !has_credentials(route, parts) => Ok(None),
             _ => authenticate(auth, route, parts).await.map(Some),
         }
     }
@@ -101,12 +103,8 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
             let (user, password) = (user.to_owned().into(), password.to_owned().into());
             Ok(Some(Credentials::Basic { user, password }))
         }
-        Scheme::Bearer => {
-            let Some(token) = authorization(parts, "bearer") else { return Ok(None) };
-            let token = str::from_utf8(token).map_err(|_| Malformed)?;
-            let is_token = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
-            if is_token { Ok(Some(Credentials::Bearer(token))) } else { Err(Malformed) }
-        }
+        Scheme::Bearer => token(parts, "bearer"),
+        Scheme::Token { prefix } => token(parts, prefix),
         Scheme::ApiKey { place, name } => {
             let key = match place {
                 KeyPlace::Header => super::header(&parts.headers, name),
@@ -116,6 +114,17 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
             Ok(key.map_err(|_| Malformed)?.map(Credentials::ApiKey))
         }
     }
+}
+
+fn token<'p>(parts: &'p Parts, prefix: &str) -> Result<Option<Credentials<'p>>, Malformed> {
+    let Some(token) = authorization(parts, prefix) else { return Ok(None) };
+    let token = str::from_utf8(token).map_err(|_| Malformed)?;
+    let is_token = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
+    if is_token { Ok(Some(Credentials::Bearer(token))) } else { Err(Malformed) }
+}
+
+fn has_credentials(route: &Route, parts: &Parts) -> bool {
+    route.security.iter().any(|scheme| !matches!(find(*scheme, parts), Ok(None)))
 }
 
 /// Returns the credentials of the first `authorization` header with this scheme.
@@ -150,8 +159,11 @@ impl Refusals {
 
     fn into_rejection(self, route: &Route) -> Rejection {
         let problem = self.problem.map_or_else(no_credentials, |problem| *problem);
+        let has_challenge = problem.declares_header(&WWW_AUTHENTICATE);
         let headers = match problem.status.as_u16() {
-            401 => challenges(route, self.invalid_token.then_some(Scheme::Bearer)),
+            401 if !has_challenge => {
+                challenges(route, self.invalid_token.then_some(Scheme::Bearer))
+            }
             _ => HeaderMap::new(),
         };
         Rejection::with_headers(problem, headers)

@@ -21,7 +21,8 @@ pub fn header_out<T: Serialize + ?Sized>(
     let mut headers = HeaderMap::new();
     let written = text::write(value, &mut |text, in_list| {
         if result.is_ok() {
-            result = append(&mut headers, name, text, in_list);
+            let is_ambiguous = in_list && !text::header_list::items(name, text).eq([text]);
+            result = append(&mut headers, name, text, is_ambiguous);
         }
     });
     if let Err(reason) = written.map_err(|error| error.to_string()).and(result) {

@@ -8,6 +8,7 @@
 
 mod authenticate;
 mod body;
+mod declared;
 mod download;
 mod events;
 mod formats;
@@ -32,6 +33,8 @@ pub use crate::body::BodyError;
 #[doc(hidden)]
 pub use crate::body::shape::{Shape, member_limited};
 #[doc(hidden)]
+pub use crate::error::Envelope;
+#[doc(hidden)]
 pub use crate::path::canonical;
 pub use crate::service::RouteError;
 #[doc(hidden)]
@@ -42,6 +45,8 @@ pub use authenticate::{admit, authenticate, known};
 pub use body::{
     BodyKind, form_pairs, from_json, from_json_limited, from_text, optional_json, read,
 };
+#[doc(hidden)]
+pub use declared::{raw, set_content_type, status_in};
 #[doc(hidden)]
 pub use download::download;
 pub(crate) use events::disable_buffering;

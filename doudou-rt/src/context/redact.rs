@@ -166,13 +166,21 @@ impl Redactor {
     /// Hides the `detail` members of problem details if they may quote a secret. Looking for known
     /// values is not enough, since a message can shorten or reformat a value.
     pub(crate) fn problem(&self, text: &str) -> String {
-        if self.values.body_is_sensitive()
-            || text.split(['`', '"']).any(|word| self.names.contains(word))
-        {
+        if self.may_quote_secret(text) {
             hide_members(text, |name, _| name == "detail")
         } else {
             text.to_owned()
         }
+    }
+
+    /// Redacts an error body of unknown structure. Hides all of it if it may quote a secret.
+    pub(crate) fn error(&self, text: &str) -> String {
+        if self.may_quote_secret(text) { HIDDEN.to_owned() } else { self.text(text) }
+    }
+
+    fn may_quote_secret(&self, error: &str) -> bool {
+        self.values.body_is_sensitive()
+            || error.split(['`', '"']).any(|word| self.names.contains(word))
     }
 
     /// Whether a decoded value has a secret inside, as a URL or a JSON document can.

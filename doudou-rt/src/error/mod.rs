@@ -1,7 +1,11 @@
 //! Service errors and their conversion to problem details (RFC 9457).
 
+mod envelope;
+mod message;
 mod problem;
 
+pub use envelope::Envelope;
+pub(crate) use message::Message;
 pub use problem::{Problem, ProblemType};
 
 use http::StatusCode;

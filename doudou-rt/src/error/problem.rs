@@ -1,6 +1,7 @@
 //! Problem details for HTTP APIs (RFC 9457).
 
-use super::Chain;
+use super::message::Attached;
+use super::{Chain, envelope};
 use crate::context::{Current, input};
 use crate::{Body, Response};
 use http::header::{CONTENT_TYPE, HeaderValue};
@@ -50,6 +51,7 @@ pub struct Problem {
     pub instance: Option<String>,
     /// The extension members, boxed to keep a `Result` with a problem small.
     extensions: Option<Box<Map<String, Value>>>,
+    pub(super) message: Attached,
 }
 
 impl Problem {
@@ -65,6 +67,7 @@ impl Problem {
             detail: None,
             instance: None,
             extensions: None,
+            message: Attached::default(),
         }
     }
 
@@ -130,14 +133,23 @@ impl Problem {
             .map(|(name, value)| (&**name, value))
     }
 
-    /// Builds the `application/problem+json` response.
+    /// Builds the `application/problem+json` response. The problem of an error variant has the
+    /// variant's headers, and its body if it declares one.
     pub fn into_response(self) -> Response {
-        // A map of strings and values always serialises.
-        let body = serde_json::to_vec(&self).unwrap_or_default();
-        let mut response = HttpResponse::new(Body::from(body));
+        let mut response = HttpResponse::new(Body::empty());
         *response.status_mut() = self.status;
+        if let Some(message) = self.message.declared() {
+            *response.headers_mut() = message.headers.clone();
+            if let Some(body) = &message.body {
+                *response.body_mut() = body.clone().into();
+                return response;
+            }
+        }
+        // A map of strings and values always serialises.
+        *response.body_mut() = serde_json::to_vec(&self).unwrap_or_default().into();
         let content_type = HeaderValue::from_static("application/problem+json");
         response.headers_mut().insert(CONTENT_TYPE, content_type);
+        envelope::mark(&mut response, self);
         response
     }
 

@@ -30,6 +30,7 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         _ => "method",
     };
     let schemes = route.security.iter().map(|scheme| Html::badge("set", scheme_name(*scheme)));
+    let schemes = schemes.chain(route.anonymous.then(|| Html::faint("optional")));
     let annotations = route.annotations.iter().map(|(key, value)| match *value {
         "" => Html::code(key),
         value => Html::code(format_args!("{key}={value}")),
@@ -48,6 +49,7 @@ fn scheme_name(scheme: Scheme) -> String {
     match scheme {
         Scheme::Basic => "basic".to_owned(),
         Scheme::Bearer => "bearer".to_owned(),
+        Scheme::Token { prefix } => format!("bearer ({prefix})"),
         Scheme::ApiKey { place, name } => format!("{place} {name}"),
     }
 }
@@ -57,17 +59,19 @@ pub(super) fn json(services: &[Description], root: &RootPath) -> Value {
     let scheme = |scheme: &Scheme| match *scheme {
         Scheme::Basic => json!({ "scheme": "basic" }),
         Scheme::Bearer => json!({ "scheme": "bearer" }),
+        Scheme::Token { prefix } => json!({ "scheme": "bearer", "prefix": prefix }),
         Scheme::ApiKey { place, name } => {
             json!({ "scheme": "apiKey", "in": place.to_string(), "name": name })
         }
     };
     let route = |route: &Route| {
         let annotations = route.annotations.iter();
+        let none = route.anonymous.then(|| json!({ "scheme": "none" }));
         json!({
             "name": route.name,
             "method": route.method,
             "path": root.join(route.path),
-            "security": route.security.iter().map(scheme).collect::<Value>(),
+            "security": route.security.iter().map(scheme).chain(none).collect::<Value>(),
             "roles": route.roles,
             "annotations": annotations.map(|(key, value)| json!({ "key": key, "value": value })).collect::<Value>(),
         })

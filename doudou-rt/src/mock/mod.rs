@@ -8,6 +8,7 @@
 //! property name, and are fictitious: `ada.maple@example.com`. Maps have their minimum size.
 //! Recursive types end early, with `null` options and the shortest lists allowed.
 
+mod declared;
 mod pattern;
 mod random;
 mod sample;
@@ -21,6 +22,8 @@ mod value;
 use std::fmt;
 use std::marker::PhantomData;
 
+#[doc(hidden)]
+pub use declared::download_as;
 #[doc(hidden)]
 pub use sample::samples;
 use serde::de::DeserializeOwned;

@@ -65,12 +65,19 @@ pub(super) fn make(
     maker.make(maker.schema(&[schema]), Place { name, random, index: 0 })
 }
 
-fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
+/// Returns the responses of an operation by status.
+pub(super) fn responses<'a>(
+    document: &'a Value,
+    operation: &str,
+) -> Option<&'a Map<String, Value>> {
     let paths = document.get("paths")?.as_object()?;
     let mut operations = paths.values().filter_map(Value::as_object).flat_map(Map::values);
-    let responses =
-        operations.find(|one| one["operationId"] == operation)?["responses"].as_object();
-    responses?.iter().find(|(status, _)| status.starts_with('2')).map(|(_, success)| success)
+    operations.find(|one| one["operationId"] == operation)?["responses"].as_object()
+}
+
+fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
+    let mut responses = responses(document, operation)?.iter();
+    responses.find(|(status, _)| status.starts_with(['2', '3'])).map(|(_, success)| success)
 }
 
 /// The position of a value in a response.

@@ -16,7 +16,7 @@ use http::header::{CONNECTION, HeaderName, HeaderValue};
 use http::{Method, StatusCode};
 use http_body::Body as _;
 
-use super::connection::Connection;
+use super::connection::{Connection, Shared};
 use super::cors::Grant;
 use super::event_streams::{StreamStop, is_event_stream};
 use super::fallback::Unrouted;
@@ -29,6 +29,7 @@ use crate::body::Incoming;
 use crate::codec::disable_buffering;
 use crate::context::X_REQUEST_ID;
 use crate::context::input::Input;
+use crate::error::Envelope;
 use crate::service::{BoxFuture, Match, RouteError};
 use crate::{Body, Peer, Problem, Response};
 
@@ -235,6 +236,9 @@ impl State {
             refusal::enforce(response, *problem);
         }
         let Connection { shared, activity, .. } = &*in_flight.connection;
+        if Envelope::applies_to(response) && !self.is_management {
+            self.apply_envelope(response, shared);
+        }
         shared.front.observe(&self.arrival, response.status());
         if let Some(cors) = self.cors.take() {
             cors.apply(response.headers_mut());
@@ -258,6 +262,15 @@ impl State {
             let _ = headers.try_append(X_REQUEST_ID, id);
         }
         observers
+    }
+
+    /// Puts the problem details of a layer or of the server into the service's envelope.
+    #[cold]
+    fn apply_envelope(&self, response: &mut Response, shared: &Shared) {
+        let path = shared.config.route_root_path.strip(self.input.path()).unwrap_or_default();
+        if let Some(envelope) = shared.front.router.envelope(&self.method, &path) {
+            envelope.convert(response, self.arrival.current.id.clone());
+        }
     }
 
     /// Creates the observers of a response that is logged or streamed.

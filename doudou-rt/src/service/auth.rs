@@ -23,6 +23,11 @@ pub enum Scheme {
         /// The name of the header, the parameter or the cookie.
         name: &'static str,
     },
+    /// A bearer token after another word than `Bearer`, as in `authorization: Token …`.
+    Token {
+        /// The word before the token. It is compared without regard to case.
+        prefix: &'static str,
+    },
 }
 
 impl Scheme {
@@ -33,6 +38,8 @@ impl Scheme {
         match self {
             Self::Basic => HeaderValue::from_static("Basic realm=\"doudou\", charset=\"UTF-8\""),
             Self::Bearer => HeaderValue::from_static("Bearer realm=\"doudou\""),
+            Self::Token { prefix } => HeaderValue::try_from(format!("{prefix} realm=\"doudou\""))
+                .unwrap_or_else(|_| Self::Bearer.challenge()),
             Self::ApiKey { place, name } => {
                 let text = format!("ApiKey realm=\"doudou\", in=\"{place}\", name=\"{name}\"");
                 // The name is omitted if it isn't valid in a header.

@@ -73,6 +73,8 @@ pub struct Route {
     /// Accepted authentication schemes, from `#[security(…)]`. Any one is enough. Empty for a
     /// public route.
     pub security: &'static [Scheme],
+    /// Whether a secured route also accepts requests without credentials: `#[security(none | …)]`.
+    pub anonymous: bool,
     /// Required roles, from `#[roles(…)]`. Any one is enough. If empty, every authenticated caller
     /// is allowed.
     pub roles: &'static [&'static str],
@@ -83,7 +85,7 @@ pub struct Route {
 impl Route {
     /// Creates a public route.
     pub const fn new(name: &'static str, method: &'static str, path: &'static str) -> Self {
-        Self { name, method, path, security: &[], roles: &[], annotations: &[] }
+        Self { name, method, path, security: &[], anonymous: false, roles: &[], annotations: &[] }
     }
 
     /// Requires authentication by one of the schemes and, unless `roles` is empty, one of the
@@ -95,6 +97,12 @@ impl Route {
         roles: &'static [&'static str],
     ) -> Self {
         Self { security, roles, ..self }
+    }
+
+    /// Makes authentication optional.
+    #[must_use]
+    pub const fn or_anonymous(self) -> Self {
+        Self { anonymous: true, ..self }
     }
 
     /// Sets the annotations.
@@ -180,6 +188,12 @@ pub trait Service: Clone + Send + Sync + 'static {
     fn find(method: &http::Method, path: &str) -> Option<&'static Route> {
         let index = Self::route(method, path)?;
         Self::descriptions().flat_map(|description| description.routes).nth(index)
+    }
+
+    /// Returns the `#[errors(…)]` of the service that is responsible for a request.
+    #[doc(hidden)]
+    fn envelope(_method: &http::Method, _path: &str) -> Option<crate::error::Envelope> {
+        None
     }
 
     /// Handles a request. Errors are returned as responses.

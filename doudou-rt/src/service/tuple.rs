@@ -6,6 +6,7 @@ use futures_util::future::Either;
 use http::{Method, Request};
 
 use super::{RouteError, Router, other_methods};
+use crate::error::Envelope;
 use crate::{Body, Description, Response, Route, Service};
 
 /// The HTTP methods that routes can have, probed to build the `allow` header.
@@ -31,6 +32,15 @@ impl<A: Service, B: Service> Service for (A, B) {
 
     fn find(method: &Method, path: &str) -> Option<&'static Route> {
         A::find(method, path).or_else(|| B::find(method, path))
+    }
+
+    fn envelope(method: &Method, path: &str) -> Option<Envelope> {
+        let (first, second) = (A::envelope(method, path), B::envelope(method, path));
+        let any = first.or(second)?;
+        let of_owner = std::iter::once(method).chain(&METHODS).find_map(|method| {
+            A::route(method, path).map(|_| first).or_else(|| B::route(method, path).map(|_| second))
+        });
+        of_owner.unwrap_or(Some(any))
     }
 
     fn call(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
@@ -63,11 +73,16 @@ impl<A: Service, B: Service> Service for (A, B) {
 fn unmatched<S: Service>(method: &Method, path: &str) -> Response {
     let has = |method: &&Method| S::route(method, path).is_some();
     let mut allow: Vec<&str> = METHODS.iter().filter(has).map(Method::as_str).collect();
-    if allow.is_empty() {
-        return RouteError::NotFound.into_response();
+    let response = if allow.is_empty() {
+        RouteError::NotFound.into_response()
+    } else {
+        allow.push("OPTIONS");
+        other_methods(*method == Method::OPTIONS, allow.join(", ").into())
+    };
+    match S::envelope(method, path) {
+        Some(envelope) => envelope.apply(response),
+        None => response,
     }
-    allow.push("OPTIONS");
-    other_methods(*method == Method::OPTIONS, allow.join(", ").into())
 }
 
 /// A longer tuple is a pair of its first service and the tuple of the others.
@@ -84,6 +99,10 @@ macro_rules! longer {
 
             fn find(method: &Method, path: &str) -> Option<&'static Route> {
                 <($first, ($($other),+))>::find(method, path)
+            }
+
+            fn envelope(method: &Method, path: &str) -> Option<Envelope> {
+                <($first, ($($other),+))>::envelope(method, path)
             }
 
             fn call(self, request: Request<Body>) -> impl Future<Output = Response> + Send {

@@ -10,6 +10,7 @@ mod places;
 #[path = "../random/mod.rs"]
 mod random;
 mod requests;
+mod responses;
 mod routes;
 mod samples;
 mod shop;

@@ -58,6 +58,24 @@ async fn results() {
 }
 
 #[tokio::test]
+async fn statuses_and_errors() {
+    use crate::generated::{articles, search, wiki};
+
+    let client = client!(wiki, WikiClient, WikiServer, WikiMock);
+    assert!(matches!(client.put_page("a".into()).await, Ok(wiki::svc::Saved::Updated(_))));
+    assert!(!client.get_page("a".into()).await.unwrap().0.is_empty());
+    assert!(!client.sign_in("a".into()).await.unwrap().location.is_empty());
+    client!(articles, ArticlesClient, ArticlesServer, ArticlesMock)
+        .post_article("a".into())
+        .await
+        .unwrap();
+    let error = client!(search, SearchClient, SearchServer, SearchMock).get_hits(101).await;
+    assert!(
+        matches!(error, Err(doudou_rt::client::ClientError::Service(it)) if it.body.code == 400)
+    );
+}
+
+#[tokio::test]
 async fn the_document() {
     let client = client!(people, PeopleClient, PeopleServer, PeopleMock);
     let person = client.get_person(7).await.unwrap();

@@ -5,7 +5,7 @@ use futures_util::FutureExt;
 use http_body_util::BodyExt;
 
 use crate::api::{TreesClient, TreesServer};
-use crate::svc::{Forest, Groups, Reply, Rule, RuleError, Trees};
+use crate::svc::{Forest, Found, Groups, Reply, Rule, RuleError, Trees};
 
 struct Handlers;
 
@@ -36,6 +36,10 @@ impl Trees for Handlers {
 
     async fn get_events(&self, levels: u8) -> Result<EventStream<Rule>> {
         Ok(EventStream::from_iter([rule(levels)]))
+    }
+
+    async fn get_variant(&self, levels: u8, fails: bool) -> Result<Found, RuleError> {
+        if fails { Err(RuleError::Invalid(rule(levels))) } else { Ok(Found::Rule(rule(levels))) }
     }
 
     async fn get_error(&self, levels: u8) -> Result<(), RuleError> {

@@ -17,6 +17,7 @@ pub trait Trees {
     async fn get_reply(&self, levels: u8) -> Result<Reply>;
     async fn get_events(&self, levels: u8) -> Result<EventStream<Rule>>;
     async fn get_error(&self, levels: u8) -> Result<(), RuleError>;
+    async fn get_variant(&self, levels: u8, fails: bool) -> Result<Found, RuleError>;
 }
 
 /// `Named` reads all nested rules before it finds that the name is missing.
@@ -41,6 +42,17 @@ pub enum RuleError {
     #[error("a rule is violated")]
     #[status(409)]
     Violated { rule: Rule },
+    #[error("a rule is invalid")]
+    #[status(422)]
+    Invalid(#[body] Rule),
+}
+
+#[derive(Debug, doudou_rt::Schema)]
+pub enum Found {
+    #[status(200)]
+    Rule(Rule),
+    #[status(204)]
+    Nothing,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

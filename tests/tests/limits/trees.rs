@@ -21,13 +21,16 @@ async fn the_limit_applies_wherever_json_is_decoded() {
             format!("{:?}", client.post_form(file, Some(rule(levels))).await),
             format!("{:?}", client.get_rules(levels).await),
             format!("{:?}", client.get_reply(levels).await),
+            format!("{:?}", client.get_variant(levels, false).await),
             format!("{:?}", client.get_events(levels).await.unwrap().next().await.unwrap()),
         ] {
             let found = (result.starts_with("Err"), result.contains("work limit"));
             assert_eq!(found, (limited, limited), "{levels} levels: {result}");
         }
-        let error = client.get_error(levels).await.unwrap_err();
-        assert_eq!(matches!(error, ClientError::Problem(_)), limited, "{error:?}");
+        let in_body = client.get_variant(levels, true).await.unwrap_err();
+        for error in [client.get_error(levels).await.unwrap_err(), in_body] {
+            assert_eq!(matches!(error, ClientError::Problem(_)), limited, "{error:?}");
+        }
     }
 }
 

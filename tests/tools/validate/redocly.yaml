@@ -7,6 +7,8 @@ rules:
   security-defined: off
   # A method without input may have no 4xx response.
   operation-4xx-response: warn
+  # A method may only redirect. spectral requires a 2xx or 3xx response.
+  operation-2xx-response: off
   no-unused-components: warn
   # The server of an example may well be example.com.
   no-server-example.com: off

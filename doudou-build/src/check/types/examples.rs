@@ -33,7 +33,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         }
     }
     let variants = service.errors.iter().flat_map(|error| &error.variants);
-    for field in variants.flat_map(|variant| &variant.fields) {
+    for field in variants.flat_map(crate::model::ErrorVariant::all_fields) {
         look(&field.example, field.span, &|fit, value| fit.ty(value, &field.ty.ty));
     }
 }

@@ -32,8 +32,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                     }
                 }
             }
-            TypeKind::Reply(reply) => header_names(&reply.headers, diagnostics),
-            TypeKind::Newtype(..) => {}
+            TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
         }
     }
     for error in &service.errors {
@@ -142,7 +141,7 @@ fn variant_names(ty: &TypeDef, diagnostics: &mut Vec<Diagnostic>) {
 }
 
 /// Rejects duplicate response headers, ignoring case (RFC 9110 §5.1).
-fn header_names(headers: &[Field], diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn header_names(headers: &[Field], diagnostics: &mut Vec<Diagnostic>) {
     let mut names: BTreeMap<String, Span> = BTreeMap::new();
     for header in headers {
         if let Some(first) = names.insert(header.wire.to_ascii_lowercase(), header.span) {

@@ -1,5 +1,6 @@
 //! Generates the OpenAPI 3.0 or 3.1 document.
 
+mod alternatives;
 mod bodies;
 mod enums;
 mod node;
@@ -115,7 +116,7 @@ fn tags(service: &Service, methods: &[&Method]) -> Node {
 }
 
 fn components(schemas: Schemas<'_>, methods: &[&Method], paths: &Node) -> Node {
-    let responses = shared_responses(methods);
+    let responses = shared_responses(schemas, methods);
     let components = object()
         .with("schemas", schemas.components(&[paths, &responses]))
         .with("responses", responses);

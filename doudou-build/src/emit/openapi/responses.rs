@@ -1,9 +1,12 @@
 //! Response descriptions: success, declared errors and the runtime's errors.
 
+use std::collections::BTreeSet;
+
+use super::JSON;
+use super::alternatives::{Alternative, merged};
 use super::node::{Node, object};
-use super::schema::{Metadata, Schemas, any_variant, reference};
-use super::{JSON, content};
-use crate::model::{ErrorVariant, Method, Reply, Type};
+use super::schema::{Schemas, any_variant, reference};
+use crate::model::{BodyFormat, ErrorVariant, Method, Statuses};
 
 const PROBLEM: &str = "application/problem+json";
 
@@ -11,53 +14,77 @@ const PROBLEM: &str = "application/problem+json";
 const RUNTIME_STATUSES: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
-    let mut responses = object().with(&method.status.to_string(), success(schemas, method));
-    if let Some(Type::Download) = method.output.as_ref().map(|output| &output.ty) {
-        for status in [206, 304, 412, 416] {
-            responses.set(&status.to_string(), of_files(schemas, status));
-        }
+    let mut responses = successes(schemas, method);
+    if method.may_send(schemas.service, BodyFormat::Download) {
+        add_download_statuses(schemas, method, &mut responses);
     }
-    let declared = method.error.map(|error| &schemas.service.errors[error]);
-    let variants = declared.map_or(&[][..], |error| &error.variants);
-    let mut statuses: Vec<u16> = variants.iter().map(|variant| variant.status).collect();
-    statuses.extend(expected(method));
-    statuses.sort_unstable();
-    statuses.dedup();
-    for status in statuses {
-        let variants: Vec<_> = variants.iter().filter(|variant| variant.status == status).collect();
-        responses.set(&status.to_string(), failure(status, &variants, method));
+    let declared = method.error_variants(schemas.service).iter().map(|variant| variant.statuses);
+    let implied = expected(method).map(Statuses::Exact).chain([Statuses::Default]);
+    for statuses in declared.chain(implied).collect::<BTreeSet<_>>() {
+        responses.set(&statuses.to_string(), failure(schemas, statuses, method));
     }
-    responses.with("default", shared("Failure"))
+    responses
 }
 
 /// Returns the responses under `components`.
-pub(super) fn shared_responses(methods: &[&Method]) -> Node {
+pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Node {
+    let is_used = |statuses: Statuses| {
+        methods.iter().any(|method| {
+            variants_for(schemas, statuses, method).is_empty()
+                && (statuses == Statuses::Default
+                    || expected(method).any(|it| it == statuses.first()))
+        })
+    };
+    let described = |text: &str, of_problem: &str| {
+        let more = if schemas.service.envelope.is_some() { "" } else { of_problem };
+        generic(schemas, &format!("{text}{more}"))
+    };
     let mut responses = object();
-    if methods.iter().any(|method| !method.params.is_empty()) {
-        let text = "A parameter or the body is missing or invalid; see `errors`";
-        responses.set("BadRequest", problem(text, reference("Problem")));
+    if is_used(Statuses::Exact(400)) {
+        let text = "A parameter or the body is missing or invalid";
+        responses.set("BadRequest", described(text, "; see `errors`"));
     }
-    if methods.iter().any(|method| !method.security.is_empty()) {
-        responses
-            .set("Unauthorized", unauthorized("Authentication is required", reference("Problem")));
+    if is_used(Statuses::Exact(401)) {
+        responses.set("Unauthorized", challenged(described("Authentication is required", "")));
     }
-    let text = "Any other failure, as problem details";
-    responses.with("Failure", problem(text, reference("Problem")))
+    if is_used(Statuses::Default) || methods.is_empty() {
+        responses.set("Failure", described("Any other failure", ", as problem details"));
+    }
+    responses
 }
 
 fn shared(name: &str) -> Node {
     object().with("$ref", format!("#/components/responses/{name}"))
 }
 
-fn problem(description: &str, schema: Node) -> Node {
-    object().with("description", description).with("content", content(PROBLEM, schema))
+/// Describes an error of the runtime.
+fn generic(schemas: Schemas<'_>, description: &str) -> Node {
+    merged(schemas, description, &[problem(schemas, reference("Problem"))])
 }
 
-fn unauthorized(description: &str, schema: Node) -> Node {
+/// Returns problem details with this schema, or the envelope that replaces them.
+fn problem(schemas: Schemas<'_>, schema: Node) -> Alternative<'_> {
+    let Some(envelope) = &schemas.service.envelope else {
+        return Alternative::body(PROBLEM, schema);
+    };
+    match schemas.service.reply_of(envelope) {
+        Some(reply) => Alternative::of(schemas, reply),
+        None => Alternative::body(JSON, schemas.schema(&envelope.ty)),
+    }
+}
+
+/// Adds the header `WWW-Authenticate` to a response that doesn't declare it.
+fn challenged(response: Node) -> Node {
+    const NAME: &str = "WWW-Authenticate";
+    let headers = response.get("headers").cloned().unwrap_or_else(object);
+    if matches!(&headers, Node::Object(all) if all.iter().any(|(it, _)| it.eq_ignore_ascii_case(NAME)))
+    {
+        return response;
+    }
     let challenge = object()
         .with("description", "The accepted authentication schemes (RFC 9110, section 11.6.1)")
         .with("schema", object().with("type", "string"));
-    problem(description, schema).with("headers", object().with("WWW-Authenticate", challenge))
+    response.with("headers", headers.with(NAME, challenge))
 }
 
 /// Returns the error statuses implied by a method's parameters and security.
@@ -70,95 +97,101 @@ fn expected(method: &Method) -> impl Iterator<Item = u16> {
     refusals.into_iter().filter(|(_, expected)| *expected).map(|(status, _)| status)
 }
 
-fn success(schemas: Schemas<'_>, method: &Method) -> Node {
-    let mut success = object().with("description", reason(method.status));
-    let Some(output) = &method.output else { return success };
-    if let Some(reply) = method.reply(schemas.service) {
-        success.set("headers", headers(schemas, reply));
-        if let Some(body) = &reply.body {
-            success.set(
-                "content",
-                content(
-                    JSON,
-                    schemas.value(
-                        &body.ty.ty,
-                        &Metadata { rules: Some(&body.rules), ..Metadata::default() },
-                    ),
-                ),
+fn successes(schemas: Schemas<'_>, method: &Method) -> Node {
+    let (declared, mut responses) = (method.responses(schemas.service), object());
+    for statuses in declared.iter().map(|it| it.statuses).collect::<BTreeSet<_>>() {
+        let same = || declared.iter().filter(|it| it.statuses == statuses);
+        let all: Vec<_> = same().map(|it| Alternative::of(schemas, it.reply)).collect();
+        let description = description(statuses, same().map(|it| it.docs));
+        responses.set(&statuses.to_string(), merged(schemas, &description, &all));
+    }
+    if declared.is_empty() {
+        let description = match method.may_send(schemas.service, BodyFormat::Events) {
+            true => "Server-sent events; an `error` event ends the stream",
+            false => reason(method.status),
+        };
+        responses.set(
+            &method.status.to_string(),
+            merged(schemas, description, &[plain(schemas, method)]),
+        );
+    }
+    responses
+}
+
+/// Describes a result that is only a body.
+fn plain<'a>(schemas: Schemas<'_>, method: &Method) -> Alternative<'a> {
+    let Some(output) = &method.output else { return Alternative::default() };
+    Alternative::body(BodyFormat::of(&output.ty).media_type(), schemas.schema(&output.ty))
+}
+
+/// Adds the responses to range requests and conditional requests.
+fn add_download_statuses(schemas: Schemas<'_>, method: &Method, responses: &mut Node) {
+    let declared = method.responses(schemas.service);
+    let files = declared.iter().filter(|it| it.reply.format == BodyFormat::Download);
+    let files = files.map(|it| Alternative::of(schemas, it.reply));
+    let files: Vec<_> = files.chain(declared.is_empty().then(|| plain(schemas, method))).collect();
+    for (status, response) in [
+        ("206", merged(schemas, "The requested range", &files)),
+        ("304", merged(schemas, "The file has not been modified", &[])),
+        ("412", generic(schemas, "The file does not match the precondition")),
+        ("416", generic(schemas, "The requested range is outside the file")),
+    ] {
+        if !responses.has(status) {
+            responses.set(status, response);
+        }
+    }
+}
+
+/// Returns the error variants with these statuses, or else those of the narrowest class around them.
+fn variants_for<'a>(
+    schemas: Schemas<'a>,
+    statuses: Statuses,
+    method: &Method,
+) -> Vec<&'a ErrorVariant> {
+    let all = method.error_variants(schemas.service);
+    let covers = |other: &Statuses| *other >= statuses && other.range().contains(&statuses.first());
+    let narrowest = all.iter().map(|variant| variant.statuses).filter(covers).min();
+    all.iter().filter(|variant| Some(variant.statuses) == narrowest).collect()
+}
+
+fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
+    let variants = variants_for(schemas, statuses, method);
+    match (&variants[..], statuses) {
+        ([], Statuses::Exact(400)) => return shared("BadRequest"),
+        ([], Statuses::Exact(401)) => return shared("Unauthorized"),
+        ([], Statuses::Exact(403)) => {
+            return generic(
+                schemas,
+                &format!("The caller needs the role {}", method.roles.join(" or ")),
             );
         }
-        return success;
-    }
-    match &output.ty {
-        Type::Download => success.set("content", file(schemas)),
-        Type::Events(event) => {
-            success.set("description", "Server-sent events; an `error` event ends the stream");
-            success.set("content", content("text/event-stream", schemas.event(event)));
-        }
-        ty => success.set("content", content(JSON, schemas.schema(ty))),
-    }
-    success
-}
-
-fn headers(schemas: Schemas<'_>, reply: &Reply) -> Node {
-    let described = reply.headers.iter().map(|field| {
-        let about = Metadata { rules: Some(&field.rules), ..Metadata::default() };
-        let mut header = object();
-        if !field.docs.is_empty() {
-            header.set("description", &field.docs);
-        }
-        if field.deprecated {
-            header.set("deprecated", true);
-        }
-        if super::is_required(&field.ty.ty, &field.rules) {
-            header.set("required", true);
-        }
-        (
-            field.wire.clone(),
-            header.with("schema", super::text_schema(schemas, &field.ty.ty, &about)),
-        )
-    });
-    Node::Object(described.collect())
-}
-
-/// Describes a file of any media type.
-fn file(schemas: Schemas<'_>) -> Node {
-    content("*/*", schemas.schema(&Type::Download))
-}
-
-fn of_files(schemas: Schemas<'_>, status: u16) -> Node {
-    match status {
-        206 => object().with("description", "The requested range").with("content", file(schemas)),
-        304 => object().with("description", "The file has not been modified"),
-        412 => problem("The file does not match the precondition", reference("Problem")),
-        _ => problem("The requested range is outside the file", reference("Problem")),
-    }
-}
-
-fn failure(status: u16, variants: &[&ErrorVariant], method: &Method) -> Node {
-    match (variants, status) {
-        ([], 400) => return shared("BadRequest"),
-        ([], 401) => return shared("Unauthorized"),
-        ([], 403) => {
-            let text = format!("The caller needs the role {}", method.roles.join(" or "));
-            return problem(&text, reference("Problem"));
-        }
+        ([], _) => return shared("Failure"),
         _ => {}
     }
-    let docs: Vec<&str> =
-        variants.iter().map(|variant| &*variant.docs).filter(|docs| !docs.is_empty()).collect();
-    let description = if docs.is_empty() { reason(status).to_owned() } else { docs.join(" ") };
-    // The runtime can send this status with a generic problem.
-    let schema = if RUNTIME_STATUSES.contains(&status) {
-        let declared = variants.iter().map(|variant| reference(&variant.schema));
-        object().with("anyOf", Node::list(declared.chain([reference("Problem")])))
-    } else {
-        any_variant(variants)
-    };
-    match status {
-        401 => unauthorized(&description, schema),
-        _ => problem(&description, schema),
-    }
+    // The runtime can send these statuses with a generic problem.
+    let is_shared = RUNTIME_STATUSES.iter().any(|status| statuses.range().contains(status));
+    let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
+    let alternatives = variants.iter().map(|variant| {
+        if !variant.is_problem {
+            return Alternative::of(schemas, &variant.reply);
+        }
+        let schema = if is_shared { reference(&variant.schema) } else { any_variant(&problems) };
+        let mut alternative = problem(schemas, schema);
+        alternative.headers.extend(&variant.reply.headers);
+        alternative
+    });
+    let of_runtime = is_shared.then(|| problem(schemas, reference("Problem")));
+    let all: Vec<_> = alternatives.chain(of_runtime).collect();
+    let response =
+        merged(schemas, &description(statuses, variants.iter().map(|it| &*it.docs)), &all);
+    if statuses == Statuses::Exact(401) { challenged(response) } else { response }
+}
+
+/// Joins the doc comments of variants. Without any, names the status.
+fn description<'a>(statuses: Statuses, docs: impl Iterator<Item = &'a str>) -> String {
+    let docs: Vec<&str> = docs.filter(|docs| !docs.is_empty()).collect();
+    // The last status of a class is unassigned, so its phrase is that of the class.
+    if docs.is_empty() { reason(*statuses.range().end()).to_owned() } else { docs.join(" ") }
 }
 
 /// The reason phrase of a status (RFC 9110 §15 and the registry of IANA).
@@ -171,6 +204,14 @@ fn reason(status: u16) -> &'static str {
         204 => "No Content",
         205 => "Reset Content",
         206 => "Partial Content",
+        207 => "Multi-Status",
+        300 => "Multiple Choices",
+        301 => "Moved Permanently",
+        302 => "Found",
+        303 => "See Other",
+        304 => "Not Modified",
+        307 => "Temporary Redirect",
+        308 => "Permanent Redirect",
         400 => "Bad Request",
         401 => "Unauthorized",
         402 => "Payment Required",
@@ -204,6 +245,7 @@ fn reason(status: u16) -> &'static str {
         504 => "Gateway Timeout",
         507 => "Insufficient Storage",
         status if status < 300 => "Success",
+        status if status < 400 => "Redirect",
         _ => "Error",
     }
 }

@@ -437,7 +437,7 @@ impl Schemas<'_> {
         let mut all: Vec<(String, Node)> =
             self.service.types.iter().flat_map(|ty| self.type_schemas(ty)).collect();
         for error in &self.service.errors {
-            for variant in &error.variants {
+            for variant in error.variants.iter().filter(|variant| variant.is_problem) {
                 all.push((variant.schema.clone(), self.variant_schema(variant)));
             }
         }

@@ -18,6 +18,9 @@ fn name(scheme: &Scheme) -> String {
     match scheme {
         Scheme::Basic => "basic".to_owned(),
         Scheme::Bearer => "bearer".to_owned(),
+        Scheme::Token { prefix } => {
+            format!("bearer.{}", prefix.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
+        }
         Scheme::ApiKey { place, name } => {
             let legal =
                 |c: char| if c.is_ascii_alphanumeric() || ".-_".contains(c) { c } else { '_' };
@@ -30,6 +33,12 @@ fn describe_scheme(scheme: &Scheme) -> Node {
     match scheme {
         Scheme::Basic => object().with("type", "http").with("scheme", "basic"),
         Scheme::Bearer => object().with("type", "http").with("scheme", "bearer"),
+        // Tools support no HTTP schemes other than `basic` and `bearer`.
+        Scheme::Token { prefix } => {
+            describe_scheme(&Scheme::ApiKey { place: "header", name: "Authorization".into() })
+                .with("description", format!("`{prefix}`, a space and the token"))
+                .with("x-prefix", prefix)
+        }
         Scheme::ApiKey { place, name } => {
             object().with("type", "apiKey").with("in", *place).with("name", name)
         }
@@ -40,7 +49,7 @@ fn describe_scheme(scheme: &Scheme) -> Node {
 pub(super) fn describe(method: &Method, operation: &mut Node) {
     if !method.security.is_empty() {
         let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));
-        operation.set("security", Node::list(any));
+        operation.set("security", Node::list(any.chain(method.anonymous.then(object))));
     }
     if !method.roles.is_empty() {
         operation.set("x-roles", Node::list(method.roles.iter().map(Node::from)));

@@ -125,6 +125,14 @@ impl Download {
         self
     }
 
+    /// Sets the content type unless the download has one. For generated code.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn or_content_type(mut self, content_type: &str) -> Self {
+        self.content_type.get_or_insert_with(|| content_type.to_owned());
+        self
+    }
+
     /// Sets the entity tag for conditional requests.
     ///
     /// `v1` is sent as `"v1"`; a quoted tag such as `W/"v1"` is sent unchanged. A tag with spaces

@@ -72,7 +72,6 @@ pub fn member_limited<T: DeserializeOwned>(
 }
 
 /// Decodes JSON that a client received. With a `shape`, the work limit applies.
-#[cfg(any(feature = "client", test))]
 pub(crate) fn decode<T: DeserializeOwned>(
     json: &[u8],
     shape: Option<&Shape>,

@@ -3,9 +3,16 @@
 use super::Request;
 use crate::client::exchange::ReadMode;
 use crate::client::reply::EVENTS;
-use crate::client::{Answer, Call, ClientError};
+use crate::client::{Answer, Call, ClientError, Expected, Variant};
 use crate::{Download, EventStream};
 use serde::de::DeserializeOwned;
+
+const DOWNLOAD: Expected = Expected { accept: "*/*", variants: &[streamed("*/*")] };
+const EVENT_STREAM: Expected = Expected { accept: EVENTS, variants: &[streamed(EVENTS)] };
+
+const fn streamed(media_type: &'static str) -> Variant {
+    Variant { statuses: 200..=299, media_type, streamed: true }
+}
 
 impl Request {
     /// Sends the request and decodes the response body as JSON.
@@ -43,7 +50,7 @@ impl Request {
     ///
     /// As [`send`](Self::send), except [`Decode`](ClientError::Decode).
     pub fn send_download<E>(self) -> Call<Download, E> {
-        Call::new(self, ReadMode::Head("*/*"), |answer| Ok(answer.download()))
+        Call::new(self, ReadMode::Declared(&DOWNLOAD), |answer| Ok(answer.download()))
     }
 
     /// Sends the request and returns an event stream as soon as the response head arrives.
@@ -57,6 +64,6 @@ impl Request {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        Call::new(self, ReadMode::Head(EVENTS), Answer::events)
+        Call::new(self, ReadMode::Declared(&EVENT_STREAM), Answer::events)
     }
 }

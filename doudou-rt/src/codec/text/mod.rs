@@ -5,6 +5,7 @@
 //! name-value pairs.
 
 mod error;
+pub(super) mod header_list;
 mod read;
 mod read_fields;
 mod write;
@@ -14,7 +15,6 @@ mod write_fields;
 pub(crate) use error::TextError;
 pub(super) use read::read;
 pub(super) use read_fields::read_fields;
-#[cfg(feature = "client")]
 pub(crate) use read_fields::read_header;
 pub(crate) use write::write;
 #[cfg(any(feature = "client", test))]

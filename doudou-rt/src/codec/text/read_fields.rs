@@ -2,9 +2,7 @@
 
 use super::read::Text;
 use super::{NOT_UTF8, TextError};
-use serde::de::value::SeqDeserializer;
-#[cfg(feature = "client")]
-use serde::de::value::UnitDeserializer;
+use serde::de::value::{SeqDeserializer, UnitDeserializer};
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
@@ -34,7 +32,6 @@ pub(crate) fn read_fields<'de, T: DeserializeOwned>(
 
 /// Reads the lines of a header. A list gets the comma-separated elements of all lines. Only an
 /// `Option`, a list or a unit accepts a missing header.
-#[cfg(feature = "client")]
 pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Result<T, TextError> {
     // Only a list can be read from zero values.
     let empty = T::deserialize(Values(&[], name));
@@ -43,8 +40,8 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
     }
     let pair = |text| (Cow::Borrowed(name), Some(Cow::Borrowed(text)));
     let pairs: Vec<Pair<'_>> = if empty.is_ok() {
-        let elements = lines.iter().flat_map(|line| line.split(',')).map(str::trim);
-        elements.filter(|element| !element.is_empty()).map(pair).collect()
+        let elements = lines.iter().flat_map(|line| super::header_list::items(name, line));
+        elements.map(pair).collect()
     } else {
         lines.iter().copied().map(pair).collect()
     };

@@ -384,7 +384,8 @@ impl Arrival {
             record.length = length.or_else(declared).map(OnceLock::from).unwrap_or_default();
         }
         let tee = bodies
-            .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact));
+            .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact))
+            .map(|tee| tee.with_status(status));
         (record.is_some() || tee.is_some()).then(|| Watch {
             record: record.map(Arc::new),
             produced: 0,

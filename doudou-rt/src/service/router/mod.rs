@@ -12,6 +12,7 @@ use self::paths::{Paths, TextMap};
 use super::tuple::METHODS;
 use super::{BoxFuture, Response, Route, Service};
 use crate::Body;
+use crate::error::Envelope;
 use crate::path::canonical;
 
 /// A matched route.
@@ -27,6 +28,8 @@ pub(crate) struct Match {
 trait DynService: Send + Sync {
     fn route(&self, method: &Method, path: &str) -> Option<usize>;
 
+    fn envelope(&self, method: &Method, path: &str) -> Option<Envelope>;
+
     fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response>;
 }
 
@@ -35,6 +38,10 @@ struct Erased<T>(T);
 impl<T: Service> DynService for Erased<T> {
     fn route(&self, method: &Method, path: &str) -> Option<usize> {
         T::route(method, path)
+    }
+
+    fn envelope(&self, method: &Method, path: &str) -> Option<Envelope> {
+        T::envelope(method, path)
     }
 
     fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response> {
@@ -160,6 +167,11 @@ impl Router {
         self.paths.visit(&canonical(path), &mut try_members);
         try_members(&self.handwritten);
         first
+    }
+
+    /// Returns the `#[errors(…)]` of the service that is responsible for a request.
+    pub(crate) fn envelope(&self, method: &Method, path: &str) -> Option<Envelope> {
+        self.whole.envelope(method, path)
     }
 
     /// Returns the index of a match among the routes of all services.

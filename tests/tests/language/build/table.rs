@@ -6,7 +6,7 @@
 /// All locations. `field` is a field of a query struct, and `reply` is a response header.
 const SCALAR: &str = "path query header cookie form field reply part body";
 const OPTIONAL: &str = "query header cookie form field reply part body";
-const LIST: &str = "query header form field part body";
+const LIST: &str = "query header form field reply part body";
 const JSON: &str = "part body";
 
 /// Types with a sample value. Each is used bare, in an `Option`, a `Vec` and a newtype.
@@ -48,7 +48,7 @@ const BARE_TYPES: &[(&str, &str, &str)] = &[
     ("Queue", LIST, "[2,1]"),
     ("Box<[String]>", LIST, r#"["a"]"#),
     ("Cow<'static, [u8]>", LIST, "[1]"),
-    ("Box<Vec<u8>>", "field body", "[1]"),
+    ("Box<Vec<u8>>", "field reply body", "[1]"),
     ("Box<Option<u8>>", "field reply", "1"),
     ("Option<Option<u8>>", JSON, "1"),
     ("Vec<Option<u8>>", JSON, "[1,null]"),

@@ -1,0 +1,139 @@
+//! Checks the statuses, headers and media types of declared responses.
+
+use super::headers;
+use super::types::header_names;
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::{BodyFormat, Method, Reply, Response, Service, Statuses, Verb};
+
+pub(super) fn check(
+    service: &Service,
+    diagnostics: &mut Vec<Diagnostic>,
+    client_only: &mut Vec<Diagnostic>,
+) {
+    for method in &service.methods {
+        results(service, method, diagnostics);
+    }
+    for error in &service.errors {
+        for (index, variant) in error.variants.iter().enumerate() {
+            let own = &variant.reply;
+            reply(own, false, diagnostics);
+            if let Some(body) = own.body.as_ref().filter(|_| own.format.is_streamed()) {
+                let help = "write `#[body(bytes)]` on a `Vec<u8>`";
+                diagnostics.push(refusal(
+                    "the body of an error can't be streamed",
+                    body.ty.span,
+                    help,
+                ));
+            }
+            if let Some(header) = own.header("content-type").filter(|_| variant.is_problem) {
+                let help = "remove the header, or add a `#[body]` field";
+                diagnostics.push(refusal(
+                    "problem details have a fixed content type",
+                    header.span,
+                    help,
+                ));
+            }
+            let mut earlier = error.variants[..index].iter().filter(|it| !it.is_problem);
+            if let Some(first) =
+                earlier.find(|it| !variant.is_problem && hides(it.response(), variant.response()))
+            {
+                let help = "merge the variants, or give them different statuses or body types";
+                client_only.push(ambiguous(first.response(), variant.response(), help));
+            }
+        }
+    }
+    if let Some(envelope) = service.envelope.as_ref().and_then(|ty| service.reply_of(ty)) {
+        reply(envelope, false, diagnostics);
+    }
+}
+
+fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
+    let responses = method.responses(service);
+    if responses.is_empty() {
+        diagnostics.extend(missing_location(method.status, method.span));
+    }
+    for (index, response) in responses.iter().enumerate() {
+        let (status, media_types) = (response.statuses, response.reply.media_types());
+        reply(response.reply, method.verb == Verb::Head, diagnostics);
+        if response.reply.header("location").is_none() {
+            diagnostics.extend(missing_location(status.first(), response.span));
+        }
+        if let (Some(_), Some(body)) = (response.variant, &response.reply.body)
+            && matches!(status, Statuses::Exact(204 | 205 | 304))
+        {
+            let message = format!("a response with status {status} has no body");
+            diagnostics.push(refusal(
+                &message,
+                body.span,
+                "remove the field, or mark it as a `#[header]`",
+            ));
+        }
+        let overlaps = |other: &&Response<'_>| {
+            let others = other.reply.media_types();
+            other.statuses == status
+                && (others == media_types || others.iter().any(|it| media_types.contains(it)))
+        };
+        if let Some(first) = responses[..index].iter().find(overlaps) {
+            let help = "give them different statuses or media types, or make the body an enum";
+            diagnostics.push(ambiguous(*first, *response, help));
+        }
+    }
+}
+
+fn reply(reply: &Reply, is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
+    headers::of_response(&reply.headers, is_head, diagnostics);
+    header_names(&reply.headers, diagnostics);
+    let Some(body) = &reply.body else { return };
+    let media_types = reply.media_types();
+    let is_open = media_types.len() > 1 || media_types.concat().contains('*');
+    let is_chosen = reply.format == BodyFormat::Download || reply.header("content-type").is_some();
+    let is_json =
+        |it: &String| it.contains("json") || !it.starts_with("text/") && !it.ends_with("xml");
+    let (message, help) = match reply.format {
+        BodyFormat::Events if media_types != [reply.format.media_type()] => {
+            ("an `EventStream` is always `text/event-stream`", "remove `media_type`")
+        }
+        _ if is_open && !is_chosen => (
+            "the server can't choose among these media types",
+            "declare one type, or add the field `#[header] content_type: String`",
+        ),
+        BodyFormat::Json if !media_types.iter().all(is_json) => {
+            let warning =
+                Diagnostic::warning("this body is JSON, but its media type isn't", body.span, "");
+            return diagnostics.push(
+                warning.with_help("write `#[body(text, media_type = \"…\")]` on a `String`"),
+            );
+        }
+        _ => return,
+    };
+    diagnostics.push(refusal(message, body.span, help));
+}
+
+/// Whether every response of the error variant `second` also decodes as `first`.
+fn hides(first: Response<'_>, second: Response<'_>) -> bool {
+    let [one, other] = [first, second].map(|it| {
+        (it.statuses, it.reply.media_types(), it.reply.body.as_ref().map(|body| &body.ty.ty))
+    });
+    let mut required = first.reply.headers.iter().filter(|header| header.required);
+    one == other
+        && required.all(|header| {
+            second.reply.header(&header.wire).is_some_and(|it| it.ty.ty == header.ty.ty)
+        })
+}
+
+fn ambiguous(first: Response<'_>, second: Response<'_>, help: &str) -> Diagnostic {
+    let [one, other] = [first, second].map(|it| it.variant.unwrap_or_default());
+    refusal(&format!("a client can't distinguish `{other}` from `{one}`"), second.span, help)
+        .with_secondary(first.span, "the same status and media type")
+}
+
+fn missing_location(status: u16, span: Span) -> Option<Diagnostic> {
+    matches!(status, 301..=303 | 307 | 308).then(|| {
+        Diagnostic::warning(format!("the redirect with status {status} has no target"), span, "")
+            .with_help("return a struct or variant with `#[header] location: String`")
+    })
+}
+
+fn refusal(message: &str, span: Span, help: &str) -> Diagnostic {
+    Diagnostic::error(message, span, "").with_help(help)
+}

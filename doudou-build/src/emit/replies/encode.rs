@@ -1,0 +1,124 @@
+//! Generates the code that builds declared responses.
+
+use crate::emit::code::{Code, lines};
+use crate::emit::push_deprecation;
+use crate::model::{BodyFormat, Method, Reply, Response, Service, Statuses};
+
+const CODEC: &str = "::doudou_rt::codec";
+
+/// The way in which generated code reaches the fields of a response.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::emit) enum Access {
+    /// Through the struct `reply`.
+    Struct,
+    /// Through the variables of [`bindings`].
+    Owned,
+    /// Through the variables of [`bindings`], which are references.
+    Borrowed,
+}
+
+/// Emits the function that encodes the result struct or enum of a method.
+pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &mut Code) {
+    let responses = method.responses(service);
+    let (Some(first), Some(output)) = (responses.first(), &method.output) else { return };
+    let (name, mut params) = (&method.name, format!("reply: {}", output.rust));
+    if method.may_send(service, BodyFormat::Download) {
+        params += ", method: &::doudou_rt::http::Method, request: &::doudou_rt::http::HeaderMap";
+    }
+    lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
+    push_deprecation(service, method, code);
+    lines!(
+        code,
+        "fn encode_{name}({params}) -> ::core::result::Result<::doudou_rt::Response, {CODEC}::Rejection> {{"
+    );
+    if first.variant.is_none() {
+        push_response(*first, Access::Struct, code);
+        return code.push("}");
+    }
+    code.push("match reply {");
+    for response in responses {
+        let fields = bindings(response.reply).join(", ");
+        let fields = if fields.is_empty() { ".." } else { &fields };
+        lines!(code, "{} {{ {fields} }} => {{", super::path(output, response));
+        push_response(response, Access::Owned, code);
+        code.push("}");
+    }
+    code.push("}\n}");
+}
+
+/// Returns the field patterns of a variant. Fixed variable names can't shadow generated ones.
+pub(in crate::emit) fn bindings(reply: &Reply) -> Vec<String> {
+    let bind = |field: &str, variable: &str| match field == variable {
+        true => field.to_owned(),
+        false => format!("{field}: {variable}"),
+    };
+    let headers = reply.headers.iter().enumerate();
+    let status = reply.status_field.iter().map(|field| bind(field, "status"));
+    status
+        .chain(headers.map(|(index, header)| bind(&header.ident, &format!("header_{index}"))))
+        .chain(reply.body.iter().map(|body| bind(&body.ident, "body")))
+        .collect()
+}
+
+/// Emits statements that evaluate to the `Result` of a response.
+pub(in crate::emit) fn push_response(response: Response<'_>, access: Access, code: &mut Code) {
+    if let Statuses::Exact(status) = response.statuses {
+        return push_reply(response.reply, &status.to_string(), access, code);
+    }
+    let star = if access == Access::Borrowed { "*" } else { "" };
+    lines!(
+        code,
+        "let status = {CODEC}::status_in({star}status, {:?})?;",
+        response.statuses.range()
+    );
+    push_reply(response.reply, "status", access, code);
+}
+
+/// Like [`push_response`], with an expression for the status.
+pub(in crate::emit) fn push_reply(reply: &Reply, status: &str, access: Access, code: &mut Code) {
+    let value = |field: &str, variable: &str| match access {
+        Access::Struct => format!("reply.{field}"),
+        Access::Owned | Access::Borrowed => variable.to_owned(),
+    };
+    let (borrow, clone) = if access == Access::Borrowed { ("", ".clone()") } else { ("&", "") };
+    let body = reply.body.as_ref().map(|body| value(&body.ident, "body")).unwrap_or_default();
+    let mut content_type = content_type(reply);
+    let call = match reply.format {
+        BodyFormat::None => format!("{CODEC}::empty({status})"),
+        BodyFormat::Json => format!("{CODEC}::reply({status}, {borrow}{body})"),
+        BodyFormat::Text | BodyFormat::Bytes => format!("{CODEC}::raw({status}, {body}{clone})"),
+        BodyFormat::Events => format!("{CODEC}::events({status}, {body})"),
+        BodyFormat::Download => {
+            let default = content_type.take().map(|it| format!(".or_content_type({it:?})"));
+            format!(
+                "{CODEC}::download(method, request, {status}, {body}{})",
+                default.unwrap_or_default()
+            )
+        }
+    };
+    if content_type.is_none() && reply.headers.is_empty() {
+        return code.push(&call);
+    }
+    lines!(code, "let mut response = {call}?;");
+    if let Some(content_type) = content_type {
+        lines!(code, "{CODEC}::set_content_type(&mut response, {content_type:?});");
+    }
+    for (index, header) in reply.headers.iter().enumerate() {
+        let (wire, value) =
+            (header.wire.to_ascii_lowercase(), value(&header.ident, &format!("header_{index}")));
+        lines!(code, "{CODEC}::header_out(&mut response, {wire:?}, {borrow}{value})?;");
+    }
+    code.push("Ok(response)");
+}
+
+/// Returns the `content-type`, unless the runtime's function for the format sets it.
+fn content_type(reply: &Reply) -> Option<String> {
+    let is_raw = matches!(reply.format, BodyFormat::Text | BodyFormat::Bytes);
+    let declared = reply.declared_types.iter().map(|it| it.trim()).find(|it| !it.contains("/*"));
+    let media_type = declared.or(is_raw.then(|| reply.format.media_type()))?;
+    let lower = media_type.to_ascii_lowercase();
+    let needs_charset = reply.format == BodyFormat::Text
+        && lower.starts_with("text/")
+        && !lower.contains("charset=");
+    Some(format!("{media_type}{}", if needs_charset { "; charset=utf-8" } else { "" }))
+}

@@ -1,0 +1,82 @@
+//! Parser for `#[status]` on the variants of results and errors, and on their fields.
+
+use std::ops::RangeInclusive;
+
+use syn::spanned::Spanned;
+use syn::{Attribute, Item, LitStr, Meta};
+
+use super::attributes;
+use super::modules::ModuleId;
+use super::reply::has;
+use super::traits::has_only_known_derives;
+use super::types::Types;
+use crate::diagnostics::Reporter;
+use crate::model::Statuses;
+
+pub(super) const RESULTS: RangeInclusive<u16> = 200..=399;
+pub(super) const ERRORS: RangeInclusive<u16> = 400..=599;
+
+impl Types<'_> {
+    /// Reads a variant's status or class, and checks its `#[status]` field.
+    pub(super) fn read_statuses(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        attribute: &Attribute,
+        allowed: RangeInclusive<u16>,
+    ) -> Option<Statuses> {
+        let classes = (2..=5).map(Statuses::Class).chain([Statuses::Default]);
+        let classes: Vec<_> = classes.filter(|class| allowed.contains(&class.first())).collect();
+        let text = attribute.parse_args::<LitStr>().map(|text| text.value()).unwrap_or_default();
+        let class = classes.iter().find(|class| class.to_string().eq_ignore_ascii_case(&text));
+        let statuses = match (class, attributes::status(attribute, allowed)) {
+            (Some(class), _) => *class,
+            (None, Ok(status)) => Statuses::Exact(status),
+            (None, Err(finding)) => {
+                let names: Vec<_> = classes.iter().map(|class| format!("`\"{class}\"`")).collect();
+                let help = format!("for a class of statuses, write {}", names.join(" or "));
+                self.modules.found(module, finding.with_help(help), Reporter::Build);
+                return None;
+            }
+        };
+        let fields = variant.fields.iter().filter(|field| has(&field.attrs, "status"));
+        let (span, message, help) = match (class, &fields.collect::<Vec<_>>()[..]) {
+            (None, []) => return Some(statuses),
+            (Some(_), [field]) if is_status_field(field) => return Some(statuses),
+            (None, [field, ..]) => (
+                field.span(),
+                format!("the status of `{}` is always {statuses}", variant.ident),
+                format!("remove the field, or write `#[status(\"{}XX\")]`", statuses.first() / 100),
+            ),
+            (Some(_), fields) => (
+                fields.last().map_or_else(|| attribute.span(), Spanned::span),
+                format!("`\"{statuses}\"` needs one `u16` field with the status"),
+                "write the field as `#[status] status: u16`".to_owned(),
+            ),
+        };
+        self.refuse(module, span, message, Some(help))
+    }
+
+    /// Rejects `#[status]` on a type or on the field of a struct, unless another derive may read it.
+    pub(super) fn reject_status(&mut self, module: ModuleId, item: &Item, attrs: &[Attribute]) {
+        let fields = if let Item::Struct(item) = item { Some(&item.fields) } else { None };
+        let all = attrs.iter().chain(fields.into_iter().flatten().flat_map(|field| &field.attrs));
+        for attribute in all.filter(|attribute| attribute.path().is_ident("status")) {
+            let mut derives = attrs.chunks(1).filter(|one| has(one, "derive"));
+            if derives.all(has_only_known_derives) {
+                let help =
+                    "put it on the method, or return an enum with a `#[status]` on each variant";
+                let message = "`#[status]` has no meaning here";
+                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+            }
+        }
+    }
+}
+
+fn is_status_field(field: &syn::Field) -> bool {
+    matches!(&field.ty, syn::Type::Path(ty) if ty.path.is_ident("u16"))
+        && field
+            .attrs
+            .iter()
+            .any(|it| matches!(&it.meta, Meta::Path(path) if path.is_ident("status")))
+}

@@ -1,0 +1,104 @@
+//! Encodes and decodes the bodies and headers that results and errors declare.
+
+use std::io;
+use std::ops::RangeInclusive;
+
+use http::header::{CONTENT_TYPE, HeaderValue};
+use serde::de::DeserializeOwned;
+
+use super::reply::with_status;
+use super::{Rejection, Shape, text};
+use crate::body::{media_type, shape};
+use crate::error::Message;
+use crate::{Body, Problem, Response};
+
+/// Builds a response with a text or binary body.
+///
+/// # Errors
+///
+/// 500 for an invalid status code.
+pub fn raw(status: u16, body: impl Into<Body>) -> Result<Response, Rejection> {
+    with_status(status, body.into())
+}
+
+/// Sets the content type of a response. The generator has checked that it is a valid header value.
+pub fn set_content_type(response: &mut Response, content_type: &'static str) {
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
+}
+
+/// Checks the value of a `#[status]` field.
+///
+/// # Errors
+///
+/// A status outside of `declared` is a 500. The reason is logged.
+pub fn status_in(status: u16, declared: RangeInclusive<u16>) -> Result<u16, Rejection> {
+    if declared.contains(&status) {
+        return Ok(status);
+    }
+    let (first, last) = declared.into_inner();
+    let reason = format!("the `#[status]` field is {status}, but must be from {first} to {last}");
+    Err(Problem::internal(&io::Error::other(reason)).into())
+}
+
+/// The functions that generated implementations of `ProblemType` call.
+#[doc(hidden)]
+impl Problem {
+    /// Makes the problem stand for the response that `encode` builds.
+    #[must_use]
+    pub fn with_response(self, encode: impl FnOnce() -> Result<Response, Rejection>) -> Self {
+        self.declare(encode(), true)
+    }
+
+    /// Takes the status and headers from the response that `encode` builds.
+    #[must_use]
+    pub fn with_head(self, encode: impl FnOnce() -> Result<Response, Rejection>) -> Self {
+        self.declare(encode(), false)
+    }
+
+    fn declare(mut self, response: Result<Response, Rejection>, has_body: bool) -> Self {
+        let Ok((parts, mut body)) = response.map(Response::into_parts) else {
+            return Self::logged();
+        };
+        (self.status, self.title) = (parts.status, Self::new(parts.status.as_u16()).title);
+        let body = has_body.then(|| body.take_bytes().unwrap_or_default());
+        self.with_message(Message { headers: parts.headers, body, is_declared: true })
+    }
+
+    /// Whether the response has one of the statuses and the `declared` media type.
+    pub fn is(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
+        self.may_be(statuses, declared) && media_type::matches(declared, self.media_type())
+    }
+
+    /// Like [`is`](Self::is), but tolerates the wrong media types that many servers send.
+    pub fn may_be(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
+        let found = self.media_type().to_ascii_lowercase();
+        // The runtime's own errors must not be mistaken for a variant with the same status.
+        let is_other = found == "application/problem+json"
+            || found.ends_with("json") && declared.starts_with("text/");
+        self.headers().is_some()
+            && statuses.contains(&self.status.as_u16())
+            && (!is_other || found == declared)
+    }
+
+    fn media_type(&self) -> &str {
+        self.headers().map_or("", media_type::of)
+    }
+
+    /// Decodes a response header.
+    pub fn header<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        let lines = self.headers().into_iter().flat_map(|headers| headers.get_all(name));
+        let lines: Option<Vec<_>> =
+            lines.map(|line| str::from_utf8(line.as_bytes()).ok()).collect();
+        text::read_header(name, &lines?).ok()
+    }
+
+    /// Decodes the body as text.
+    pub fn text(&self) -> Option<String> {
+        media_type::decode_text(self.headers()?, self.body()?)
+    }
+
+    /// Decodes the body as JSON, under the work limit.
+    pub fn json_limited<T: DeserializeOwned>(&self, shape: &Shape) -> Option<T> {
+        shape::decode(self.body()?, Some(shape)).ok()
+    }
+}

@@ -78,13 +78,11 @@ pub(crate) fn document_yaml(service: &Service, version: OpenApiVersion) -> Strin
     openapi::emit_yaml(service, version, openapi::Audience::Callers)
 }
 
-/// Returns a separate document for the mock if the public one hides methods, is disabled, or has a
-/// version that the mock can't read.
+/// Returns the mock's own document, if there is a mock.
 pub(crate) fn mock_document(service: &Service, products: &Products) -> Option<String> {
-    let hidden = service.methods.iter().any(|method| method.hidden);
-    let other = hidden || !products.openapi || products.version != OpenApiVersion::default();
-    let own = products.mock && other;
-    own.then(|| openapi::emit(service, OpenApiVersion::default(), openapi::Audience::Mock))
+    products
+        .mock
+        .then(|| openapi::emit(service, OpenApiVersion::default(), openapi::Audience::Mock))
 }
 
 /// The file names that generated code mentions or includes.
@@ -94,7 +92,7 @@ pub(crate) struct FileNames<'a> {
     pub(crate) source: &'a str,
     /// The public OpenAPI document.
     pub(crate) document: &'a str,
-    /// The mock's separate document, if it has one.
+    /// The mock's own document, if there is a mock.
     pub(crate) mock_document: Option<&'a str>,
 }
 
@@ -127,8 +125,7 @@ pub(crate) fn rust(
     if products.client {
         client::emit(service, products, &mut code);
     }
-    if products.mock {
-        let document = files.mock_document.unwrap_or(files.document);
+    if let Some(document) = files.mock_document {
         mock::emit(service, products, whole, document, &mut code);
     }
     code.into_text()

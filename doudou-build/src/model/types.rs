@@ -275,7 +275,7 @@ impl ExternType {
         Self::of(Some("object"))
     }
 
-    /// A complete schema, given as JSON. It is copied unchanged into either OpenAPI version.
+    /// A complete schema, given as JSON. It is not converted between the OpenAPI versions.
     ///
     /// An invalid schema is reported where the type is used.
     #[must_use]
@@ -428,6 +428,8 @@ pub struct Field {
     pub ty: TypeRef,
     /// Whether the field must be present.
     pub required: bool,
+    /// Whether serde writes the field whatever its value is.
+    pub always_written: bool,
     /// Whether the field has `#[serde(skip_serializing)]`.
     pub write_only: bool,
     /// Whether the field has `#[serde(skip_deserializing)]`.

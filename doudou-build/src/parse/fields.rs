@@ -200,6 +200,11 @@ impl Types<'_> {
                 && ((!may_be_absent && default.is_none() && serde.skip_deserializing.is_none())
                     || rules.is_required()),
             write_only: serde.skip_serializing.is_some(),
+            always_written: serde
+                .skip_serializing_if
+                .or(skip_none)
+                .or(serde.skip_serializing)
+                .is_none(),
             read_only: serde.skip_deserializing.is_some(),
             deprecated: attributes::is_deprecated(&field.attrs),
             flatten: serde.flatten.is_some(),

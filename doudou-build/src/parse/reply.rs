@@ -249,6 +249,7 @@ impl Types<'_> {
             docs: attributes::docs(&field.attrs),
             span: self.modules.span(module, name_span(field)),
             required: !matches!(ty.ty, Type::Option(_)),
+            always_written: false,
             write_only: false,
             read_only: false,
             flatten: false,

@@ -44,7 +44,13 @@ struct Samples<'a> {
     all: Vec<(String, Value)>,
 }
 
-impl Samples<'_> {
+impl<'a> Samples<'a> {
+    /// Returns the original of a header list or of the merged errors of a status.
+    fn exact_schema(&self, schema: &'a Value) -> Option<&'a Value> {
+        let target = schema["$ref"].as_str().and_then(|it| self.document.pointer(it.get(1..)?));
+        target.unwrap_or(schema).get("x-exact-schema")
+    }
+
     /// Adds a sample for a schema, or for an object with a `schema`, unless it has an example.
     fn add(&mut self, node: &Node<'_>, name: &str, purpose: Purpose) -> Option<&mut Value> {
         let members = node.value.as_object()?;
@@ -53,7 +59,12 @@ impl Samples<'_> {
             return None;
         }
         let random = Random::new(0).at(&node.pointer);
-        let value = value::make(self.document, schema, name, random, purpose).ok()?;
+        let exact = self.exact_schema(schema);
+        let value = value::make(self.document, exact.unwrap_or(schema), name, random, purpose);
+        let value = match value.ok()? {
+            Value::Array(items) if exact.is_some() => header_list(&items),
+            value => value,
+        };
         Some(&mut self.all.push_mut((node.pointer.clone(), value)).1)
     }
 
@@ -101,6 +112,11 @@ impl Samples<'_> {
             }
         }
     }
+}
+
+fn header_list(items: &[Value]) -> Value {
+    let items = items.iter().map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
+    items.collect::<Vec<_>>().join(",").into()
 }
 
 /// Whether a schema describes a file or a list of files.

@@ -35,6 +35,10 @@ impl<'a> Schema<'a> {
         path: &mut Vec<&'a str>,
     ) -> Result<(), String> {
         let Some(members) = part.as_object() else { return Ok(()) };
+        // A schema that was simplified for client generators keeps its original.
+        if let Some(exact) = part.pointer("/not/not").filter(|_| !has_example(members)) {
+            return self.follow(document, around, exact, path);
+        }
         self.parts.push(members);
         if let Some(reference) = members.get("$ref").and_then(Value::as_str) {
             let twice = around.iter().skip(DEEPEST).chain(&*path).any(|known| *known == reference);
@@ -169,4 +173,8 @@ impl<'a> Schema<'a> {
         let deep = !self.references.is_empty() && (around.len() >= DEEPEST || seen());
         deep || self.impossible.is_some()
     }
+}
+
+fn has_example(schema: &Map<String, Value>) -> bool {
+    schema.contains_key("example") || schema.contains_key("examples")
 }

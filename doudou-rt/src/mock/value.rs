@@ -152,7 +152,9 @@ impl<'a> Maker<'a> {
         place: Place<'_>,
     ) -> Result<Value, String> {
         let start = self.pick(choice.len(), place.random.at("oneOf"), place.index);
-        let has_null = choice.iter().any(|part| part["type"] == "null");
+        let has_null = choice
+            .iter()
+            .any(|part| part["type"] == "null" || part["enum"].get(0) == Some(&Value::Null));
         let mut made = Err("the schema has no alternatives".to_owned());
         for part in choice.iter().cycle().skip(start).take(choice.len()) {
             let mut chosen = schema.clone();
@@ -205,23 +207,28 @@ impl<'a> Maker<'a> {
     fn object(&mut self, schema: &Schema<'a>, place: Place<'_>) -> Result<Value, String> {
         let mut members = Map::new();
         let absent = if self.purpose == Purpose::Response { "writeOnly" } else { "readOnly" };
+        let most = schema.smallest("maxProperties", Value::as_u64).unwrap_or(u64::MAX);
+        let least = schema.largest("minProperties", Value::as_u64).unwrap_or(0);
         for (name, parts) in schema.properties() {
+            if members.len() as u64 >= most {
+                break;
+            }
             if parts.iter().any(|part| part[absent] == true) {
                 continue;
             }
             let property = self.schema(&parts);
             let may_be_null = property.is_nullable();
-            if !schema.requires(name) && !may_be_null && property.is_deep(&self.around) {
+            let is_needed = schema.requires(name) || (members.len() as u64) < least;
+            if !is_needed && !may_be_null && property.is_deep(&self.around) {
                 continue;
             }
             let place = Place { name, random: place.random.at(name), ..place };
             let value = self.make(property, place)?;
             // Swagger UI would turn a `null` object into `{}`.
-            if !(self.is_sample() && value.is_null()) || schema.requires(name) {
+            if !(self.is_sample() && value.is_null()) || is_needed {
                 members.insert(name.to_owned(), value);
             }
         }
-        let least = schema.largest("minProperties", Value::as_u64).unwrap_or(0);
         let values: Vec<&Value> = schema.get("additionalProperties").into_iter().collect();
         for number in (1..=least).skip(members.len()) {
             // A number is valid both as a string key and as an integer key.

@@ -11,10 +11,7 @@ info:
       key: |
         value
       ```
-  license:
-    name: MIT OR Apache-2.0
-    url: https://spdx.org/licenses/
-  version: '0.1.0'
+  version: '0.0.0'
 servers:
   - url: /
 security: []
@@ -100,13 +97,15 @@ components:
             Two lines,
             and no more.
         'on':
-          type: string
-          nullable: true
-          allOf:
+          anyOf:
             - $ref: '#/components/schemas/Word'
+            - type: object
+              nullable: true
+              enum:
+                - null
         '1':
           type: integer
-          format: uint8
+          format: int32
           minimum: 0
           maximum: 255
         '- item':
@@ -119,7 +118,7 @@ components:
           type: array
           items:
             type: integer
-            format: uint16
+            format: int32
             minimum: 0
             maximum: 65535
           minItems: 2

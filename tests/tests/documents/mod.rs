@@ -68,8 +68,8 @@ fn validator(schema: &Value) -> Validator {
         .with_format("date-time-local", |text| text.parse::<chrono::NaiveDateTime>().is_ok())
         .with_format("time-local", |text| text.parse::<chrono::NaiveTime>().is_ok())
         .with_format("decimal", |text| text.parse::<rust_decimal::Decimal>().is_ok());
-    // Numeric formats need no check, because the schemas state their bounds.
-    for bits in [8, 16, 32, 64] {
+    // Numeric formats need no check, because the translation adds their bounds.
+    for bits in [8, 16, 32, 64, 128] {
         options = options.with_format(format!("int{bits}"), |_| false);
         options = options.with_format(format!("uint{bits}"), |_| false);
     }
@@ -77,6 +77,19 @@ fn validator(schema: &Value) -> Validator {
         options = options.with_format(format, |_| false);
     }
     options.build(schema).unwrap()
+}
+
+/// Returns the bounds that a numeric format implies.
+fn format_range(schema: &Value) -> Option<[Value; 2]> {
+    Some(match schema["x-go-type"].as_str().or(schema["format"].as_str())? {
+        "int32" => [i32::MIN, i32::MAX].map(Value::from),
+        "int64" => [i64::MIN, i64::MAX].map(Value::from),
+        "uint64" => [0, u64::MAX].map(Value::from),
+        "int128" => [i128::MIN as f64, i128::MAX as f64].map(Value::from),
+        "uint128" => [0.0, u128::MAX as f64].map(Value::from),
+        "float" => [-3.402_823_5e38, 3.402_823_5e38].map(Value::from),
+        _ => return None,
+    })
 }
 
 /// Translates OpenAPI schemas to JSON Schema 2020-12.
@@ -115,8 +128,13 @@ impl Translation<'_> {
             // JSON Schema treats `contentEncoding` as an annotation and does not check it.
             found.insert("format".to_owned(), json!("byte"));
         }
+        // By OpenAPI 3.0.3, `nullable` only extends the `type` beside it.
         if words.get("nullable") == Some(&json!(true)) {
-            found = Map::from_iter([("anyOf".to_owned(), json!([found, { "type": "null" }]))]);
+            found["type"] = json!([words["type"], "null"]);
+        }
+        if let Some([minimum, maximum]) = format_range(schema) {
+            found.entry("minimum").or_insert(minimum);
+            found.entry("maximum").or_insert(maximum);
         }
         self.closed(Value::Object(found), whole)
     }

@@ -9,6 +9,7 @@ mod document;
 mod guide;
 mod matrix;
 mod names;
+mod portable;
 mod severity;
 mod style;
 #[path = "build/table.rs"]

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::documents::Document;
+use crate::documents::{Direction, Document};
 use crate::mutations::{Mutated, Place};
 use crate::types::{Described, Refusal};
 
@@ -42,6 +42,22 @@ const TRY_FROM: &str = "a conversion that fails";
 /// chrono and url accept surrounding spaces.
 const SPACES: &str = "spaces around a value";
 
+/// A decimal is documented as a string, because clients would round a number.
+const NUMBER_FOR_A_DECIMAL: &str = "a number for a decimal";
+
+/// The content of an adjacently tagged unit variant must be absent or `null`. The schema omits it.
+const UNIT_CONTENT: &str = "content in a unit variant";
+
+/// A type that only responses use requires the fields that serde always writes.
+const ALWAYS_WRITTEN: &str = "a missing field that is always written";
+
+/// Serde reads an invalid flattened `Option` as `None`, and the first of two untagged variants that
+/// match. The schemas reject both values.
+const IGNORED_MEMBER: &str = "a member that serde ignores";
+
+/// Serde carries the excess nanoseconds of a `Duration` into its seconds.
+const CARRIED_NANOS: &str = "more than a second of nanoseconds";
+
 /// An example of a known difference: a JSON value at a pointer within a type.
 pub(crate) struct Example {
     pub(crate) excuse: &'static str,
@@ -71,6 +87,11 @@ examples! {
     INFINITE_IN_A_BUFFER: kitchen_sink Good "/length/0" "3.5e38",
     NUMBER_FOR_A_TAG: flatten All "/kind" "0",
     KEYS_IN_3_0: external All "/byNumber/one" "1",
+    NUMBER_FOR_A_DECIMAL: external All "/price" "1",
+    CARRIED_NANOS: external All "/duration/nanos" "1000000000",
+    ALWAYS_WRITTEN: kitchen_sink SvcUser "" r#"{"name": "a"}"#,
+    UNIT_CONTENT: enums Adjacent "/c" "1",
+    IGNORED_MEMBER: flatten All "/page" "true",
     RULE_IN_WORDS: constraints All "/even" "1",
     SPACES: external All "/url" r#""https://example.com/ ""#,
     TOO_LARGE: external All "/seconds" "3.4e38",
@@ -115,6 +136,12 @@ pub(crate) fn excuse(
     {
         return Some(TRY_FROM);
     }
+    if answer.is_ok() && lacks_response_field(described, document, mutated) {
+        return Some(ALWAYS_WRITTEN);
+    }
+    if let Some(excuse) = simplification(described, mutated, answer) {
+        return Some(excuse);
+    }
     let Place { pointer, now: Some(now) } = mutated.at.as_ref()? else { return None };
     let is_buffered = || is_buffered(described, document, pointer);
     let stands_at =
@@ -157,6 +184,49 @@ pub(crate) fn excuse(
     }
 }
 
+/// Returns the difference where a schema is simpler than what serde reads.
+fn simplification(
+    described: &Described,
+    mutated: &Mutated,
+    answer: &Result<(), Refusal>,
+) -> Option<&'static str> {
+    let Place { pointer, now } = mutated.at.as_ref()?;
+    match (answer, now, pointer.rsplit('/').next()?) {
+        (Err(Refusal::NotRead(reason)), ..) if reason.contains("expected unit variant") => {
+            Some(UNIT_CONTENT)
+        }
+        (Ok(()), Some(Value::Number(_)), "nanos") => Some(CARRIED_NANOS),
+        (Ok(()), Some(Value::Number(_)), "price" | "discount") => Some(NUMBER_FOR_A_DECIMAL),
+        (Ok(()), Some(_), "radius" | "page")
+            if ["enums", "flatten", "kitchen_sink"].contains(&described.case) =>
+        {
+            Some(IGNORED_MEMBER)
+        }
+        _ => None,
+    }
+}
+
+/// Whether a value only lacks required members, and no request uses its type.
+fn lacks_response_field(described: &Described, document: &Document, mutated: &Mutated) -> bool {
+    let differences =
+        document.differences(&described.pointer(), &mutated.value, Direction::Request);
+    let paths = document.root["paths"].as_object().unwrap().values();
+    let operations = paths.flat_map(|path| path.as_object().unwrap().values());
+    let mut pending: Vec<&Value> = operations.map(|it| &it["requestBody"]).collect();
+    let mut in_requests = std::collections::BTreeSet::new();
+    while let Some(value) = pending.pop() {
+        pending.extend(value.as_array().into_iter().flatten());
+        pending.extend(value.as_object().into_iter().flat_map(|members| members.values()));
+        if let Some(reference) = value["$ref"].as_str()
+            && in_requests.insert(&reference[1..])
+        {
+            pending.extend(document.root.pointer(&reference[1..]));
+        }
+    }
+    differences.iter().all(|it| it.ends_with("is a required property"))
+        && !in_requests.contains(&*described.pointer())
+}
+
 /// Whether serde buffers the value at `pointer` or one of its ancestors.
 fn is_buffered(described: &Described, document: &Document, pointer: &str) -> bool {
     let mut schema = &document.root["components"]["schemas"][described.schema];
@@ -181,6 +251,7 @@ fn is_buffered(described: &Described, document: &Document, pointer: &str) -> boo
             !schema["properties"].is_null() && schema["additionalProperties"].is_object();
         if is_tagged
             || is_among_others
+            || !schema["not"]["not"]["anyOf"].is_null()
             || !schema["anyOf"].is_null() && !nullable(&schema["anyOf"])
             || FLATTENED.contains(&(described.case, name))
         {

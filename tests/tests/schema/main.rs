@@ -147,21 +147,35 @@ fn every_type_of_the_documents_is_tried() {
             described.extend(declared(&document).into_iter().map(|name| (case.clone(), name)));
         }
     }
-    let forgotten: Vec<_> = described.symmetric_difference(&tried).collect();
+    let forgotten: Vec<_> = described.difference(&tried).collect();
     assert!(forgotten.is_empty(), "{forgotten:?}");
 }
 
 /// Returns the schema names of a document, except those of errors and enum variants.
 fn declared(document: &Document) -> BTreeSet<String> {
     let all = document.root["components"]["schemas"].as_object().unwrap();
-    let variants: BTreeSet<&str> = all
-        .values()
-        .flat_map(|schema| schema["oneOf"].as_array().into_iter().flatten())
-        .filter_map(|variant| variant["$ref"].as_str()?.rsplit('/').next())
-        .collect();
+    // The schema of a variant has the name of its enum as a prefix.
+    let is_enum = |schema: &Value| {
+        ["oneOf", "anyOf", "not", "maxProperties"].iter().any(|it| schema.get(it).is_some())
+    };
+    let is_variant = |name: &str| {
+        all.iter().any(|(other, it)| name != other && name.starts_with(other) && is_enum(it))
+    };
+    // A flattened enum leaves only its variants.
+    let is_constant = |it: &Value| {
+        it["const"].is_string() || it["enum"].as_array().is_some_and(|it| it.len() == 1)
+    };
+    let has_tag = |it: &Value| {
+        it["required"][0].as_str().is_some_and(|tag| is_constant(&it["properties"][tag]))
+    };
     let problem = "#/components/schemas/Problem";
-    let is_error = |name: &str| name == "Problem" || all[name]["allOf"][0]["$ref"] == problem;
-    let names = all.keys().filter(|name| !variants.contains(&***name) && !is_error(name));
+    let is_error = |name: &str| {
+        name == "Problem"
+            || all[name]["discriminator"]["propertyName"] == "code"
+            || all[name]["allOf"][0]["$ref"] == problem
+    };
+    let names =
+        all.keys().filter(|name| !is_variant(name) && !has_tag(&all[*name]) && !is_error(name));
     // `Inside` cannot be named outside its module. It is tested as part of `Secret`.
     names.filter(|name| *name != "Inside").cloned().collect()
 }

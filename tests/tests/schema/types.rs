@@ -96,7 +96,7 @@ types! {
     }
     external { All: All, Celsius: Celsius, PageUuid: Page<uuid::Uuid> }
     flatten {
-        All: All, Kind: Kind, Open: Open, Paging: Paging, Tagged: Tagged, Values: Values,
+        All: All, Open: Open, Paging: Paging, Tagged: Tagged, Values: Values,
     }
     generics {
         All: All, EitherFloatFloat: Either<f32>, EitherInt8Int16: Either<i8, i16>,

@@ -12,23 +12,20 @@ one for each check that a wrong document can fail. This proves that the checks a
 
 import json
 import os
-import re
-import signal
 import subprocess
 import sys
-import tempfile
-import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from pathlib import Path
 
 from prometheus_client.parser import text_string_to_metric_families
 
 HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent))
+
+from running import service
+
 SCHEMATHESIS = Path(sys.prefix) / "bin/schemathesis"
-START_SECONDS = 60
-END_SECONDS = 30
 
 
 def main(programs):
@@ -57,7 +54,11 @@ def newer_truth(program):
 def truth(program, other=None):
     """Checks the service against `other`, or by default against the document that it serves."""
     with service(program) as (address, home, log):
-        report, output = schemathesis(address, other or document(address), home)
+        tested = other or document(address)
+        # The example is tested with its document unchanged.
+        if golden(program).is_file():
+            tested = json.loads(json.dumps(tested), object_hook=as_schemathesis_reads)
+        report, output = schemathesis(address, tested, home)
         counts = metrics(address)
         text = log.read_text()
     generated = report["test_cases"]["generated"]
@@ -69,6 +70,16 @@ def truth(program, other=None):
         return False, f"error: {program.name}: {generated} requests\n{output}\n--- log of {program.name}\n{text[-5000:]}"
     version = (other or {}).get("openapi", "served")
     return True, f"{program.name} ({version}): {report['operations']['tested']} operations pass {generated} requests"
+
+
+def as_schemathesis_reads(node):
+    """Translates two forms that client generators need: `u64` as `int64`, and the schema of event data."""
+    if node.get("x-go-type") == "uint64":
+        return {"maximum": 2**64 - 1} | node | {"format": "uint64"}
+    if stream := node.get("text/event-stream"):
+        data = {"type": "string", "contentMediaType": "application/json", "contentSchema": stream["schema"]}
+        stream["schema"] = {"type": "object", "properties": {"data": data}}
+    return node
 
 
 def metrics(address):
@@ -116,41 +127,6 @@ LIES = [
     ("DELETE /user", "UnsupportedMethodResponse", lambda path: path.pop("delete")),
     ("OPTIONS /users", "AllowHeaderMismatch", lambda path: path.update(delete={"operationId": "none", "responses": {"204": {"description": "Nothing."}}})),
 ]
-
-
-@contextmanager
-def service(program):
-    with tempfile.TemporaryDirectory(prefix="doudou-schemathesis-") as home:
-        home = Path(home)
-        log = home / "log"
-        environment = {
-            "GDD_HOST": "127.0.0.1",
-            "GDD_PORT": "",
-            "GDD_BANNER": "off",
-            "GDD_MANAGE_ENABLE": "on",
-            "DB_URL": "sqlite::memory:",
-            "NO_COLOR": "1",
-        }
-        with log.open("w") as output:
-            process = subprocess.Popen([program], cwd=home, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        try:
-            yield address_of(process, log), home, log
-            process.send_signal(signal.SIGTERM)
-            if status := process.wait(END_SECONDS):
-                raise SystemExit(f"{program.name} ended with status {status}:\n{log.read_text()}")
-        finally:
-            process.kill()
-            process.wait()
-
-
-def address_of(process, log):
-    end = time.monotonic() + START_SECONDS
-    while time.monotonic() < end and process.poll() is None:
-        text = log.read_text()
-        if " started in " in text:
-            return re.search(r"listening on (http://\S+)", text)[1]
-        time.sleep(0.02)
-    raise SystemExit(f"{process.args[0].name} doesn't start:\n{log.read_text()}")
 
 
 def document(address):

@@ -121,12 +121,7 @@ impl Schemas<'_> {
             })
             .collect();
         let named = item.variants.iter().map(|variant| (&*variant.wire, &*variant.schema));
-        let node = match item.variants.iter().any(|variant| variant.other) {
-            // A discriminator must list every value, which `other` makes impossible.
-            true => either("oneOf", variants.iter().map(|(name, _)| reference(name)).collect()),
-            false => one_of(tag, named),
-        };
-        (node, variants)
+        (one_of(tag, named), variants)
     }
 
     /// Returns the schema of an internally tagged variant.
@@ -209,6 +204,8 @@ fn either(word: &str, mut schemas: Vec<Node>) -> Node {
 
 /// Formats the docs of unit variants as a Markdown list.
 fn list(variants: &[&Variant]) -> String {
+    // The schema of an open enum has no `enum`, so only this list names its values.
+    let is_open = variants.iter().any(|variant| variant.other);
     let lines = variants.iter().filter_map(|variant| {
         let mut text = variant.docs.replace('\n', " ");
         if !variant.aliases.is_empty() {
@@ -221,7 +218,10 @@ fn list(variants: &[&Variant]) -> String {
             let gap = if text.is_empty() { "" } else { " " };
             text.push_str(&format!("{gap}Used for any unknown value."));
         }
-        (!text.is_empty()).then(|| format!("- `{}`: {text}", variant.wire))
+        match text.is_empty() {
+            true => is_open.then(|| format!("- `{}`", variant.wire)),
+            false => Some(format!("- `{}`: {text}", variant.wire)),
+        }
     });
     lines.collect::<Vec<_>>().join("\n")
 }

@@ -4,6 +4,7 @@ mod alternatives;
 mod bodies;
 mod enums;
 mod node;
+mod portable;
 mod responses;
 mod rules;
 mod schema;
@@ -23,9 +24,9 @@ const JSON: &str = "application/json";
 /// Selects the methods that a document includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
-    /// All methods without `#[hidden]`.
+    /// All methods without `#[hidden]`, in the forms that client generators read.
     Callers,
-    /// All methods, because the mock derives its data from the document.
+    /// All methods with exact schemas, because the mock derives its data from the document.
     Mock,
 }
 
@@ -40,6 +41,17 @@ pub(super) fn emit_yaml(service: &Service, version: OpenApiVersion, audience: Au
 }
 
 fn document(service: &Service, version: OpenApiVersion, audience: Audience) -> Node {
+    if audience == Audience::Mock {
+        return exact_document(service, version, audience);
+    }
+    let service = &portable::require_written_fields(service);
+    let mut document = exact_document(service, version, audience);
+    portable::rewrite(Schemas { service, version }, &mut document);
+    document
+}
+
+/// Returns the document with schemas that mirror the Rust types.
+fn exact_document(service: &Service, version: OpenApiVersion, audience: Audience) -> Node {
     let schemas = Schemas { service, version };
     let shown = |method: &&Method| !method.hidden || audience == Audience::Mock;
     let methods: Vec<&Method> = service.methods.iter().filter(shown).collect();

@@ -125,6 +125,10 @@ impl Schemas<'_> {
         if let Some(kind) = ty.kind {
             schema.set("type", kind);
         }
+        // Generators read a bare `type: object` as an object without members.
+        if ty.kind == Some("object") {
+            schema.set("additionalProperties", object());
+        }
         match &ty.format {
             Some(format) if format == "byte" && self.is_3_1() => {
                 schema.set("contentEncoding", "base64");
@@ -447,22 +451,7 @@ impl Schemas<'_> {
             schema.set("title", &*name);
             *name = component_key(name);
         }
-        let numbers: std::collections::BTreeMap<&str, usize> =
-            all.iter().enumerate().map(|(number, (name, _))| (&**name, number)).collect();
-        let mut referred = vec![false; all.len()];
-        let mut next = rest.to_vec();
-        while let Some(node) = next.pop() {
-            node.each_reference(&mut |name| {
-                if let Some(number) = numbers.get(name)
-                    && !std::mem::replace(&mut referred[*number], true)
-                {
-                    next.push(&all[*number].1);
-                }
-            });
-        }
-        let mut referred = referred.into_iter();
-        all.retain(|_| referred.next().unwrap_or_default());
-        Node::Object(all)
+        referenced(all, rest)
     }
 
     /// The schema of a variant of an error: problem details with its code and its fields.
@@ -476,12 +465,32 @@ impl Schemas<'_> {
     }
 }
 
+/// Keeps the schemas that the nodes in `rest` reference, directly or indirectly.
+pub(super) fn referenced(mut all: Vec<(String, Node)>, rest: &[&Node]) -> Node {
+    let numbers: std::collections::BTreeMap<&str, usize> =
+        all.iter().enumerate().map(|(number, (name, _))| (&**name, number)).collect();
+    let mut referred = vec![false; all.len()];
+    let mut next = rest.to_vec();
+    while let Some(node) = next.pop() {
+        node.each_reference(&mut |name| {
+            if let Some(number) = numbers.get(name)
+                && !std::mem::replace(&mut referred[*number], true)
+            {
+                next.push(&all[*number].1);
+            }
+        });
+    }
+    let mut referred = referred.into_iter();
+    all.retain(|_| referred.next().unwrap_or_default());
+    Node::Object(all)
+}
+
 /// Canonical padded base64 (RFC 4648 §4). In OpenAPI 3.1, `contentEncoding` does not validate.
 const BASE64: &str =
     "^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 
 /// `f32::MAX` as serde prints it, which is slightly above the exact value.
-const LARGEST_F32: f64 = 3.402_823_5e38;
+pub(super) const LARGEST_F32: f64 = 3.402_823_5e38;
 
 /// An object schema under construction.
 #[derive(Default)]

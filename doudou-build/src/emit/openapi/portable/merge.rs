@@ -1,0 +1,175 @@
+//! Merges several schemas into one that a generator can express as a plain type.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::components::Components;
+use crate::emit::openapi::node::{Node, object};
+
+/// Maximum nesting depth of the schemas that are merged.
+const MAX_DEPTH: usize = 64;
+
+/// An object schema without references and combinators at its top level.
+#[derive(Clone, Default)]
+pub(super) struct Object {
+    pub(super) properties: Vec<(String, Node)>,
+    pub(super) required: BTreeSet<String>,
+    /// The value of `additionalProperties`.
+    pub(super) rest: Option<Node>,
+    /// Whether a union was merged, so that the object allows more than its source.
+    pub(super) has_union: bool,
+}
+
+impl Object {
+    /// Returns an object that holds a value of any of the variants.
+    pub(super) fn any_of(components: &Components, variants: Vec<Self>) -> Self {
+        let required = variants.first().map(|first| first.required.clone()).unwrap_or_default();
+        let mut merged = Self { required, has_union: true, ..Self::default() };
+        let mut properties: Vec<(String, Vec<Node>)> = Vec::new();
+        let mut positions = BTreeMap::new();
+        for variant in variants {
+            merged.required.retain(|name| variant.required.contains(name));
+            if variant.is_map() {
+                merged.rest = Some(object());
+            }
+            for (name, schema) in variant.properties {
+                let position = *positions.entry(name.clone()).or_insert_with(|| {
+                    properties.push((name, Vec::new()));
+                    properties.len() - 1
+                });
+                properties[position].1.push(schema);
+            }
+        }
+        for (name, schemas) in properties {
+            let mut schema = common(components, &schemas);
+            // A client would send the default with every variant.
+            schema.extract("default");
+            merged.properties.push((name, schema));
+        }
+        merged
+    }
+
+    /// Whether the object has members beside its properties.
+    pub(super) fn is_map(&self) -> bool {
+        self.rest.as_ref().is_some_and(|rest| *rest != false.into())
+    }
+
+    /// Adds another part of the same object.
+    fn extend(&mut self, mut other: Self) {
+        let known: BTreeSet<&String> = self.properties.iter().map(|(name, _)| name).collect();
+        other.properties.retain(|(name, _)| !known.contains(name));
+        self.properties.extend(other.properties);
+        self.required.extend(other.required);
+        self.rest = self.rest.take().or(other.rest);
+        self.has_union |= other.has_union;
+    }
+
+    pub(super) fn into_schema(self) -> Node {
+        let names = self.properties.iter().map(|(name, _)| name);
+        let required = names.filter(|name| self.required.contains(*name)).map(Node::from);
+        let required: Vec<Node> = required.collect();
+        let mut schema = object().with("type", "object");
+        if !self.properties.is_empty() {
+            schema.set("properties", Node::Object(self.properties));
+        }
+        if !required.is_empty() {
+            schema.set("required", Node::List(required));
+        }
+        if let Some(rest) = self.rest {
+            schema.set("additionalProperties", rest);
+        }
+        schema
+    }
+}
+
+/// Reads schemas as [`Object`]s, from a copy of the components that later edits don't affect.
+pub(super) struct Objects<'a> {
+    components: &'a Components,
+    known: BTreeMap<String, Object>,
+    depth: usize,
+}
+
+impl<'a> Objects<'a> {
+    pub(super) fn new(components: &'a Components) -> Self {
+        Self { components, known: BTreeMap::new(), depth: 0 }
+    }
+
+    pub(super) fn read(&mut self, schema: &Node) -> Object {
+        if let Some(name) = schema.target() {
+            return self.read_component(name);
+        }
+        let required = schema.items_of("required").iter().filter_map(Node::string);
+        let mut whole = Object {
+            properties: schema.members_of("properties").to_vec(),
+            required: required.map(str::to_owned).collect(),
+            rest: schema.get("additionalProperties").cloned(),
+            has_union: false,
+        };
+        for part in schema.items_of("allOf") {
+            whole.extend(self.read(part));
+        }
+        if !schema.variants().is_empty() {
+            let variants = schema.variants().iter().map(|variant| self.read(variant)).collect();
+            whole.extend(Object::any_of(self.components, variants));
+        }
+        whole
+    }
+
+    fn read_component(&mut self, name: &str) -> Object {
+        if let Some(known) = self.known.get(name) {
+            return known.clone();
+        }
+        let any = Object { rest: Some(object()), has_union: true, ..Object::default() };
+        let Some(schema) = self.components.get(name).filter(|_| self.depth < MAX_DEPTH) else {
+            return any;
+        };
+        // A schema that includes itself finds this entry.
+        self.known.insert(name.to_owned(), any);
+        self.depth += 1;
+        let read = self.read(schema);
+        self.depth -= 1;
+        self.known.insert(name.to_owned(), read.clone());
+        read
+    }
+}
+
+/// Returns a schema without a union that allows the values of all the schemas.
+pub(super) fn common(components: &Components, schemas: &[Node]) -> Node {
+    let bare = |schema: &Node| {
+        let mut schema = schema.clone();
+        schema.extract_annotations();
+        schema
+    };
+    let Some((first, others)) = schemas.split_first() else { return object() };
+    if others.iter().all(|other| bare(other) == bare(first)) {
+        return first.clone();
+    }
+    let kinds: BTreeSet<&str> = schemas.iter().flat_map(|it| components.json_types(it)).collect();
+    let mut merged = match Vec::from_iter(kinds)[..] {
+        ["array"] => object().with("type", "array").with("items", object()),
+        ["integer"] => object().with("type", "integer").with("format", "int64"),
+        ["number"] => object().with("type", "number").with("format", "double"),
+        [kind @ ("boolean" | "string")] => object().with("type", kind),
+        _ => return object(),
+    };
+    let lists = schemas.iter().map(|schema| components.resolve(schema).listed_values());
+    if lists.clone().all(|values| !values.is_empty()) {
+        let mut seen = BTreeSet::new();
+        let values = lists.flatten().filter(|value| seen.insert(value.to_text()));
+        merged.set("enum", Node::list(values.cloned()));
+    }
+    merged
+}
+
+/// Replaces a schema with a simpler one. Generators ignore `not` and validators don't, so a double
+/// negation keeps the original in force.
+pub(super) fn simplify(schema: &mut Node, simple: Node) {
+    let annotations = schema.extract_annotations();
+    *schema = simple.with("not", object().with("not", schema.take())).merged(annotations);
+}
+
+/// Hides one keyword of a schema from generators; see [`simplify`].
+pub(super) fn without(schema: &mut Node, keyword: &str) {
+    let mut simple = schema.clone();
+    simple.extract(keyword);
+    simplify(schema, simple);
+}

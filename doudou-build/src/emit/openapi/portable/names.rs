@@ -1,0 +1,64 @@
+//! Keeps schema names apart from the names that generators derive for their own types.
+
+use std::collections::BTreeSet;
+
+use super::components::{Components, folded};
+use super::tree;
+use crate::emit::openapi::node::Node;
+use crate::model::pascal;
+
+/// Names that oapi-codegen or ogen declare in every package.
+const GO_NAMES: [&str; 8] = [
+    "Client",
+    "ClientInterface",
+    "ClientOption",
+    "Invoker",
+    "NewClient",
+    "OperationName",
+    "Option",
+    "SecuritySource",
+];
+
+/// Suffixes that oapi-codegen or ogen append to the name of an operation.
+const GO_SUFFIXES: [&str; 6] = ["OK", "Operation", "Params", "Req", "Res", "Response"];
+
+pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node) {
+    let mut reserved: BTreeSet<String> = GO_NAMES.map(folded).into();
+    tree::each_operation(document, |operation| {
+        let id = operation.string_of("operationId").unwrap_or_default();
+        reserved.extend(GO_SUFFIXES.map(|suffix| folded(&format!("{id}{suffix}"))));
+        reserved.insert(folded(&format!("New{id}Request")));
+    });
+    if let Some(shared) = document.get("components") {
+        let shared = ["responses", "securitySchemes"].map(|kind| shared.members_of(kind));
+        reserved.extend(shared.into_iter().flatten().map(|(name, _)| folded(name)));
+    }
+    components.each_component(|components, name, schema| {
+        name_properties(components, name, schema);
+        // Go has a constant for each value of an enum, and ogen a type for the tag of a union.
+        let values = schema.items_of("enum").iter().filter_map(Node::string);
+        let suffixes = values.chain(schema.variants().first().map(|_| "Type"));
+        reserved
+            .extend(suffixes.map(folded).filter(|it| !it.is_empty()).map(|it| folded(name) + &it));
+    });
+    components.each_component(|components, name, schema| {
+        if reserved.contains(&folded(name)) && !schema.has("$ref") {
+            let free = components.free_name(&format!("{}Model", pascal(name)));
+            schema.set("x-go-name", &free);
+            schema.set("x-ogen-name", free);
+        }
+    });
+}
+
+/// Generators call the inline type of `User.address` `UserAddress`. If that name is taken, the type
+/// becomes a component with a free name.
+fn name_properties(components: &mut Components, owner: &str, schema: &mut Node) {
+    for (name, property) in schema.members_of_mut("properties") {
+        let name = format!("{owner}{}", pascal(name));
+        let has_own_type = property.json_type() == Some("object") || property.has("enum");
+        let is_one_way = property.has("readOnly") || property.has("writeOnly");
+        if has_own_type && !is_one_way && components.is_taken(&name) {
+            *property = components.add(&format!("{name}Field"), property.take());
+        }
+    }
+}

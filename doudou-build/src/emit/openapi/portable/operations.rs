@@ -1,0 +1,95 @@
+//! Rewrites the parameters and media types of an operation.
+
+use super::EXACT;
+use super::components::Components;
+use super::merge::without;
+use crate::emit::openapi::node::{Node, object};
+
+/// Bytes of any media type (RFC 2046 §4.5.1), for generators that don't know wildcards. Without the
+/// parameter, ogen would drop the wildcard beside it and refuse all other types.
+const ANY_BYTES: &str = "application/octet-stream; type=\"*/*\"";
+
+pub(super) fn rewrite(components: &Components, operation: &mut Node) {
+    for parameter in operation.items_of_mut("parameters") {
+        if parameter.string_of("in") == Some("header") {
+            header(components, parameter);
+        }
+    }
+    if let Some(body) = operation.get_mut("requestBody") {
+        content(components, body);
+    }
+    for (_, response) in operation.members_of_mut("responses") {
+        content(components, response);
+    }
+}
+
+fn content(components: &Components, body: &mut Node) {
+    let Some(content) = body.get_mut("content") else { return };
+    if let Some(form) = content.get_mut("application/x-www-form-urlencoded") {
+        list_encodings(components, form);
+    }
+    // Generators parse the events themselves, and apply the schema to the data of each.
+    if let Some(stream) = content.get_mut("text/event-stream")
+        && let Some(data) = event_data(stream).cloned()
+    {
+        stream.set("schema", data);
+    }
+    if let Some(any) = content.get("*/*").cloned()
+        && !content.has("application/octet-stream")
+    {
+        content.set(ANY_BYTES, any);
+    }
+}
+
+fn event_data(stream: &Node) -> Option<&Node> {
+    let data = stream.get("schema")?.get("properties")?.get("data")?;
+    data.get("contentSchema").or_else(|| data.get("x-contentSchema"))
+}
+
+/// States the default encoding of lists. Without it, oapi-codegen sends `tags[0]=…`.
+fn list_encodings(components: &Components, form: &mut Node) {
+    let Some(schema) = form.get("schema") else { return };
+    let mut encoding = form.get("encoding").cloned().unwrap_or_else(object);
+    for (name, field) in components.resolve(schema).members_of("properties") {
+        if components.resolve(field).json_type() == Some("array") && !encoding.has(name) {
+            encoding.set(name, object().with("style", "form").with("explode", true));
+        }
+    }
+    if encoding != object() {
+        form.set("encoding", encoding);
+    }
+}
+
+/// Describes a list or time in a header as a plain string. openapi-python-client omits the
+/// operation otherwise.
+fn header(components: &Components, parameter: &mut Node) {
+    let Some(schema) = parameter.get("schema").cloned() else { return };
+    if let Some(format @ ("date" | "date-time")) = schema.string_of("format") {
+        parameter.get_mut("schema").into_iter().for_each(|schema| without(schema, "format"));
+        parameter.add_paragraph(&format!("A {format} (RFC 3339)."));
+    }
+    let Some(items) = schema.get("items").map(|items| components.resolve(items)) else { return };
+    let values: Vec<String> = items.listed_values().iter().map(plain).collect();
+    let (words, pattern) = match items.json_type() {
+        _ if !values.is_empty() => (format!("`{}`", values.join("`, `")), None),
+        Some("integer") => ("integers".to_owned(), Some("-?[0-9]+")),
+        Some("boolean") => ("booleans".to_owned(), Some("(true|false)")),
+        Some("number") => ("numbers".to_owned(), None),
+        _ => (format!("{} values", items.string_of("format").unwrap_or("string")), None),
+    };
+    let mut text = object().with("type", "string");
+    if let Some(item) = pattern {
+        text.set("pattern", format!("^({item}( *, *{item})*)?$"));
+    }
+    parameter.set("schema", text.with(EXACT, schema.clone()));
+    parameter.add_paragraph(&format!("A comma-separated list of {words}."));
+    if parameter.has("example") {
+        let items: Vec<String> = parameter.items_of("example").iter().map(plain).collect();
+        parameter.set("example", items.join(","));
+    }
+}
+
+/// Formats a scalar as it appears in a header.
+fn plain(value: &Node) -> String {
+    value.string().map_or_else(|| value.to_text().trim_end().to_owned(), str::to_owned)
+}

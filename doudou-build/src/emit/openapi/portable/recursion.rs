@@ -1,0 +1,102 @@
+//! Works around the limits that generators have with recursive types.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::components::Components;
+use super::merge::simplify;
+use super::tree;
+use crate::emit::openapi::node::{Node, object};
+
+/// For each component, the components that it holds by value: not in a list or map.
+type Graph = BTreeMap<String, BTreeSet<String>>;
+
+/// Hides the references of a union to itself, as in `Filter = string | Filter[]`. Python and
+/// TypeScript generators resolve a cycle only if it passes through an object.
+pub(super) fn hide_self_references(name: &str, schema: &mut Node) {
+    for variant in schema.items_of_mut("anyOf").iter_mut().filter(|it| !it.has("properties")) {
+        tree::each_subschema(variant, &mut |part| {
+            if part.target() == Some(name) {
+                simplify(part, object());
+            }
+        });
+    }
+}
+
+/// Lets ogen break the cycles of recursive structs with pointers.
+///
+/// It does so in the order of the type names, and refuses a struct that requires a type whose cycle
+/// is still intact. Where that would happen, the recursive types get names that sort first.
+pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
+    let (mut all, mut required, mut optional) = (Graph::new(), Graph::new(), Graph::new());
+    components.each_component(|_, name, schema| {
+        all.insert(name.to_owned(), held(schema));
+        for (key, property) in schema.members_of("properties") {
+            let is_required = schema.items_of("required").contains(&key.into())
+                && !property.variants().iter().any(Node::is_null_schema);
+            let graph = if is_required { &mut required } else { &mut optional };
+            graph.entry(name.to_owned()).or_default().extend(held(property));
+        }
+    });
+    let before_cycles = leading_to_cycles(&all);
+    let in_cycles = &before_cycles & &leading_to_cycles(&reversed(&all));
+    components.each_component(|components, _, schema| {
+        let mut optional = Vec::new();
+        for (name, property) in schema.members_of_mut("properties") {
+            let [value, null] = property.items_of("anyOf") else { continue };
+            if !null.is_null_schema() || held(value).is_disjoint(&before_cycles) {
+                continue;
+            }
+            // Here ogen recognises `null` only in `type`. Otherwise it needs an optional field.
+            match is_3_1 && components.json_types(value) == ["object"].into() {
+                true => property.set("type", Node::list(["object".into(), "null".into()])),
+                false => optional.push(Node::from(&*name)),
+            }
+        }
+        if let Some(Node::List(required)) = schema.get_mut("required") {
+            required.retain(|name| !optional.contains(name));
+            if required.is_empty() {
+                schema.extract("required");
+            }
+        }
+    });
+    let first = required.iter().find(|(_, held)| !held.is_disjoint(&before_cycles));
+    let Some((first, _)) = first else { return };
+    components.each_component(|_, name, schema| {
+        let has_pointer = optional.get(name).is_some_and(|held| !held.is_disjoint(&in_cycles));
+        if has_pointer && in_cycles.contains(name) && name > first.as_str() {
+            schema.set("x-ogen-name", format!("A0{name}"));
+        }
+    });
+}
+
+fn held(schema: &Node) -> BTreeSet<String> {
+    let properties = schema.members_of("properties").iter().map(|(_, property)| property);
+    let parts = properties.chain(schema.variants()).chain(schema.items_of("allOf"));
+    parts.flat_map(held).chain(schema.target().map(str::to_owned)).collect()
+}
+
+fn reversed(graph: &Graph) -> Graph {
+    let mut reversed: Graph = graph.keys().map(|name| (name.clone(), BTreeSet::new())).collect();
+    for (name, held) in graph {
+        for target in held {
+            reversed.entry(target.clone()).or_default().insert(name.clone());
+        }
+    }
+    reversed
+}
+
+/// Returns the nodes from which a cycle is reachable, by removing dead ends until none is left.
+fn leading_to_cycles(graph: &Graph) -> BTreeSet<String> {
+    let holders = reversed(graph);
+    let mut edges: BTreeMap<_, _> = graph.iter().map(|(name, held)| (name, held.len())).collect();
+    let mut ends: Vec<&String> = graph.keys().filter(|name| edges[name] == 0).collect();
+    while let Some(end) = ends.pop() {
+        edges.remove(end);
+        for holder in &holders[end] {
+            if *edges.entry(holder).and_modify(|count| *count -= 1).or_default() == 0 {
+                ends.push(holder);
+            }
+        }
+    }
+    edges.into_keys().cloned().collect()
+}

@@ -1,0 +1,41 @@
+//! Rewrites nullable and annotated references of OpenAPI 3.0.
+
+use serde_json::Value;
+
+use super::components::Components;
+use crate::emit::openapi::node::{Node, object};
+
+pub(super) fn rewrite(components: &Components, schema: &mut Node) {
+    if let [reference] = schema.items_of("allOf")
+        && reference.has("$ref")
+    {
+        let reference = reference.clone();
+        if schema.has("nullable") {
+            // By OpenAPI 3.0.3, the referenced schema would still reject `null`.
+            for keyword in ["type", "nullable", "allOf"] {
+                schema.extract(keyword);
+            }
+            let variants = Node::list([reference, null("object")]);
+            *schema = object().with("anyOf", variants).merged(schema.take());
+        } else if matches!(schema, Node::Object(members) if members.len() == 1) {
+            *schema = reference;
+        } else if !schema.has("type") && components.resolve(&reference).has("discriminator") {
+            // Generators read `allOf` with a discriminator as inheritance.
+            schema.extract("allOf");
+            *schema = object().with("oneOf", Node::list([reference])).merged(schema.take());
+        }
+    }
+    if let Some(position) = schema.items_of("anyOf").iter().position(Node::is_null_schema) {
+        // ogen needs variants of different types.
+        let used = components.json_types(schema);
+        let free = ["object", "string", "boolean"].into_iter().find(|kind| !used.contains(kind));
+        let variant = &mut schema.items_of_mut("anyOf")[position];
+        *variant = null(free.unwrap_or("object")).merged(variant.extract_annotations());
+    }
+}
+
+/// Returns a schema that allows only `null`. `nullable` has no effect without a `type`.
+fn null(kind: &str) -> Node {
+    let values = Node::list([Node::Value(Value::Null)]);
+    object().with("type", kind).with("nullable", true).with("enum", values)
+}

@@ -1,0 +1,188 @@
+//! Rewrites enums with data, so that clients can name their variants and tell them apart.
+
+use std::collections::BTreeMap;
+
+use super::components::Components;
+use super::merge::{Object, Objects, common, simplify};
+use super::{recursion, references};
+use crate::emit::openapi::enums::one_of;
+use crate::emit::openapi::node::{Node, object};
+use crate::emit::openapi::schema::{Metadata, Schemas, component_key};
+use crate::model::{Data, Enum, Tagging, TypeKind, pascal};
+
+pub(super) fn rewrite(schemas: Schemas<'_>, components: &mut Components, document: &mut Node) {
+    let original = components.clone();
+    let objects = &mut Objects::new(&original);
+    for ty in &schemas.service.types {
+        let name = component_key(&ty.name);
+        let Some(mut schema) = original.get(&name).cloned() else { continue };
+        match &ty.kind {
+            TypeKind::Enum(item) if item.tagging == Tagging::External => {
+                external(schemas, components, &name, item, &mut schema);
+            }
+            TypeKind::Enum(item) if item.tagging == Tagging::Untagged => {
+                recursion::hide_self_references(&name, &mut schema);
+                untagged(components, objects, &name, &mut schema);
+            }
+            TypeKind::Struct(_) => flattened_enum(components, objects, &name, &mut schema),
+            _ => continue,
+        }
+        // An enum with one variant has that variant's title, which would name the client's type.
+        if ty.name.is_ascii() {
+            schema.extract("title");
+        }
+        components.set(&name, schema);
+    }
+    components.each_schema(document, &mut |_, schema| nested(objects, schema));
+}
+
+/// Describes the data variants of an externally tagged enum as one object with exactly one
+/// property. Java clients can't tell separate objects apart.
+fn external(
+    schemas: Schemas<'_>,
+    components: &mut Components,
+    name: &str,
+    item: &Enum,
+    schema: &mut Node,
+) {
+    let is_union = schema.has("oneOf");
+    let members = if is_union { schema.variants().to_vec() } else { vec![schema.clone()] };
+    let (objects, texts): (Vec<_>, Vec<_>) =
+        members.into_iter().partition(|it| it.has("properties"));
+    if objects.is_empty() {
+        return;
+    }
+    let variants = item.variants.iter().filter(|variant| !matches!(variant.data, Data::None));
+    let mut properties = Vec::new();
+    for (variant, member) in variants.zip(&objects) {
+        let Some((key, mut data)) = member.members_of("properties").first().cloned() else {
+            continue;
+        };
+        let docs = member.string_of("description").filter(|_| is_union).unwrap_or_default();
+        schemas.describe(&mut data, &Metadata { docs, ..Metadata::default() });
+        if matches!(variant.data, Data::Fields(_)) {
+            data = components.add(&variant.schema, data);
+        } else if !schemas.is_3_1() {
+            references::rewrite(components, &mut data);
+        }
+        properties.push((key, data));
+    }
+    let mut merged = object().with("type", "object").with("properties", object());
+    match &properties[..] {
+        [(only, _)] => merged.set("required", Node::list([only.into()])),
+        _ => merged = merged.with("minProperties", 1).with("maxProperties", 1),
+    }
+    let merged =
+        merged.with("properties", Node::Object(properties)).with("additionalProperties", false);
+    if texts.is_empty() {
+        *schema = merged.merged(schema.extract_annotations());
+        return;
+    }
+    let texts = texts.into_iter().map(|text| (format!("{name}Unit"), text));
+    let members = texts.chain([(format!("{name}Object"), merged)]);
+    schema.set("oneOf", Node::list(members.map(|(name, member)| components.add(&name, member))));
+}
+
+/// Names the struct variants of an untagged enum, and leaves one variant for each JSON type.
+fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, schema: &mut Node) {
+    let mut groups: Vec<(Option<String>, Vec<Node>)> = Vec::new();
+    let mut positions = BTreeMap::new();
+    for variant in schema.items_of("anyOf") {
+        let kinds = components.json_types(variant);
+        let kind = kinds.first().filter(|_| kinds.len() == 1).map(|kind| (*kind).to_owned());
+        let position = kind.clone().map(|kind| *positions.entry(kind).or_insert(groups.len()));
+        match position.and_then(|position| groups.get_mut(position)) {
+            Some((_, group)) => group.push(variant.clone()),
+            None => groups.push((kind, vec![variant.clone()])),
+        }
+    }
+    let is_one_group = groups.len() == 1;
+    let mut variants = Vec::new();
+    for (kind, mut group) in groups {
+        let read: Vec<Object> = group.iter().map(|variant| objects.read(variant)).collect();
+        for variant in &mut group {
+            if let Some(title) = variant.extract("title") {
+                let title = title.string().unwrap_or_default().trim_start_matches("r#");
+                *variant = components.add(&format!("{name}{title}"), variant.take());
+            }
+        }
+        let Some(kind) = kind.filter(|kind| group.len() > 1 && kind != "null") else {
+            variants.push(group.swap_remove(0));
+            continue;
+        };
+        let mut union = object().with("anyOf", Node::List(group.clone()));
+        match &*kind {
+            "object" if have_own_keys(&read) => union = object().with("oneOf", Node::List(group)),
+            "object" => simplify(&mut union, Object::any_of(components, read).into_schema()),
+            _ => simplify(&mut union, common(components, &group)),
+        }
+        if is_one_group {
+            *schema = union.merged(schema.extract_annotations());
+            return;
+        }
+        variants.push(components.add(&format!("{name}{}", pascal(&kind)), union));
+    }
+    if !variants.is_empty() {
+        schema.set("anyOf", Node::List(variants));
+    }
+    if positions.contains_key("any") {
+        simplify(schema, object());
+    }
+}
+
+/// Whether each object requires a property that no other has, so that a written value matches one.
+fn have_own_keys(objects: &[Object]) -> bool {
+    let mut uses: BTreeMap<&String, usize> = BTreeMap::new();
+    for (name, _) in objects.iter().flat_map(|object| &object.properties) {
+        *uses.entry(name).or_default() += 1;
+    }
+    objects.iter().all(|object| {
+        let has_own_key = object.required.iter().any(|name| uses.get(name) == Some(&1));
+        has_own_key && !object.has_union && !object.is_map()
+    })
+}
+
+/// Turns a struct with a flattened tagged enum into a union whose variants have all the fields.
+fn flattened_enum(
+    components: &mut Components,
+    objects: &mut Objects<'_>,
+    name: &str,
+    schema: &mut Node,
+) {
+    let tagged = schema.items_of("allOf").iter().enumerate().find_map(|(position, part)| {
+        let discriminator = components.resolve(part).get("discriminator")?;
+        Some((position, part.target()?.to_owned(), discriminator.clone()))
+    });
+    let Some((position, enum_name, discriminator)) = tagged else { return };
+    let annotations = schema.extract_annotations();
+    let mut named = Vec::new();
+    for (value, target) in discriminator.members_of("mapping") {
+        let part = object().with("$ref", target.clone());
+        let own = part.target().unwrap_or_default();
+        let own = own.strip_prefix(&enum_name).unwrap_or(own);
+        let key = components.free_name(&format!("{name}{own}"));
+        let docs = components.resolve(&part).clone().extract_annotations();
+        let mut variant = schema.clone();
+        variant.items_of_mut("allOf")[position] = part;
+        let merged = objects.read(&variant);
+        // `nested` merges the remaining unions.
+        let mut variant =
+            if merged.has_union { variant } else { merged.into_schema() }.merged(docs);
+        variant.extract("title");
+        components.set(&key, variant);
+        named.push((value, key));
+    }
+    let tag = discriminator.string_of("propertyName").unwrap_or_default();
+    let named = named.iter().map(|(value, key)| (value.as_str(), key.as_str()));
+    *schema = one_of(tag, named).merged(annotations);
+}
+
+/// Merges the unions that are a part of an object, such as a flattened `Option` or a second tag.
+fn nested(objects: &mut Objects<'_>, schema: &mut Node) {
+    if schema.items_of("allOf").len() + usize::from(schema.has("type")) > 1 {
+        let merged = objects.read(schema);
+        if merged.has_union && !merged.properties.is_empty() {
+            simplify(schema, merged.into_schema());
+        }
+    }
+}

@@ -1,6 +1,7 @@
 //! Request and response bodies, and the types that travel in them: files, events and bytes.
 
 pub mod base64;
+pub(crate) mod buffer;
 pub(crate) mod content;
 pub(crate) mod disposition;
 pub(crate) mod download;
@@ -19,6 +20,7 @@ pub use incoming::Incoming;
 pub(crate) use incoming::ServerConnection;
 
 use crate::BoxError;
+use buffer::Buffer;
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
 use http_body_util::BodyExt;
@@ -43,6 +45,8 @@ pub struct Body(Kind);
 
 enum Kind {
     Full(Bytes),
+    /// The server can send these bytes without an allocation. Other readers get a copy.
+    Buffer(Buffer),
     /// Boxed, because its size would add to every move of a response.
     Incoming(Box<Incoming>),
     Stream(Pin<Box<dyn http_body::Body<Data = Bytes, Error = BoxError> + Send>>),
@@ -84,14 +88,24 @@ impl Body {
     /// Whether the body is bytes in memory.
     #[inline]
     pub(crate) fn is_in_memory(&self) -> bool {
-        matches!(self.0, Kind::Full(_))
+        matches!(self.0, Kind::Full(_) | Kind::Buffer(_))
     }
 
-    /// Takes the content of a body in memory, unless it is empty.
+    /// Creates a body from the result of [`buffer::take`]. A small buffer is reused afterwards.
     #[inline]
-    pub(crate) fn take_bytes(&mut self) -> Option<Bytes> {
+    pub(crate) fn from_buffer(bytes: Vec<u8>) -> Self {
+        if bytes.capacity() > buffer::MAX_REUSED {
+            bytes.into()
+        } else {
+            Self(Kind::Buffer(Buffer(bytes)))
+        }
+    }
+
+    /// Takes the content of the body, if it is in a reusable buffer.
+    #[inline]
+    pub(crate) fn take_buffer(&mut self) -> Option<Buffer> {
         match &mut self.0 {
-            Kind::Full(bytes) if !bytes.is_empty() => Some(std::mem::take(bytes)),
+            Kind::Buffer(buffer) if !buffer.0.is_empty() => Some(std::mem::take(buffer)),
             _ => None,
         }
     }
@@ -155,6 +169,7 @@ impl fmt::Debug for Body {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Kind::Full(bytes) => write!(f, "Body({} bytes)", bytes.len()),
+            Kind::Buffer(Buffer(bytes)) => write!(f, "Body({} bytes)", bytes.len()),
             Kind::Incoming(_) | Kind::Stream(_) => f.write_str("Body(..)"),
         }
     }
@@ -170,7 +185,12 @@ impl http_body::Body for Body {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         match &mut self.0 {
-            Kind::Full(_) => Poll::Ready(self.take_bytes().map(|bytes| Ok(Frame::data(bytes)))),
+            Kind::Full(bytes) if bytes.is_empty() => Poll::Ready(None),
+            Kind::Full(bytes) => Poll::Ready(Some(Ok(Frame::data(std::mem::take(bytes))))),
+            Kind::Buffer(_) => {
+                let copy = self.take_buffer().map(|buffer| Bytes::copy_from_slice(&buffer.0));
+                Poll::Ready(copy.map(|bytes| Ok(Frame::data(bytes))))
+            }
             Kind::Incoming(body) => Pin::new(body).poll_frame(context),
             Kind::Stream(body) => body.as_mut().poll_frame(context),
         }
@@ -180,6 +200,7 @@ impl http_body::Body for Body {
     fn is_end_stream(&self) -> bool {
         match &self.0 {
             Kind::Full(bytes) => bytes.is_empty(),
+            Kind::Buffer(Buffer(bytes)) => bytes.is_empty(),
             Kind::Incoming(body) => body.is_end_stream(),
             Kind::Stream(body) => body.is_end_stream(),
         }
@@ -189,6 +210,7 @@ impl http_body::Body for Body {
     fn size_hint(&self) -> SizeHint {
         match &self.0 {
             Kind::Full(bytes) => SizeHint::with_exact(bytes.len() as u64),
+            Kind::Buffer(Buffer(bytes)) => SizeHint::with_exact(bytes.len() as u64),
             Kind::Incoming(body) => body.size_hint(),
             Kind::Stream(body) => body.size_hint(),
         }

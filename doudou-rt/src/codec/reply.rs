@@ -2,23 +2,11 @@
 
 use super::json::Writer;
 use super::{Rejection, failed};
+use crate::body::buffer;
 use crate::{Body, Problem, ProblemType, Response};
-use bytes::Bytes;
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde::Serialize;
-use std::cell::Cell;
-
-/// Initial capacity of the JSON buffer, in bytes.
-const FIRST_CAPACITY: usize = 1024;
-
-/// Maximum capacity in bytes of a JSON buffer that is reused.
-const MAX_REUSED: usize = 16 * 1024;
-
-thread_local! {
-    /// An empty buffer. Copying a small body out of it is cheaper than growing a new one.
-    static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
-}
 
 /// Encodes the result of a method as JSON. The response reuses the allocation of the request's
 /// header map, which is left empty.
@@ -33,7 +21,7 @@ pub fn answer<T: Serialize, E: ProblemType>(
 ) -> Result<Response, Rejection> {
     match result {
         Ok(value) => {
-            let mut body = take_buffer();
+            let mut body = Writer::new(buffer::take());
             let written = value.serialize(&mut body);
             json(status, request, body, written)
         }
@@ -62,28 +50,9 @@ pub fn answer_empty<E: ProblemType>(
 ///
 /// A value that doesn't serialise is a 500; the log has the reason.
 pub fn reply<T: Serialize + ?Sized>(status: u16, value: &T) -> Result<Response, Rejection> {
-    let mut body = take_buffer();
+    let mut body = Writer::new(buffer::take());
     let written = value.serialize(&mut body);
     json(status, &mut HeaderMap::new(), body, written)
-}
-
-#[inline]
-fn take_buffer() -> Writer {
-    let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
-    buffer.reserve(FIRST_CAPACITY);
-    Writer::new(buffer)
-}
-
-/// Returns the content of a buffer, and keeps a small buffer for the next response.
-fn finish_buffer(mut buffer: Vec<u8>) -> Bytes {
-    if buffer.capacity() > MAX_REUSED {
-        return buffer.into();
-    }
-    let bytes = Bytes::copy_from_slice(&buffer);
-    buffer.clear();
-    // The thread-local is unavailable while the thread exits.
-    let _ = BUFFER.try_with(|kept| kept.set(buffer));
-    bytes
 }
 
 fn json(
@@ -96,10 +65,9 @@ fn json(
         return Err(Problem::internal(&error).into());
     }
     let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
-    let body = Body::from(finish_buffer(body.buffer));
     headers.clear();
-    headers.append(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
-    let mut response = Response::new(body);
+    headers.insert(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+    let mut response = Response::new(Body::from_buffer(body.buffer));
     *response.status_mut() = status;
     std::mem::swap(response.headers_mut(), headers);
     Ok(response)
@@ -124,6 +92,7 @@ pub(super) fn with_status(status: u16, body: Body) -> Result<Response, Rejection
 #[cfg(test)]
 mod tests {
     use super::*;
+    use buffer::{Buffer, MAX_REUSED};
     use http_body_util::BodyExt;
     use std::collections::HashMap;
 
@@ -139,13 +108,12 @@ mod tests {
     #[tokio::test]
     async fn only_small_buffers_are_reused_and_without_their_content() {
         reply(200, &("partial", HashMap::from([(vec![1], 1)]))).unwrap_err();
-        for length in [5000, 1, MAX_REUSED, 2] {
+        for length in [5000, 1, MAX_REUSED, 6000] {
             let text = "x".repeat(length);
             let body = reply(200, &text).unwrap().into_body().collect().await.unwrap();
             assert_eq!(body.to_bytes(), format!("{text:?}"));
-            let kept = BUFFER.take();
-            assert_eq!(kept.capacity() > 0, length < MAX_REUSED);
-            BUFFER.set(kept);
+            let kept = Buffer(buffer::take());
+            assert_eq!(kept.0.capacity() >= 5000, length < MAX_REUSED);
         }
     }
 

@@ -10,6 +10,8 @@ use std::fmt;
 pub struct Encoded<'a> {
     place: Place,
     bytes: &'a [u8],
+    /// The same bytes, if they are known to be text without escapes.
+    plain: Option<&'a str>,
 }
 
 impl<'a> Encoded<'a> {
@@ -18,8 +20,12 @@ impl<'a> Encoded<'a> {
     /// # Errors
     ///
     /// 400 if it isn't UTF-8.
+    #[inline]
     pub fn decode(self, name: &str) -> Result<Cow<'a, str>, Rejection> {
-        decode(self.bytes).ok_or_else(|| not_utf8(self.place, name))
+        self.plain
+            .map(Cow::Borrowed)
+            .or_else(|| decode(self.bytes))
+            .ok_or_else(|| not_utf8(self.place, name))
     }
 }
 
@@ -32,7 +38,35 @@ impl fmt::Debug for Encoded<'_> {
 
 /// Returns the fields of a query whose names are UTF-8.
 pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'_>)> {
-    fields(Place::Query, query.unwrap_or_default().as_bytes())
+    let mut rest = query.unwrap_or_default();
+    std::iter::from_fn(move || {
+        while !rest.is_empty() {
+            // One pass finds the end of the field, its `=` and any escapes.
+            let (mut end, mut equals, mut is_plain) = (0, None, true);
+            for byte in rest.bytes().take_while(|&byte| byte != b'&') {
+                match byte {
+                    b'=' => equals = equals.or(Some(end)),
+                    b'+' | b'%' => is_plain = false,
+                    _ => {}
+                }
+                end += 1;
+            }
+            let field = &rest[..end];
+            rest = rest.get(end + 1..).unwrap_or_default();
+            let found = match equals {
+                Some(at) if is_plain => {
+                    let (name, value) = (&field[..at], &field[at + 1..]);
+                    let (bytes, plain) = (value.as_bytes(), Some(value));
+                    Some((name.into(), Encoded { place: Place::Query, bytes, plain }))
+                }
+                _ => fields(Place::Query, field.as_bytes()).next(),
+            };
+            if found.is_some() {
+                return found;
+            }
+        }
+        None
+    })
 }
 
 /// Returns the fields of a form whose names are UTF-8.
@@ -41,7 +75,9 @@ pub fn form_fields(form: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'
 }
 
 fn fields(place: Place, text: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'_>)> {
-    split(text).filter_map(move |(name, bytes)| Some((decode(name)?, Encoded { place, bytes })))
+    split(text).filter_map(move |(name, bytes)| {
+        Some((decode(name)?, Encoded { place, bytes, plain: None }))
+    })
 }
 
 /// Returns the encoded names and values.
@@ -64,4 +100,18 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Cow<'_, str>> {
     }
     decoded.pop();
     String::from_utf8(decoded).ok().map(Cow::Owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_query_has_the_same_fields_as_a_form() {
+        let text = "&a=1&&b&=&c=x=é&%ff=1&d+e=%41&f=%ff&é=&";
+        let decoded = |(name, value): (_, Encoded<'static>)| (name, value.decode("").ok());
+        let query: Vec<_> = query_fields(Some(text)).map(decoded).collect();
+        assert_eq!(query, form_fields(text.as_bytes()).map(decoded).collect::<Vec<_>>());
+        assert_eq!(query.len(), 7);
+    }
 }

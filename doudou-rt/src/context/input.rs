@@ -182,6 +182,7 @@ impl Buffers {
         redactor.text(&redactor.values().hide(error, false))
     }
 
+    #[inline]
     fn recycle(mut self: Box<Self>) {
         let size = self.target.capacity()
             + self.headers.capacity()

@@ -21,12 +21,17 @@ const READ_PER_TIMEOUT: u64 = 512 * 1024;
 /// Maximum number of bytes that are assumed to be in a client's buffers.
 const MAX_BUFFERED: u64 = 16 * READ_PER_TIMEOUT;
 
+/// Number of ticks after a large response body in which new connections use vectored writes.
+const VECTORED_TICKS: u32 = 3;
+
 /// Time in ticks since the start of the server.
 #[derive(Debug)]
 pub(super) struct Clock {
     start: Instant,
     tick: Duration,
     now: AtomicU32,
+    /// The tick from which new connections copy their responses; see [`pieces`](super::pieces).
+    copies_from: AtomicU32,
 }
 
 impl Clock {
@@ -38,7 +43,9 @@ impl Clock {
             .min()
             .unwrap_or(LINGER);
         let tick = (shortest / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
-        Arc::new(Self { start: Instant::now(), tick, now: AtomicU32::new(0) })
+        // The access log would count copied bytes as sent.
+        let copies_from = AtomicU32::new(if config.access_log { u32::MAX } else { 0 });
+        Arc::new(Self { start: Instant::now(), tick, now: AtomicU32::new(0), copies_from })
     }
 
     /// How often [`advance`](Self::advance) should be called.
@@ -137,6 +144,10 @@ pub(super) struct Activity {
     consumed: AtomicU64,
     /// Set from the start of an HTTP/1 request until hyper has written its whole response.
     responding: AtomicBool,
+    /// Whether hyper copies HTTP/1 responses into its buffer instead of using vectored writes.
+    copies: bool,
+    /// Set while a response body waits for hyper's buffer to become empty.
+    awaits_flush: AtomicBool,
     /// Number of open requests.
     in_flight: AtomicU32,
     /// Number of open requests that are event streams. Over HTTP/1, a stream counts until the next
@@ -159,6 +170,8 @@ impl Activity {
         Self {
             phase: AtomicU8::new(Phase::New as u8),
             since: AtomicU32::new(clock.now()),
+            copies: clock.now() >= clock.copies_from.load(Relaxed),
+            awaits_flush: AtomicBool::new(false),
             clock,
             blocked: AtomicU32::new(0),
             written: AtomicU64::new(0),
@@ -291,9 +304,32 @@ impl Activity {
         limits.linger.is_some_and(|linger| quiet >= linger) && self.is_expendable()
     }
 
-    /// Records that hyper's write buffer is empty.
-    pub(super) fn flushed(&self) {
+    pub(super) fn copies_responses(&self) -> bool {
+        self.copies && !self.is_multiplexed()
+    }
+
+    /// Records that a response body is large.
+    pub(super) fn note_large_body(&self) {
+        let tick = self.clock.now().saturating_add(VECTORED_TICKS);
+        // All cores read the clock, so it is written at most once per tick.
+        if self.clock.copies_from.load(Relaxed) < tick {
+            self.clock.copies_from.store(tick, Relaxed);
+        }
+    }
+
+    /// Makes the response body wait until [`flushed`](Self::flushed).
+    pub(super) fn await_flush(&self) {
+        self.awaits_flush.store(true, Relaxed);
+    }
+
+    pub(super) fn awaits_flush(&self) -> bool {
+        self.awaits_flush.load(Relaxed)
+    }
+
+    /// Records that hyper's write buffer is empty. Returns whether a body was waiting for that.
+    pub(super) fn flushed(&self) -> bool {
         self.responding.store(self.in_flight.load(Relaxed) > 0, Relaxed);
+        self.awaits_flush() && self.awaits_flush.swap(false, Relaxed)
     }
 
     /// Whether no request has begun on this connection.
@@ -417,6 +453,7 @@ mod tests {
             start: Instant::now(),
             tick: Duration::from_secs(1),
             now: AtomicU32::new(0),
+            copies_from: AtomicU32::new(0),
         });
         let limits = Limits { read: Some(2), write: Some(3), idle: Some(5), linger: Some(1) };
         let activity = Arc::new(Activity::new(clock.clone()));

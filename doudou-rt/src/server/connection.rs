@@ -66,7 +66,6 @@ pub(super) struct Shared {
 #[derive(Default)]
 pub(super) struct PortOptions {
     pub(super) cancel_on_disconnect: bool,
-    pub(super) per_core: bool,
     /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
     pub(super) cors: Option<Cors>,
@@ -130,13 +129,6 @@ fn protocols(
     }
     if let Some(count) = head.max_headers() {
         http1.max_headers(count);
-    }
-    // The access log would count copied bytes as sent.
-    if options.per_core && !config.access_log {
-        // Copying a response into one buffer is cheaper for small ones. Large ones get slower, and
-        // the buffer does not shrink. `pipeline_flush` is not used because it delays a response
-        // while the next request is incomplete.
-        http1.writev(false);
     }
     let mut http2 = http2::Builder::new(TokioExecutor::new());
     // hyper allows 200 concurrent streams, and a client may cancel them all at once. With h2's

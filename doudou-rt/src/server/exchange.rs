@@ -13,6 +13,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use http::header::{CONNECTION, HeaderName, HeaderValue};
+use http::request::Parts;
 use http::{Method, StatusCode};
 use http_body::Body as _;
 
@@ -122,15 +123,14 @@ impl hyper::service::Service<Request> for Dispatcher {
         {
             Box::pin(ready(response))
         } else if self.layers.is_empty() && refusal.is_none() && fallback.is_none() {
-            let tee = arrival.tee(request.headers());
-            let (parts, body) = request.into_parts();
-            let body =
-                if body.is_end_stream() && tee.is_none() && shared.front.router.is_generated() {
-                    Body::empty()
-                } else {
-                    Body::new(Incoming::new(body, self.connection.clone(), arrival.peer(), tee))
-                };
-            shared.front.router.call(found, parts, body)
+            let router = &shared.front.router;
+            if request.body().is_end_stream() && arrival.notes.is_none() && router.is_generated() {
+                let (parts, _empty) = request.into_parts();
+                router.call(found, parts, Body::empty())
+            } else {
+                let (parts, body) = self.split(request, &arrival);
+                router.call(found, parts, Body::new(body))
+            }
         } else {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
         };
@@ -140,6 +140,14 @@ impl hyper::service::Service<Request> for Dispatcher {
 }
 
 impl Dispatcher {
+    /// Returns the head of a request, and its body with the server's limits.
+    #[inline]
+    fn split(&self, request: Request, arrival: &Arrival) -> (Parts, Incoming) {
+        let tee = arrival.tee(request.headers());
+        let (parts, body) = request.into_parts();
+        (parts, Incoming::new(body, self.connection.clone(), arrival.peer(), tee))
+    }
+
     /// Answers a request for a management path, or else with 404.
     #[cold]
     fn manage(&self, request: Request, has_path: bool, arrival: &Arrival) -> BoxFuture<Response> {
@@ -160,9 +168,7 @@ impl Dispatcher {
         arrival: &Arrival,
     ) -> BoxFuture<Response> {
         let router = &self.connection.shared.front.router;
-        let tee = arrival.tee(request.headers());
-        let (parts, body) = request.into_parts();
-        let mut body = Incoming::new(body, self.connection.clone(), arrival.peer(), tee);
+        let (parts, mut body) = self.split(request, arrival);
         // Finding a route without parameters again is cheaper than storing it.
         if let Some(found) = found
             && router.route(found).is_some_and(|route| route.path != parts.uri.path())

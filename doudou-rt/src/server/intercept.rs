@@ -31,6 +31,22 @@ enum State {
     Replaying(Bytes),
 }
 
+impl State {
+    /// Reads the stored input. Returns `None` if the input of the client is next.
+    #[inline(never)]
+    fn supply(&mut self, buffer: &mut ReadBuf<'_>) -> Option<Poll<()>> {
+        match self {
+            Self::Substituting(bytes) | Self::Replaying(bytes) if !bytes.is_empty() => {
+                buffer.put_slice(&bytes.split_to(bytes.len().min(buffer.remaining())));
+                Some(Poll::Ready(()))
+            }
+            // The response wakes the task and ends the connection.
+            Self::Substituting(_) => Some(Poll::Pending),
+            _ => None,
+        }
+    }
+}
+
 impl<T> Intercept<T> {
     pub(super) fn new(stream: T, connection: Arc<Connection>) -> Self {
         Self { stream, connection, state: State::Passing }
@@ -65,15 +81,12 @@ impl<T: AsyncRead + Unpin> AsyncRead for Intercept<T> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        match &mut self.state {
-            // The response wakes the task and ends the connection.
-            State::Substituting(head) if head.is_empty() => Poll::Pending,
-            State::Substituting(bytes) | State::Replaying(bytes) if !bytes.is_empty() => {
-                buffer.put_slice(&bytes.split_to(bytes.len().min(buffer.remaining())));
-                Poll::Ready(Ok(()))
-            }
-            _ => Pin::new(&mut self.stream).poll_read(context, buffer),
+        if !matches!(self.state, State::Passing)
+            && let Some(poll) = self.state.supply(buffer)
+        {
+            return poll.map(Ok);
         }
+        Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
 
@@ -101,12 +114,15 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Intercept<T> {
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
+        // hyper chooses its write strategy by this result.
+        !self.connection.activity.copies_responses() && self.stream.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         // hyper flushes the stream only when its own buffer is empty.
-        self.connection.activity.flushed();
+        if self.connection.activity.flushed() {
+            context.waker().wake_by_ref();
+        }
         Pin::new(&mut self.stream).poll_flush(context)
     }
 

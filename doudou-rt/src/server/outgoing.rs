@@ -11,8 +11,10 @@ use http_body::{Body, Frame, SizeHint};
 use super::connection::Connection;
 use super::event_streams::StreamStop;
 use super::panic::catch_panic_now;
+use super::pieces::{Pieces, SMALL};
 use super::pipeline::{Front, Record, Watch};
 use crate::BoxError;
+use crate::body::buffer::Buffer;
 use crate::context::Current;
 use crate::context::input::Input;
 
@@ -67,7 +69,7 @@ pub(super) struct LogContext {
     pub(super) input: Input,
 }
 
-/// The state of a body that is logged or streamed.
+/// The state of a body that is logged, streamed or large.
 #[derive(Default)]
 pub(super) struct Observers {
     pub(super) watch: Option<Watch>,
@@ -75,6 +77,7 @@ pub(super) struct Observers {
     pub(super) stop: Option<StreamStop>,
     /// Set unless the body is in memory.
     pub(super) request: Option<LogContext>,
+    pieces: Pieces,
 }
 
 /// The result of polling a body.
@@ -89,6 +92,9 @@ impl Observers {
         context: &mut Context<'_>,
     ) -> Polled<Bytes> {
         const MESSAGE: &str = "a response body panicked";
+        if let Some(rest) = self.pieces.rest.take() {
+            return Poll::Ready(Some(Ok(Frame::data(rest))));
+        }
         self.swap_input();
         let frame = catch_panic_now(|| self.poll_watched(Pin::new(body), context));
         self.swap_input();
@@ -142,17 +148,27 @@ pub(super) struct Outgoing {
 }
 
 impl Outgoing {
-    /// Polls a body that has observers or HTTP/2 flow control.
+    /// Polls a body with its observers and flow control.
     #[inline(never)]
     fn poll_tracked(&mut self, context: &mut Context<'_>) -> Polled<Chunk> {
         let Self { body, observers, in_flight } = self;
+        // The flush wakes the task.
+        if in_flight.connection.activity.awaits_flush() {
+            return Poll::Pending;
+        }
         // A frame counts as waiting until hyper polls for the next one.
         in_flight.offer(false);
-        let frame = match observers {
+        let mut frame = match observers {
             Some(observers) => observers.poll(body, &in_flight.connection.shared.front, context),
             None => Pin::new(body).poll_frame(context),
         };
         in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
+        if let Poll::Ready(Some(Ok(frame))) = &mut frame
+            && let Some(data) = frame.data_mut()
+            && (observers.is_some() || data.len() > SMALL)
+        {
+            observers.get_or_insert_default().pieces.cut(data, &in_flight.connection.activity);
+        }
         let watch = observers.as_ref().and_then(|observers| observers.watch.as_ref());
         frame.map_ok(|frame| frame.map_data(|bytes| Chunk::new(bytes, watch, in_flight)))
     }
@@ -166,10 +182,9 @@ impl Body for Outgoing {
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<Chunk> {
         if self.observers.is_none()
             && !self.in_flight.connection.activity.is_multiplexed()
-            && let Some(bytes) = self.body.take_bytes()
+            && let Some(buffer) = self.body.take_buffer()
         {
-            let chunk = Chunk { bytes, record: None, _in_flight: None };
-            return Poll::Ready(Some(Ok(Frame::data(chunk))));
+            return Poll::Ready(Some(Ok(Frame::data(Chunk::Reused { buffer, sent: 0 }))));
         }
         self.poll_tracked(context)
     }
@@ -177,8 +192,10 @@ impl Body for Outgoing {
     #[inline]
     fn is_end_stream(&self) -> bool {
         self.body.is_end_stream()
+            && self.observers.as_ref().is_none_or(|it| it.pieces.rest.is_none())
     }
 
+    /// Valid before the first frame, which is when hyper calls it.
     #[inline]
     fn size_hint(&self) -> SizeHint {
         self.body.size_hint()
@@ -186,12 +203,18 @@ impl Body for Outgoing {
 }
 
 /// Response data. It can outlive its body, because hyper takes data before the client does.
-pub(super) struct Chunk {
-    bytes: Bytes,
-    /// Counts the written bytes, and delays the access log entry until the last one.
-    record: Option<Arc<Record>>,
-    /// Keeps the write timeout in force while the data waits for HTTP/2 flow control.
-    _in_flight: Option<Box<InFlight>>,
+pub(super) enum Chunk {
+    Reused {
+        buffer: Buffer,
+        sent: usize,
+    },
+    Shared {
+        bytes: Bytes,
+        /// Counts the written bytes, and delays the access log entry until the last one.
+        record: Option<Arc<Record>>,
+        /// Keeps the write timeout in force while the data waits for HTTP/2 flow control.
+        _in_flight: Option<Box<InFlight>>,
+    },
 }
 
 impl Chunk {
@@ -207,26 +230,34 @@ impl Chunk {
                 }
                 Box::new(in_flight)
             });
-        Self { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }
+        Self::Shared { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }
     }
 }
 
 impl Buf for Chunk {
     #[inline]
     fn remaining(&self) -> usize {
-        self.bytes.len()
+        self.chunk().len()
     }
 
     #[inline]
     fn chunk(&self) -> &[u8] {
-        &self.bytes
+        match self {
+            Self::Reused { buffer, sent } => &buffer.0[*sent..],
+            Self::Shared { bytes, .. } => bytes,
+        }
     }
 
     #[inline]
     fn advance(&mut self, count: usize) {
-        self.bytes.advance(count);
-        if let Some(record) = &self.record {
-            record.add_sent(count);
+        match self {
+            Self::Reused { sent, .. } => *sent += count,
+            Self::Shared { bytes, record, .. } => {
+                bytes.advance(count);
+                if let Some(record) = record {
+                    record.add_sent(count);
+                }
+            }
         }
     }
 }

@@ -1,11 +1,12 @@
 //! A socket that tracks activity for the timeouts.
 
 use std::io::{self, IoSlice};
-use std::mem::MaybeUninit;
+use std::mem::{self, MaybeUninit};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
@@ -18,11 +19,13 @@ pub(super) struct Socket {
     shut: bool,
     /// Whether the client has closed its side.
     is_at_end: bool,
+    /// Whether bytes have been read since the last write.
+    has_read: bool,
 }
 
 impl Socket {
     pub(super) fn new(stream: TcpStream, connection: Arc<Connection>) -> Self {
-        Self { stream, connection, shut: false, is_at_end: false }
+        Self { stream, connection, shut: false, is_at_end: false, has_read: false }
     }
 
     fn note(&self, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
@@ -56,6 +59,7 @@ impl Drop for Socket {
 }
 
 impl AsyncRead for Socket {
+    #[inline(always)]
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -67,6 +71,7 @@ impl AsyncRead for Socket {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
         if buffer.filled().len() > before {
+            self.has_read = true;
             self.connection.activity.received();
         } else {
             self.is_at_end = buffer.remaining() > 0;
@@ -76,6 +81,7 @@ impl AsyncRead for Socket {
 }
 
 impl AsyncWrite for Socket {
+    #[inline]
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -83,6 +89,14 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         if let Some(upgrade) = self.connection.upgrade.get() {
             upgrade.check_write(context)?;
+        }
+        // After a read, a write rarely blocks, so tokio's readiness check is skipped. The read has
+        // already charged the task's budget.
+        if mem::take(&mut self.has_read) {
+            match SockRef::from(&self.stream).send(bytes) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                written => return self.note(Poll::Ready(written)),
+            }
         }
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.note(written)

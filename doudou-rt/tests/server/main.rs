@@ -21,3 +21,4 @@ mod slow_clients;
 #[path = "../stalls/mod.rs"]
 mod stalls;
 mod wire;
+mod work;

@@ -23,9 +23,17 @@ impl Compound<'_> {
 
     #[inline]
     pub(super) fn close(self) -> Result<()> {
+        match (self.writer.buffer.last_mut(), self.end.as_bytes()) {
+            (Some(comma @ b','), &[bracket]) => *comma = bracket,
+            _ => self.close_slowly(),
+        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn close_slowly(self) {
         self.writer.buffer.pop_if(|last| *last == b',');
         self.writer.push(self.end);
-        Ok(())
     }
 
     /// Turns the value at `start` into a key. Numbers and booleans get quotes.

@@ -44,7 +44,7 @@ impl Writer {
     fn name(&mut self, name: &'static str) -> Result<()> {
         let mut quoted = [b'"'; 32];
         if let Some([_, text @ .., _, colon]) = quoted.get_mut(..name.len() + 3)
-            && !name.bytes().any(needs_escape)
+            && !has_escapes(name.as_bytes())
         {
             text.copy_from_slice(name.as_bytes());
             *colon = b':';
@@ -71,26 +71,31 @@ impl Writer {
     }
 }
 
-#[inline]
-fn needs_escape(byte: u8) -> bool {
-    byte < b' ' || byte == b'"' || byte == b'\\'
+/// Whether any byte needs an escape. Checks eight bytes at a time.
+#[cfg_attr(not(debug_assertions), inline(always))]
+fn has_escapes(text: &[u8]) -> bool {
+    let Some(&last) = text.last_chunk() else {
+        // The bytes at both ends may overlap.
+        let word = match (text.first_chunk(), text.last_chunk()) {
+            (Some(&first), Some(&last)) => {
+                u64::from(u32::from_ne_bytes(first)) << 32 | u64::from(u32::from_ne_bytes(last))
+            }
+            _ => text.iter().fold(u64::MAX, |word, &byte| word << 8 | u64::from(byte)),
+        };
+        return escapes(word.to_ne_bytes()) != 0;
+    };
+    text.as_chunks().0.iter().fold(escapes(last), |found, &word| found | escapes(word)) != 0
 }
 
-/// Whether any byte needs an escape. Checks eight bytes at a time.
+/// Returns zero unless a byte is a control character, a quote or a backslash.
 #[inline]
-fn has_escapes(text: &[u8]) -> bool {
+fn escapes(bytes: [u8; 8]) -> u64 {
     const ONES: u64 = u64::MAX / 255;
-    let in_word = |word: &[u8; 8]| {
-        let word = u64::from_ne_bytes(*word);
-        // Subtracting a larger value from an ASCII byte sets its high bit.
-        let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit));
-        let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-        (below(word, b' ') | equal(b'"') | equal(b'\\')) & !word & (ONES << 7) != 0
-    };
-    match text.last_chunk() {
-        Some(last) => in_word(last) || text.as_chunks().0.iter().any(in_word),
-        None => text.iter().copied().any(needs_escape),
-    }
+    let word = u64::from_ne_bytes(bytes);
+    // Subtracting a larger value from an ASCII byte sets its high bit.
+    let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit));
+    let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+    (below(word, b' ') | equal(b'"') | equal(b'\\')) & !word & (ONES << 7)
 }
 
 macro_rules! delegate {
@@ -125,7 +130,6 @@ impl<'w> Serializer for &'w mut Writer {
         } else if has_escapes(text.as_bytes()) {
             return self.delegate(text);
         } else {
-            self.buffer.reserve(text.len() + 2);
             self.push("\"");
             self.push(text);
             self.push("\"");

@@ -192,7 +192,9 @@ impl Router {
         parts: Parts,
         body: Body,
     ) -> BoxFuture<Response> {
-        let service = found.map_or(&self.whole, |found| &self.members[found.member].service);
+        // An index that can panic would make the compiler copy `parts`.
+        let member = found.and_then(|found| self.members.get(found.member));
+        let service = member.map_or(&self.whole, |member| &member.service);
         service.call(found.map(|found| found.route), parts, body)
     }
 }

@@ -51,7 +51,7 @@ fn main() -> Result<(), Error> {
 /// Checks that all clients work, without measuring.
 fn smoke() -> Result<(), Error> {
     let address = process::free_address()?;
-    thread::spawn(move || process::runtime()?.block_on(by_hand::serve(address)));
+    thread::spawn(move || process::runtime()?.block_on(by_hand::serve(address, false)));
     load::wait_for(address, Duration::from_secs(10))?;
     let runtime = process::runtime()?;
     for how in How::ALL {

@@ -75,6 +75,12 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
         }
         header.extend([format!("{size} endpoints"), "added".to_owned(), "ratio".to_owned()]);
         let seconds = costs.map(|cost| cost.time().as_secs_f64());
+        let added = |wanted| {
+            let own = Framework::ALL.iter().position(|framework| *framework == wanted);
+            own.map_or(f64::NAN, |at| seconds[at] - seconds[wanted.floor()])
+        };
+        let share = added(Framework::Server) / added(Framework::Axum);
+        println!("{size} endpoints: doudou's server adds {share:.2} of what axum adds\n");
         for ((row, framework), own) in rows.iter_mut().zip(Framework::ALL).zip(seconds) {
             let floor = seconds[framework.floor()];
             let added = own - floor;

@@ -1,6 +1,8 @@
 //! Compares the generated server with a hand-written hyper server and with other frameworks.
 //!
-//! `cargo bench -p doudou-tests --bench requests`; see `docs/performance.md`.
+//! `cargo bench -p doudou-tests --bench requests`; see `docs/performance.md`. The arguments
+//! `throughput`, `large`, `memory` and `instructions` select parts, and `quick` omits the servers
+//! that are built as separate packages.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 
@@ -10,7 +12,7 @@ use std::time::Duration;
 
 use criterion::{Criterion, SamplingMode, Throughput};
 use doudou_bench_rig::generated::{self, Form};
-use doudou_bench_rig::load::{self, CONNECTION, Load, SCENARIOS, Scenario};
+use doudou_bench_rig::load::{self, CONNECTION, LARGE, Load, SCENARIOS, Scenario};
 use doudou_bench_rig::process::{self, Program, Server};
 use doudou_bench_rig::table::{grouped, median, table};
 use doudou_bench_rig::{Error, by_hand, callgrind, peers, routes};
@@ -25,6 +27,8 @@ const IDLE: [usize; 2] = [1000, 5000];
 const BATCH: usize = 100;
 /// Number of unused routes added to the servers with many routes.
 const MORE_ROUTES: usize = 500;
+const BARE: &str = "doudou, bare";
+const LAST_OF_64: &str = "bare, last of 64 services";
 
 fn main() -> Result<(), Error> {
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
@@ -33,46 +37,60 @@ fn main() -> Result<(), Error> {
         return smoke();
     }
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let programs = programs(&folder.join("programs"))?;
+    let all = !["throughput", "large", "memory", "instructions"].into_iter().any(asked);
+    let quick = asked("quick");
+    let (programs, [layer, last]) = programs(&folder.join("programs"), quick)?;
+    let with_variants = [&programs[..], &[layer, last.clone()]].concat();
     let start = |program: &Program| Server::start(program, &[], &[]);
-    let servers = programs.iter().map(start).collect::<Result<Vec<_>, _>>()?;
+    let servers = with_variants.iter().map(start).collect::<Result<Vec<_>, _>>()?;
     for server in &servers[1..] {
         load::compare(servers[0].address(), server.address())?;
     }
     println!("all servers give the same answers\n");
 
-    let mut criterion = Criterion::default().without_plots().configure_from_args();
-    for scenario in &SCENARIOS {
-        let rounds = measure(&mut criterion, &programs, &servers, scenario)?;
-        if rounds.iter().all(|rounds| !rounds.is_empty()) {
-            println!(
-                "\n{}: {CONNECTIONS} connections, {} worker thread, medians of {ROUNDS} rounds; \
-                 CPU: of the server, per request\n",
-                scenario.name,
-                process::WORKERS
-            );
-            println!("{}", throughput_table(&programs, &rounds));
-        }
+    if all || asked("throughput") {
+        print_throughput(&programs, &servers[..programs.len()])?;
     }
-    criterion.final_summary();
     drop(servers);
-
-    println!("Memory, in KiB\n\n{}", memory_table(&programs)?);
-    if callgrind::is_there() {
+    if all || asked("large") {
+        println!("CPU µs per response of {}\n\n{}", LARGE.name, large_table(&last)?);
+    }
+    if all || asked("memory") {
+        println!("Memory, in KiB\n\n{}", memory_table(&programs)?);
+    }
+    if !callgrind::is_there() {
+        println!("Valgrind isn't installed: instructions aren't counted.");
+    } else if all || asked("instructions") {
         let profiles = folder.join("requests");
         println!("Instructions, 1 connection, {} worker thread\n", process::WORKERS);
-        println!("{}", instructions_table(&programs, &profiles)?);
-        println!("Instructions per connection with one GET /ping, by the number of routes\n");
-        let many = with_many_routes(&folder.join("programs"), &programs)?;
-        println!("{}", connections_table(&programs, &many, &profiles)?);
-    } else {
-        println!("Valgrind isn't installed: instructions aren't counted.");
+        println!("{}", instructions_table(&with_variants, &profiles)?);
+        if !quick {
+            println!("Instructions with {MORE_ROUTES} more routes\n");
+            let many = with_many_routes(&folder.join("programs"), &programs)?;
+            println!("{}", instructions_table(&many, &profiles)?);
+        }
     }
     Ok(())
 }
 
-/// Builds the server programs. The first is the baseline.
-fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
+fn print_throughput(programs: &[Program], servers: &[Server]) -> Result<(), Error> {
+    let mut criterion = Criterion::default().without_plots();
+    for scenario in &SCENARIOS {
+        let rounds = measure(&mut criterion, programs, servers, scenario)?;
+        println!(
+            "\n{}: {CONNECTIONS} connections, {} worker thread, medians of {ROUNDS} rounds; \
+             CPU: of the server, per request\n",
+            scenario.name,
+            process::WORKERS
+        );
+        println!("{}", throughput_table(programs, &rounds));
+    }
+    Ok(())
+}
+
+/// Builds the server programs, of which the first is the baseline, and two variants of the bare
+/// server: with a layer, and as the last of 64 services.
+fn programs(folder: &Path, quick: bool) -> Result<(Vec<Program>, [Program; 2]), Error> {
     let ours = process::build(&["by-hand", "generated"], "release")?;
     let program = |name: &str, file: &str, arguments: &[&str]| Program {
         name: name.to_owned(),
@@ -81,13 +99,17 @@ fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
         under: &[],
     };
     let mut programs = vec![program("hyper by hand", "by-hand", &[])];
-    programs.extend(peers::programs(folder)?);
-    programs.push(program("doudou, bare", "generated", &["bare"]));
+    programs.push(program("hyper, tuned per core", "by-hand", &["tuned"]));
+    if !quick {
+        programs.extend(peers::programs(folder)?);
+    }
+    programs.push(program(BARE, "generated", &["bare"]));
     programs.push(program("doudou, default stack", "generated", &["stack"]));
     // Pin it to one core, so that it has one thread like the other servers.
     let under = &["taskset", "--cpu-list", "0"];
     programs.push(Program { under, ..program("doudou, per core", "generated", &["per-core"]) });
-    Ok(programs)
+    let layer = program("bare, timeout layer", "generated", &["layer"]);
+    Ok((programs, [layer, program(LAST_OF_64, "generated", &["last-of-64"])]))
 }
 
 /// Returns the variants of `programs` with many routes, in the same order. The hand-written server
@@ -99,7 +121,7 @@ fn with_many_routes(folder: &Path, programs: &[Program]) -> Result<Vec<Program>,
         if name.starts_with("doudou") {
             path.clone_from(&generated.path);
         } else {
-            arguments = vec![MORE_ROUTES.to_string()];
+            arguments.push(MORE_ROUTES.to_string());
         }
         name += ", many routes";
         Program { name, path, arguments, under }
@@ -114,9 +136,9 @@ fn smoke() -> Result<(), Error> {
         Path::new(env!("CARGO_TARGET_TMPDIR")),
     )?;
     let by_hand = process::free_address()?;
-    thread::spawn(move || process::runtime()?.block_on(by_hand::serve(by_hand)));
+    thread::spawn(move || process::runtime()?.block_on(by_hand::serve(by_hand, false)));
     works(by_hand)?;
-    for form in [Form::Bare, Form::Stack] {
+    for form in [Form::Bare, Form::Stack, Form::Layer, Form::LastOf64] {
         let address = process::free_address()?;
         thread::spawn(move || {
             let served = process::runtime()?.block_on(generated::serve(address, form));
@@ -155,7 +177,7 @@ impl Round {
     }
 }
 
-/// Measures every server in one scenario. A server that criterion's filter excludes has no rounds.
+/// Measures every server in one scenario.
 fn measure(
     criterion: &mut Criterion,
     programs: &[Program],
@@ -186,9 +208,7 @@ fn measure(
                     time
                 });
             });
-            if round.requests > 0 {
-                rounds.push(round);
-            }
+            rounds.push(round);
         }
     }
     group.finish();
@@ -252,9 +272,11 @@ fn memory_table(programs: &[Program]) -> Result<String, Error> {
 }
 
 fn instructions_table(programs: &[Program], profiles: &Path) -> Result<String, Error> {
+    let [page, user, ping] = SCENARIOS;
+    let scenarios = [page, user, ping, CONNECTION];
     let mut counts: Vec<Vec<f64>> = Vec::new();
     for program in programs {
-        counts.push(callgrind::count(program, &SCENARIOS, profiles)?);
+        counts.push(callgrind::count(program, &scenarios, profiles)?);
     }
     let rows: Vec<Vec<String>> = programs
         .iter()
@@ -267,31 +289,31 @@ fn instructions_table(programs: &[Program], profiles: &Path) -> Result<String, E
             row
         })
         .collect();
-    let [page, user, ping] = SCENARIOS.map(|scenario| scenario.name);
-    Ok(table(&["", page, "ratio", user, "ratio", ping, "ratio"], &rows))
+    let columns = scenarios.iter().flat_map(|scenario| [scenario.name, "ratio"]);
+    let mut text = table(&[""].into_iter().chain(columns).collect::<Vec<_>>(), &rows);
+    let of = |name| programs.iter().position(|program| program.name == name).map(|at| &counts[at]);
+    if let (Some(last), Some(only)) = (of(LAST_OF_64), of(BARE)) {
+        let ratios: Vec<f64> = last.iter().zip(only).map(|(last, only)| last / only).collect();
+        text += &format!("\nThe last of 64 services beside the only one: {ratios:.3?}\n");
+    }
+    Ok(text)
 }
 
-fn connections_table(
-    programs: &[Program],
-    many: &[Program],
-    profiles: &Path,
-) -> Result<String, Error> {
-    let mut rows = Vec::new();
-    let mut first = None;
-    for (few, many) in programs.iter().zip(many) {
-        let mut row = vec![few.name.clone()];
-        let mut counts = Vec::new();
-        for program in [few, many] {
-            let named =
-                Program { name: format!("{}, connections", program.name), ..program.clone() };
-            counts.extend(callgrind::count(&named, &[CONNECTION], profiles)?);
+/// Measures a large response with both write strategies.
+fn large_table(program: &Program) -> Result<String, Error> {
+    const REQUESTS: u64 = 1000;
+    let server = Server::start(program, &[], &[])?;
+    // Only the first connection is opened before any large response.
+    let open = || Load::open(server.address(), &LARGE, 1);
+    let mut loads = [(open()?, Vec::new()), (open()?, Vec::new())];
+    for _ in 0..ROUNDS {
+        for (load, micros) in &mut loads {
+            let start = server.cpu_time();
+            let time = load.send(REQUESTS)?;
+            let cpu = server.cpu_time().zip(start).map(|(end, start)| end - start);
+            micros.push(Round { requests: REQUESTS, time, cpu }.cpu_micros().unwrap_or(f64::NAN));
         }
-        let first = first.get_or_insert_with(|| counts.clone());
-        for (own, first) in counts.iter().zip(first) {
-            row.extend([grouped(*own), format!("{:.3}", own / *first)]);
-        }
-        rows.push(row);
     }
-    let [few, many] = [3, 3 + MORE_ROUTES].map(|count| count.to_string());
-    Ok(table(&["", &few, "ratio", &many, "ratio"], &rows))
+    let row = loads.map(|(_, micros)| format!("{:.1}", median(micros)));
+    Ok(table(&["copied in pieces", "vectored"], &[row.into()]))
 }

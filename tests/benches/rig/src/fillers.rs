@@ -1,4 +1,4 @@
-//! Services that receive no requests, to put before the measured one in a tuple.
+//! Services to put before the measured one in a tuple.
 
 use std::future::ready;
 use std::sync::LazyLock;
@@ -15,6 +15,9 @@ static TABLES: LazyLock<[(&[Route], Lookup); 63]> = LazyLock::new(|| {
         (routes, Lookup::new(routes))
     })
 });
+
+/// The response of every filler, for measuring large bodies.
+static LARGE: LazyLock<Vec<u8>> = LazyLock::new(|| vec![b'x'; 400 * 1024]);
 
 /// A service that routes as a generated one does.
 #[derive(Clone)]
@@ -37,7 +40,7 @@ impl<const N: usize> Service for Filler<N> {
     }
 
     fn call(self, _: Request<Body>) -> impl Future<Output = Response> + Send {
-        ready(Response::default())
+        ready(Response::new(Body::from(LARGE.as_slice())))
     }
 }
 

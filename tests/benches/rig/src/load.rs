@@ -58,6 +58,9 @@ pub const SCENARIOS: [Scenario; 3] = [
 pub const CONNECTION: Scenario =
     Scenario { name: "connection, GET /ping", reconnect: true, ..SCENARIOS[2] };
 
+/// A response of 400 KiB from one of the [`fillers`](crate::fillers).
+pub const LARGE: Scenario = Scenario { name: "400 KiB", path: "/page/s0", ..SCENARIOS[2] };
+
 /// Unmeasured requests on which the servers must also agree: other pages and invalid requests.
 const OTHERS: [Scenario; 6] = [
     Scenario {

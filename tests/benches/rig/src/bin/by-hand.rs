@@ -1,9 +1,13 @@
-//! Serves the service written by hand. Argument: the address to listen on.
+//! Serves the hand-written service. Arguments: the address to listen on, and optionally `tuned` for
+//! a single-threaded runtime and hyper's fastest options.
 
 use doudou_bench_rig::{Error, by_hand, process};
+use tokio::runtime::Builder;
 
 fn main() -> Result<(), Error> {
-    let address = process::address()?;
-    process::runtime()?.block_on(by_hand::serve(address))?;
+    let tuned = std::env::args().nth(2).is_some_and(|form| form == "tuned");
+    let runtime =
+        if tuned { Builder::new_current_thread().enable_io().build() } else { process::runtime() };
+    runtime?.block_on(by_hand::serve(process::address()?, tuned))?;
     Ok(())
 }

@@ -101,6 +101,14 @@ impl Body {
         }
     }
 
+    /// Takes the content of a body in memory, unless it is empty.
+    pub(crate) fn take_bytes(&mut self) -> Option<Bytes> {
+        match &mut self.0 {
+            Kind::Full(bytes) if !bytes.is_empty() => Some(std::mem::take(bytes)),
+            _ => self.take_buffer().map(|buffer| Bytes::copy_from_slice(&buffer.0)),
+        }
+    }
+
     /// Takes the content of the body, if it is in a reusable buffer.
     #[inline]
     pub(crate) fn take_buffer(&mut self) -> Option<Buffer> {

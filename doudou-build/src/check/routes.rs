@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn work_grows_linearly_with_the_routes() {
         let work = |count: usize| {
-            let method = |number| {
+            let method = |number: usize| {
                 let path = ["/a#/{id}", "/{id}:a#", "/bot{id}/a#", "/{*id}/b#"][number % 4];
                 let path = path.replace('#', &format!("{number:04}"));
                 format!("#[get({path:?})] async fn m{number}(&self, id: u8) -> Result<()>;")

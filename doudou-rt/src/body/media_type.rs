@@ -1,4 +1,4 @@
-//! Reads the `content-type` of a response.
+//! Reads and compares media types.
 
 use http::header::{CONTENT_TYPE, HeaderMap};
 

@@ -44,9 +44,5 @@ pub fn check_text_type(
 
 fn includes(range: &str, media_type: &str) -> bool {
     let range = range.split(';').next().unwrap_or_default().trim_end();
-    match range.strip_suffix('*') {
-        Some("*/") => true,
-        Some(kind) => media_type.get(..kind.len()).is_some_and(|it| it.eq_ignore_ascii_case(kind)),
-        None => range.eq_ignore_ascii_case(media_type),
-    }
+    crate::body::media_type::matches(range, media_type)
 }

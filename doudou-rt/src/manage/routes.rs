@@ -84,3 +84,20 @@ pub(super) fn json(services: &[Description], root: &RootPath) -> Value {
     };
     json!({ "services": services.iter().map(service).collect::<Value>() })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn optional_authentication_and_token_prefixes_are_listed() {
+        const TOKEN: Scheme = Scheme::Token { prefix: "Token" };
+        const ROUTES: &[Route] =
+            &[Route::new("a", "GET", "/a").secured(&[TOKEN], &[]).or_anonymous()];
+        let service = Description { name: "A", routes: ROUTES, openapi: None, peer: false };
+        assert_eq!(
+            json(&[service], &RootPath::default())["services"][0]["routes"][0]["security"],
+            json!([{ "scheme": "bearer", "prefix": "Token" }, { "scheme": "none" }])
+        );
+    }
+}

@@ -275,7 +275,3 @@ fn text_schema(schemas: Schemas<'_>, ty: &Type, about: &Metadata<'_>) -> Node {
         _ => schemas.value(ty, about),
     }
 }
-
-fn content(media_type: &str, schema: Node) -> Node {
-    object().with(media_type, object().with("schema", schema))
-}

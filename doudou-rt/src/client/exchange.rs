@@ -10,7 +10,7 @@ use super::idle_timeout::IdleTimeoutBody;
 use super::request::Request;
 use super::spec::CallSpec;
 use super::transport::Transport;
-use super::{Answer, ClientError, Expected, Variant, answer, direct};
+use super::{Answer, ClientError, Expected, answer, direct};
 use crate::context::X_REQUEST_TIMEOUT;
 use crate::{Body, Problem};
 
@@ -29,11 +29,12 @@ impl ReadMode {
         matches!(self, Self::Declared(it) if it.variants.iter().any(|variant| variant.streamed))
     }
 
-    /// Returns the declared variant of a response, with its index.
-    pub(super) fn variant(self, response: &reqwest::Response) -> Option<(usize, &'static Variant)> {
+    /// Returns the index of a response's variant, and whether it is streamed. The result is small
+    /// because the future of each call holds it.
+    pub(super) fn variant(self, response: &reqwest::Response) -> Option<(u16, bool)> {
         let Self::Declared(expected) = self else { return None };
         let index = expected.select(response.status(), response.headers())?;
-        Some((index, &expected.variants[index]))
+        Some((index.try_into().ok()?, expected.variants[index].streamed))
     }
 }
 
@@ -87,7 +88,7 @@ pub(super) async fn read(
         return Err(Box::pin(answer::refusal(response)).await);
     }
     let index = variant.map(|(index, _)| index);
-    if variant.is_some_and(|(_, variant)| variant.streamed) {
+    if variant.is_some_and(|(_, streamed)| streamed) {
         let (parts, body) = http::Response::from(response).into_parts();
         let body = match idle_timeout {
             Some(longest) => Body::stream(IdleTimeoutBody::new(body, longest)),

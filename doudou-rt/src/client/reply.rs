@@ -58,8 +58,8 @@ impl Answer {
         Self { status, headers, content: Content::Stream(body), shape: None, variant: None }
     }
 
-    pub(super) fn of_variant(self, index: Option<usize>) -> Self {
-        Self { variant: index.and_then(|index| index.try_into().ok()), ..self }
+    pub(super) fn of_variant(self, variant: Option<u16>) -> Self {
+        Self { variant, ..self }
     }
 
     /// Returns the index of the declared variant. Fails if no variant has the status.

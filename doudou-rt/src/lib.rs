@@ -23,7 +23,10 @@ pub use body::Body;
 pub use body::base64::{self, Base64};
 pub use body::download::Download;
 pub use body::events::{EventStream, StreamError};
+pub use body::maybe::{Maybe, patch};
 pub use body::upload::Upload;
+#[cfg(feature = "garde")]
+pub use codec::valid::{Violation, Violations};
 pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(feature = "db")]

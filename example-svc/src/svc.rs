@@ -25,7 +25,7 @@ pub trait Usersvc {
         &self,
         name: Option<String>,
         dept: Option<Dept>,
-        limit: Option<u32>,
+        #[garde(range(min = 1, max = 100))] limit: Option<u32>,
     ) -> Result<Vec<User>, UserError>;
 
     /// Adds a user and returns it with its new id.
@@ -75,4 +75,12 @@ pub enum UserError {
     /// The database failed. Callers get status 500 only; the cause is logged.
     #[error("the database failed")]
     Storage(#[from] sqlx::Error),
+}
+
+/// Responds to a violated rule with [`UserError::Invalid`] instead of the default 400.
+impl From<doudou_rt::Violations> for UserError {
+    fn from(violations: doudou_rt::Violations) -> Self {
+        let first = violations.first();
+        Self::Invalid { field: first.field(), reason: format!("is invalid: {}", first.detail()) }
+    }
 }

@@ -103,6 +103,7 @@ fn order(order: Order) -> db::Order<domain::User> {
     if order.direction == Direction::Desc { ascending.reverse() } else { ascending }
 }
 
+/// Checks a rule for callers in the same process. The server has already checked its requests.
 fn check(valid: bool, field: &str, reason: &str) -> Result<(), UserError> {
     if valid {
         return Ok(());

@@ -18,6 +18,7 @@ macro_rules! case {
     };
 }
 
+case!(api_discord);
 case!(api_go_doudou);
 case!(api_meilisearch);
 case!(api_omicron);

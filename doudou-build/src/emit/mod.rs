@@ -121,7 +121,7 @@ pub(crate) fn rust(
     }
     errors::emit(service, errors, &mut code);
     envelope::emit(service, products, &mut code);
-    shapes::emit(service, &mut code);
+    shapes::emit(service, products.server, &mut code);
     if products.client {
         client::emit(service, products, &mut code);
     }

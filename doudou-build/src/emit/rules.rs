@@ -40,7 +40,10 @@ pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param],
             _ => lines!(code, "{findings}.parameter({place}, {wire:?}, {value}, {names});"),
         }
     }
-    lines!(code, "{findings}.finish()?;");
+    match method.error.filter(|error| service.takes_violations[*error]) {
+        Some(error) => lines!(code, "{findings}.finish_as::<{}>()?;", service.errors[error].rust),
+        None => lines!(code, "{findings}.finish()?;"),
+    }
 }
 
 /// Emits the rules written on one parameter.

@@ -1,10 +1,13 @@
-//! Writes the type descriptions for the runtime's work limit (`doudou_rt::codec::Shape`).
+//! Writes the type descriptions for the runtime's work limit and for its check of requests
+//! (`doudou_rt::codec::Shape`).
 
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
+use crate::model::buffering::needs_check;
 use crate::model::{
-    Data, Enum, ErrorVariant, Field, Fields, Method, Reply, Service, Tagging, Type, TypeKind,
+    Data, Enum, ErrorVariant, Field, Fields, Integer, Method, Place, Reply, Service, Tagging, Type,
+    TypeKind, TypeRef,
 };
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
@@ -14,19 +17,29 @@ pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
     costly.then(|| format!("&json_shapes::{}", name(service, ty)))
 }
 
+/// Returns an expression for the shape of a type, if requests are checked against it.
+fn checked(service: &Service, ty: &Type) -> Option<String> {
+    needs_check(ty, &service.checked_types).then(|| format!("&json_shapes::{}", name(service, ty)))
+}
+
 /// Returns the call that decodes the request body `bytes`.
 pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
     match of(service, ty) {
         Some(shape) => format!("::doudou_rt::codec::from_json_limited(&{bytes}, {shape})?"),
+        None if let Some(shape) = checked(service, ty) => {
+            format!("::doudou_rt::codec::from_json_checked(&{bytes}, {shape})?")
+        }
         None => format!("::doudou_rt::codec::from_json(&{bytes})?"),
     }
 }
 
-/// Returns the expression `form`, with a work limit on the JSON part named `wire` if its type needs
-/// one.
+/// Returns the expression `form`, with the checks that the JSON part named `wire` needs.
 pub(super) fn checked_form(service: &Service, ty: &Type, form: &str, wire: &str) -> String {
     match of(service, ty) {
         Some(shape) => format!("{form}.limit_work({wire:?}, {shape})?"),
+        None if let Some(shape) = checked(service, ty) => {
+            format!("{form}.check_shape({wire:?}, {shape})?")
+        }
         None => form.to_owned(),
     }
 }
@@ -49,7 +62,7 @@ pub(super) fn push_call_limit(service: &Service, method: &Method, code: &mut Cod
 }
 
 /// Writes the module that [`of`] refers to, if the service needs it.
-pub(super) fn emit(service: &Service, code: &mut Code) {
+pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
     let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
     let variants = service.errors.iter().flat_map(|error| &error.variants);
@@ -60,13 +73,16 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
         .chain(replies.flat_map(Reply::fields))
         .map(|field| &field.ty);
     let roots = params.chain(outputs).chain(members).map(|root| &root.ty);
-    let pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
+    let mut pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
+    let json = service.methods.iter().flat_map(|method| &method.params);
+    let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
+    pending.extend(json.map(|param| &param.ty.ty).filter(|ty| checked(service, ty).is_some()));
     if pending.is_empty() {
         return;
     }
     code.push(
         "
-        /// Descriptions of the types that are decoded under a work limit.
+        /// Descriptions of the types that are checked before they are decoded.
         #[allow(dead_code)]
         mod json_shapes {
             use ::doudou_rt::codec::Shape;\n\n",
@@ -90,12 +106,53 @@ fn name(service: &Service, ty: &Type) -> String {
             format!("T{}_{}", id.0, name.replace(|c: char| !c.is_ascii_alphanumeric(), ""))
         }
         Type::Option(inner) => name(service, inner) + "_OPTION",
-        Type::List(inner, _) => name(service, inner) + "_LIST",
+        Type::List(inner, None) => name(service, inner) + "_LIST",
+        Type::List(inner, Some(length)) => format!("{}_ARRAY{length}", name(service, inner)),
         Type::Map(_, inner) => name(service, inner) + "_MAP",
         Type::Events(inner) => name(service, inner),
-        _ if service.is_text(ty) => "SCALAR".to_owned(),
-        _ => "ANY".to_owned(),
+        Type::Integer(Integer { bits, signed, nonzero }) => {
+            let prefix = if *nonzero { "NON_ZERO_" } else { "" };
+            format!("{prefix}{}{bits}", if *signed { "I" } else { "U" })
+        }
+        _ if ty.is_built_in("Duration") => "DURATION".to_owned(),
+        _ => simple(service, ty).to_ascii_uppercase(),
     }
+}
+
+/// Returns the variant of `Shape` for a type without parts or bounds.
+fn simple(service: &Service, ty: &Type) -> &'static str {
+    match ty {
+        Type::Bool => "Bool",
+        Type::Float(32) => "Float",
+        Type::Float(_) => "Double",
+        Type::Char | Type::String => "Text",
+        Type::Extern(ty) if ty.built_in && ty.kind == Some("string") => "Text",
+        _ if service.is_text(ty) => "Scalar",
+        _ => "Any",
+    }
+}
+
+fn integer(Integer { bits, signed, nonzero }: Integer) -> String {
+    let (min, max) = match (bits, signed) {
+        (128, _) => return "Shape::Scalar".to_owned(),
+        (_, true) => (i64::MIN >> (64 - bits), u64::MAX >> (65 - bits)),
+        (_, false) => (nonzero.into(), u64::MAX >> (64 - bits)),
+    };
+    format!("Shape::Integer({min}, {max})")
+}
+
+const DURATION: &str = r#"Shape::Struct(&[
+    (&["secs"], &Shape::Required(&Shape::Integer(0, u64::MAX))),
+    (&["nanos"], &Shape::Required(&Shape::Integer(0, 999_999_999))),
+], &[])"#;
+
+/// Wraps a reference to a shape in the variant `restriction` if that `applies`.
+fn restrict(shape: String, restriction: &str, applies: bool) -> String {
+    if applies { format!("&Shape::{restriction}({shape})") } else { shape }
+}
+
+fn close(shape: String, is_closed: bool) -> String {
+    if is_closed { format!("Shape::Closed(&{shape})") } else { shape }
 }
 
 struct Shapes<'s> {
@@ -110,11 +167,20 @@ impl<'s> Shapes<'s> {
         format!("&{}", name(self.service, ty))
     }
 
+    /// Refers to the type of a field. A declared wire type is left to its deserializer.
+    fn part(&mut self, part: &'s TypeRef) -> String {
+        match part.is_declared {
+            true if self.service.is_text(part.ty.without_option()) => "&Shape::Scalar".to_owned(),
+            true => "&Shape::Any".to_owned(),
+            false => self.refer(&part.ty),
+        }
+    }
+
     fn define(&mut self, ty: &'s Type) -> String {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(fields) => self.fields(fields),
-                TypeKind::Newtype(inner, _) => format!("Shape::Newtype({})", self.refer(&inner.ty)),
+                TypeKind::Newtype(inner, _) => format!("Shape::Newtype({})", self.part(inner)),
                 TypeKind::Enum(item) => self.variants(item),
                 TypeKind::Reply(reply) => match &reply.body {
                     Some(body) => format!("Shape::Newtype({})", self.refer(&body.ty.ty)),
@@ -122,54 +188,76 @@ impl<'s> Shapes<'s> {
                 },
             },
             Type::Option(inner) => format!("Shape::Optional({})", self.refer(inner)),
-            Type::List(inner, _) => format!("Shape::List({})", self.refer(inner)),
+            Type::List(inner, None) => format!("Shape::List({})", self.refer(inner)),
+            Type::List(inner, Some(length)) => {
+                format!("Shape::Length({length}, &Shape::List({}))", self.refer(inner))
+            }
             Type::Map(_, inner) => format!("Shape::Map({})", self.refer(inner)),
             Type::Events(inner) => self.define(inner),
-            _ if self.service.is_text(ty) => "Shape::Scalar".to_owned(),
-            _ => "Shape::Any".to_owned(),
+            Type::Integer(bounds) => integer(*bounds),
+            _ if ty.is_built_in("Duration") => DURATION.to_owned(),
+            _ => format!("Shape::{}", simple(self.service, ty)),
         }
     }
 
     fn fields(&mut self, fields: &'s Fields) -> String {
         let (mut named, mut flattened) = (Vec::new(), Vec::new());
         for field in fields.fields.iter().filter(|field| !field.read_only) {
-            let shape = self.refer(&field.ty.ty);
+            let shape = self.part(&field.ty);
             if field.flatten {
                 flattened.push(shape);
             } else {
+                let shape = restrict(shape, "NotNull", field.ty.never_null);
+                let shape = restrict(shape, "Required", field.is_required_key());
                 named.push(member(&field.wire, &field.aliases, &shape));
             }
         }
-        format!("Shape::Struct({}, {})", slice(&named), slice(&flattened))
+        close(format!("Shape::Struct({}, {})", slice(&named), slice(&flattened)), fields.closed)
     }
 
     fn variants(&mut self, item: &'s Enum) -> String {
+        let has_other = item.variants.iter().any(|variant| variant.other);
+        if let Some(repr) = item.repr {
+            let numbers: Vec<_> = item.variants.iter().map(|variant| &*variant.wire).collect();
+            return if has_other {
+                integer(repr)
+            } else {
+                format!("Shape::Numbers(&[{}])", numbers.join(", "))
+            };
+        }
         let untagged = item.tagging == Tagging::Untagged;
         let mut variants = Vec::new();
         for variant in &item.variants {
             let shape = match &variant.data {
-                Data::None => "&Shape::Scalar".to_owned(),
-                Data::Value(value) => self.refer(&value.ty),
+                Data::None => "&Shape::Unit".to_owned(),
+                Data::Value(value) => self.part(value),
                 Data::Fields(fields) if untagged => {
                     format!("&Shape::ObjectOnly(&{})", self.fields(fields))
                 }
                 Data::Fields(fields) => format!("&{}", self.fields(fields)),
             };
+            let has_content = match &variant.data {
+                Data::None => false,
+                Data::Value(value) => !matches!(value.ty, Type::Option(_)),
+                Data::Fields(_) => true,
+            };
+            let is_adjacent = matches!(item.tagging, Tagging::Adjacent { .. });
+            let shape = restrict(shape, "Required", is_adjacent && has_content);
             variants.push(if untagged {
                 shape
             } else {
                 member(&variant.wire, &variant.aliases, &shape)
             });
         }
-        if !untagged && item.variants.iter().any(|variant| variant.other) {
-            variants.push("(&[], &Shape::Scalar)".to_owned());
+        if !untagged && has_other {
+            variants.push("(&[], &Shape::Unit)".to_owned());
         }
         let variants = slice(&variants);
         match &item.tagging {
             Tagging::External => format!("Shape::External({variants})"),
             Tagging::Internal { tag } => format!("Shape::Internal({tag:?}, {variants})"),
             Tagging::Adjacent { tag, content } => {
-                format!("Shape::Adjacent({tag:?}, {content:?}, {variants})")
+                close(format!("Shape::Adjacent({tag:?}, {content:?}, {variants})"), item.closed)
             }
             Tagging::Untagged => format!("Shape::Untagged({variants})"),
         }

@@ -65,7 +65,8 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
     let Products { server, client, mock, .. } = settings.products;
     let sides = check::Sides { server, client, mock };
-    let options = parse::Options { server, ..settings.options.clone() };
+    let dependencies = manifest.dependencies().iter().map(|it| it.0.replace('-', "_")).collect();
+    let options = parse::Options { server, dependencies, ..settings.options.clone() };
     let (mut modules, mut service) = match module {
         Some(module) => parse::parse(modules, module, cargo::package(), &options),
         None => (modules, None),

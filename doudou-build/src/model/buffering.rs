@@ -1,6 +1,7 @@
-//! Finds the types that serde may decode in more than linear time or memory.
+//! Finds the types that serde may decode in more than linear time or memory, or not as their
+//! schema says.
 
-use super::{Tagging, Type, TypeDef, TypeKind};
+use super::{Field, Tagging, Type, TypeDef, TypeKind};
 
 /// Number of nested untagged enums and flattened fields at which a type needs the work limit.
 /// Recursion through one of them always reaches this number.
@@ -35,4 +36,49 @@ pub(crate) fn costly_types(types: &[TypeDef]) -> Vec<bool> {
         }
     }
     nesting.into_iter().map(|depth| depth == COSTLY_NESTING).collect()
+}
+
+/// Returns, for each type, whether serde alone would not decode it as its schema says.
+pub(crate) fn checked_types(types: &[TypeDef]) -> Vec<bool> {
+    let is_special = |field: &&Field| {
+        let is_option = matches!(field.ty.ty, Type::Option(_));
+        field.flatten || field.ty.never_null || (is_option && field.is_required_key())
+    };
+    let mut checked = vec![false; types.len()];
+    let (mut parents, mut pending) = (vec![Vec::new(); types.len()], Vec::new());
+    for (number, def) in types.iter().enumerate() {
+        let parts = || def.kind.parts().into_iter().filter(|part| !part.is_declared);
+        parts().for_each(|part| part.ty.each_named(&mut |child| parents[child.0].push(number)));
+        if matches!(&def.kind, TypeKind::Enum(item) if item.tagging != Tagging::External)
+            || def.kind.fields().iter().any(is_special)
+            || parts().any(|part| needs_check(&part.ty, &checked))
+        {
+            pending.push(number);
+        }
+    }
+    while let Some(number) = pending.pop() {
+        if !std::mem::replace(&mut checked[number], true) {
+            pending.extend(&parents[number]);
+        }
+    }
+    checked
+}
+
+/// Whether a type holds one of the `checked` types, or a `Duration`, whose `nanos` serde doesn't
+/// limit.
+pub(crate) fn needs_check(ty: &Type, checked: &[bool]) -> bool {
+    match ty {
+        Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) => {
+            needs_check(inner, checked)
+        }
+        Type::Named(id) => checked[id.0],
+        ty => ty.is_built_in("Duration"),
+    }
+}
+
+impl Field {
+    /// Whether decoding fails without the field. garde reports its own `required` afterwards.
+    pub(crate) fn is_required_key(&self) -> bool {
+        self.required && !self.rules.is_required()
+    }
 }

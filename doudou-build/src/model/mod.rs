@@ -5,6 +5,7 @@
 pub(crate) mod annotation;
 pub(crate) mod buffering;
 mod credentials;
+pub(crate) mod formats;
 pub(crate) mod names;
 mod path;
 mod replies;
@@ -56,6 +57,10 @@ pub struct Service {
     pub(crate) envelope: Option<TypeRef>,
     /// For each of `types`, whether decoding it needs the work limit.
     pub(crate) costly_types: Vec<bool>,
+    /// For each type, whether a request is checked against its shape before decoding.
+    pub(crate) checked_types: Vec<bool>,
+    /// For each error enum, whether it implements `From<Violations>`.
+    pub(crate) takes_violations: Vec<bool>,
 }
 
 impl Service {
@@ -78,7 +83,7 @@ impl Service {
             Type::Option(inner) | Type::List(inner, None) => inner,
             ty => ty,
         };
-        *item != Type::Upload && !self.is_text(item)
+        *item != Type::Upload && (!self.is_text(item) || types::is_decimal(item, &self.types))
     }
 
     /// Whether the type, or a type nested in it, has validation rules.

@@ -91,6 +91,8 @@ pub enum RuleKind {
     Suffix(String),
     /// An ASCII-only string.
     Ascii,
+    /// A string of Unicode letters and digits.
+    Alphanumeric,
     /// An `Option` that must be `Some`.
     Required,
     /// Rules for each item of a list, or for the value of an `Option`.

@@ -27,11 +27,29 @@ pub struct TypeRef {
     pub(crate) only_in: Option<Direction>,
     /// Whether a custom format is known to have another JSON type than serde's own.
     pub(crate) changes_type: bool,
+    /// Whether `ty` comes from `#[schema]`, so that the deserializer may accept other values too.
+    pub(crate) is_declared: bool,
+    /// Whether an `Option` field has `#[schema(nullable = false)]`: `None` is only ever absent.
+    pub(crate) never_null: bool,
 }
 
 impl TypeRef {
     pub(crate) fn new(ty: Type, rust: String, span: Span) -> Self {
-        Self { ty, rust, span, wrappers: Vec::new(), only_in: None, changes_type: false }
+        Self {
+            ty,
+            rust,
+            span,
+            wrappers: Vec::new(),
+            only_in: None,
+            changes_type: false,
+            is_declared: false,
+            never_null: false,
+        }
+    }
+
+    /// Whether the type is `doudou_rt::Maybe`, whose wire type is that of an `Option`.
+    pub(crate) fn is_maybe(&self) -> bool {
+        self.wrappers.first() == Some(&Wrapper::Maybe)
     }
 
     /// Records that the type is `outer` around a type with the wrappers `inner`.
@@ -45,6 +63,7 @@ impl TypeRef {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Wrapper {
     Option,
+    Maybe,
     Vec,
     /// A set, queue or linked list.
     Collection(Comparable),
@@ -116,6 +135,11 @@ pub enum Type {
 impl Type {
     pub(crate) const BYTE: Self = Self::Integer(Integer { bits: 8, signed: false, nonzero: false });
 
+    /// Whether this is the external type with this name that the generator knows by itself.
+    pub(crate) fn is_built_in(&self, name: &str) -> bool {
+        matches!(self, Self::Extern(ty) if ty.built_in && ty.name == name)
+    }
+
     /// Returns the type inside any `Option`s.
     pub(crate) fn without_option(&self) -> &Self {
         match self {
@@ -154,6 +178,7 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
         Type::Bool | Type::Integer(_) | Type::Float(_) | Type::Char | Type::String => true,
         // `serde_json::Number` cannot be deserialized from a string.
         Type::Extern(ty) if ty.built_in && ty.name == "Number" => false,
+        Type::Extern(_) if is_decimal(ty, defs) => true,
         Type::Extern(ty) => !matches!(ty.kind, Some("object" | "array") | None),
         Type::Named(id) => match &defs[id.0].kind {
             TypeKind::Enum(item) => item.is_text(),
@@ -161,6 +186,17 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
             TypeKind::Struct(_) | TypeKind::Reply(_) => false,
         },
         _ => false,
+    }
+}
+
+/// Whether the type is a `Decimal` or a newtype of one: a scalar that is sent as JSON where a
+/// location allows both.
+pub(crate) fn is_decimal(ty: &Type, defs: &[TypeDef]) -> bool {
+    match ty {
+        Type::Named(id) => {
+            matches!(&defs[id.0].kind, TypeKind::Newtype(inner, _) if is_decimal(&inner.ty, defs))
+        }
+        ty => ty.is_built_in("Decimal"),
     }
 }
 
@@ -458,16 +494,26 @@ pub struct Enum {
     pub variants: Vec<Variant>,
     /// Whether the enum has `#[serde(deny_unknown_fields)]`.
     pub closed: bool,
+    /// The integer type, if the variants are serialized as numbers. Each variant's `wire` is then
+    /// its number in decimal.
+    pub repr: Option<Integer>,
 }
 
 impl Enum {
+    /// Returns the string or number that identifies a variant.
+    #[must_use]
+    pub fn value(&self, variant: &Variant) -> Value {
+        let number = self.repr.and_then(|_| variant.wire.parse().ok());
+        number.map_or_else(|| Value::from(&*variant.wire), Value::Number)
+    }
+
     /// Whether the enum is internally or adjacently tagged.
     #[must_use]
     pub fn has_tag(&self) -> bool {
         matches!(self.tagging, Tagging::Internal { .. } | Tagging::Adjacent { .. })
     }
 
-    /// Whether every variant is serialized as a string.
+    /// Whether every variant is serialized as a string or a number.
     #[must_use]
     pub fn is_text(&self) -> bool {
         self.tagging == Tagging::External

@@ -183,9 +183,9 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     ),
     spec(
         "schema",
-        &[Target::Field],
-        "#[schema(type = \"string\", format = \"hex\")]",
-        "The wire type of a field with a custom serializer.",
+        &[Target::Type, Target::Field],
+        "#[schema(as = \"Vec<String>\")]",
+        "The wire type, if the generator can't derive it. On an `Option` field also `nullable = false` or `required`.",
     ),
 ];
 

@@ -7,7 +7,7 @@ use syn::{Expr, Item, Stmt, UnOp};
 use super::example::{literal_value, negative};
 use super::modules::{ModuleId, segments_of};
 use super::types::{Types, derives};
-use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, ident_text};
+use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper, ident_text};
 
 /// Maximum depth of constants that refer to other constants.
 const MAX_DEPTH: usize = 16;
@@ -140,7 +140,7 @@ impl Types<'_> {
             (TypeKind::Struct(fields), DefaultImpl::Derived) => {
                 self.default_of_fields(fields, budget)
             }
-            (TypeKind::Newtype(inner, _), DefaultImpl::Derived) => {
+            (TypeKind::Newtype(inner, _), DefaultImpl::Derived) if !inner.is_declared => {
                 self.default_of(&inner.ty, budget)
             }
             (TypeKind::Enum(item), DefaultImpl::Variant(variant)) => variant_value(item, variant),
@@ -151,10 +151,13 @@ impl Types<'_> {
     fn default_of_fields(&self, fields: &Fields, budget: &mut usize) -> Option<Value> {
         let mut members = Map::new();
         for field in &fields.fields {
-            if field.flatten {
+            if field.flatten || (field.ty.is_declared && field.ty.wrappers.is_empty()) {
                 return None;
             }
-            if !field.read_only {
+            let is_absent = field.ty.is_maybe()
+                || field.ty.never_null
+                || matches!(field.ty.wrappers[..], [Wrapper::Option, Wrapper::Option, ..]);
+            if !field.read_only && !is_absent {
                 members.insert(field.wire.clone(), self.default_of(&field.ty.ty, budget)?);
             }
         }
@@ -253,7 +256,7 @@ fn variant_value(item: &Enum, ident: &str) -> Option<Value> {
         return None;
     }
     Some(match &item.tagging {
-        Tagging::External => Value::from(&*variant.wire),
+        Tagging::External => item.value(variant),
         Tagging::Internal { tag } | Tagging::Adjacent { tag, .. } => {
             serde_json::json!({ tag: variant.wire })
         }

@@ -37,7 +37,7 @@ impl Types<'_> {
             let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
             self.report(other.span, message, help);
         }
-        Some(TypeKind::Enum(Enum { tagging, variants, closed }))
+        Some(TypeKind::Enum(Enum { tagging, variants, closed, repr: None }))
     }
 
     fn read_variant(
@@ -100,7 +100,7 @@ impl Types<'_> {
             let message = "this attribute has no meaning on the value of a variant";
             return self.refuse(module, span, message, Some("remove it".into()));
         }
-        let value = self.read_wire(module, field, &serde)?;
+        let value = self.read_unnamed(module, field, &serde)?;
         let rules = self.read_rules(module, &field.attrs, &value.ty);
         if let Some(rule) = rules.all.first() {
             let message = "a rule on the value of a variant can't be described";

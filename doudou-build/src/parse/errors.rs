@@ -196,6 +196,10 @@ impl Types<'_> {
                     help,
                 );
             }
+            if field.ty.is_maybe() || field.ty.never_null {
+                let message = "a field of an error can't distinguish absent from `null`";
+                self.report(field.span, message, "write a plain `Option`");
+            }
             if PROBLEM_MEMBERS.contains(&&*field.wire) {
                 let message = format!("`{}` is a reserved member of problem details", field.wire);
                 self.modules.diagnostics.push(

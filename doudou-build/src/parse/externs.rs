@@ -10,14 +10,19 @@ use super::modules::{ModuleId, Resolved, segments_of};
 use super::settle::Deferred;
 use super::types::Types;
 use crate::diagnostics::{Reporter, Span};
-use crate::model::{ExternType, Integer, Type, TypeRef, Wrapper};
+use crate::model::{ExternType, Integer, Type, TypeRef, Wrapper, formats};
 
 /// Returns the built-in schema of a well-known external type.
 ///
 /// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1 and
 /// `serde_json` 1.
 fn known(name: &str) -> Option<ExternType> {
-    let text = |format: &str| Some(ExternType::string().with_format(format));
+    let text = |format: &str| {
+        Some(ExternType {
+            pattern: formats::pattern(format),
+            ..ExternType::string().with_format(format)
+        })
+    };
     match name {
         "serde_json::Value" | "serde_json::value::Value" => Some(ExternType::any()),
         "serde_json::Number" | "serde_json::value::Number" => Some(ExternType::number()),
@@ -47,16 +52,17 @@ fn of_schema(schema: &Value) -> ExternType {
 /// The schema of `Decimal`. Crate features decide whether it is written as a string or a number;
 /// both are accepted up to 96 bits.
 fn decimal() -> Value {
-    const MAX: f64 = 79_228_162_514_264_337_593_543_950_335.0;
+    // `Decimal::MAX`, rounded towards zero.
+    const MAX: f64 = 7.922_816_251_426_433e28;
     json!({
         "anyOf": [
-            {"type": "string", "format": "decimal"},
+            {"type": "string", "format": "decimal", "pattern": formats::pattern("decimal")},
             {"type": "number", "minimum": -MAX, "maximum": MAX}
         ]
     })
 }
 
-/// The schema of `Duration`. Serde also accepts larger `nanos` unless the carry overflows `secs`.
+/// The schema of `Duration`.
 fn duration() -> Value {
     json!({
         "type": "object",
@@ -83,6 +89,7 @@ impl Types<'_> {
         // `extern_type` may use the written path or the canonical one.
         let rust = full.join("::");
         let declared = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
+        self.seen_paths.extend([rust.clone(), name.clone()]);
         let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
         if let Some(declared) = declared.cloned().or_else(built_in) {
             let arguments = self.spell_arguments(module, path)?;
@@ -105,6 +112,7 @@ impl Types<'_> {
         let rust = if full.len() == 1 { rust } else { format!("::{rust}") };
         let holder = match &*name {
             "Option" | "std::option::Option" => Wrapper::Option,
+            "doudou_rt::Maybe" => Wrapper::Maybe,
             "Vec" | "std::vec::Vec" => Wrapper::Vec,
             "std::collections::VecDeque"
             | "std::collections::LinkedList"
@@ -185,7 +193,7 @@ impl Types<'_> {
         self.check_element(rust, &inner)?;
         let rust = format!("{rust}<{lifetime}{}>", inner.rust);
         let ty = match holder {
-            Wrapper::Option => Type::Option(Box::new(inner.ty)),
+            Wrapper::Option | Wrapper::Maybe => Type::Option(Box::new(inner.ty)),
             Wrapper::Vec | Wrapper::Collection(_) => Type::List(Box::new(inner.ty), None),
             _ => inner.ty,
         };
@@ -303,7 +311,7 @@ impl Types<'_> {
         self.as_base64 = true;
         let read = self.read_any(module, ty);
         self.as_base64 = false;
-        let read = read?;
+        let read = self.check_maybe(read?, 0)?;
 
         let is_bytes = |ty: &Type| {
             *ty == Type::Bytes || matches!(ty, Type::List(item, None) if **item == Type::BYTE)

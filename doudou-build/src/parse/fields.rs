@@ -6,11 +6,13 @@ use super::defaults::{DefaultImpl, DefaultSource};
 use super::externs::scalar;
 use super::generics::types_of;
 use super::modules::{ModuleId, Resolved};
+use super::presence::{PATCH_MODULES, Presence};
+use super::schema::{Schema, Wire};
 use super::serde::{Default, On, SerdeAttributes};
 use super::settle::Deferred;
 use super::types::{Types, last_name};
-use super::{attributes, cfg, schema, serde};
-use crate::diagnostics::{Diagnostic, Reporter};
+use super::{attributes, cfg, serde};
+use crate::diagnostics::Diagnostic;
 use crate::model::{
     Case, Direction, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel,
 };
@@ -88,7 +90,7 @@ impl Types<'_> {
             let message = "this attribute has no meaning on the only field of a type";
             return self.refuse(module, span, message, Some("remove it".into()));
         }
-        let inner = self.read_wire(module, field, &serde)?;
+        let inner = self.read_unnamed(module, field, &serde)?;
         let rules = self.read_rules(module, &field.attrs, &inner.ty);
         Some(TypeKind::Newtype(inner, rules))
     }
@@ -158,14 +160,21 @@ impl Types<'_> {
             self.note_skipped(module, field);
             return None;
         }
-        let ty = self.read_wire(module, field, &serde)?;
+        let schema = self.read_schema(module, &field.attrs)?;
+        let mut ty = self.read_wire(module, field, &serde, &schema)?;
+        ty.never_null = schema.never_null.is_some();
         let name = ident_text(ident);
         let span = self.modules.span(module, ident.span());
         let default = serde.default.as_ref().or(container.default.as_ref());
-        let is_option = matches!(ty.ty, Type::Option(_));
+        // `as = "Option<…>"` on another type allows `null`, but not a missing key.
+        let is_option =
+            matches!(ty.ty, Type::Option(_)) && !(ty.is_declared && ty.wrappers.is_empty());
         let may_be_absent = is_option && (serde.deserializer.is_none() || serde.implied_default);
         let always = field.attrs.iter().any(|it| it.path().is_ident("serialize_always"));
-        let skip_none = container.skip_none.filter(|_| is_option && !always).map(|_| ident.span());
+        let skip_none = container
+            .skip_none
+            .filter(|_| is_option && !always && !ty.is_maybe())
+            .map(|_| ident.span());
         if let Some(at) = serde.skip_serializing_if.or(skip_none)
             && !may_be_absent
             && default.is_none()
@@ -178,6 +187,16 @@ impl Types<'_> {
             let help = "add `#[serde(default)]` to the field";
             return self.refuse(module, at, message, Some(help.into()));
         }
+        let presence = Presence {
+            has_default: default.is_some() || serde.implied_default,
+            is_skipped: serde
+                .skip_serializing_if
+                .or(skip_none)
+                .or(serde.skip_serializing)
+                .is_some(),
+        };
+        self.check_three_states(&ty, &serde, presence);
+        self.check_restrictions(module, &ty, &schema, &serde, presence)?;
         if let Some(at) = serde.flatten {
             if container.deny_unknown_fields.is_some() {
                 let message = "serde doesn't support `flatten` together with `deny_unknown_fields`";
@@ -186,11 +205,14 @@ impl Types<'_> {
             }
             let span = self.modules.span(module, at);
             self.deferred.push(Deferred::Flatten(ty.ty.clone(), span));
-        } else if let Some(source) = self.default_source(module, &serde, container, &ty.ty) {
+        } else if !ty.is_declared
+            && let Some(source) = self.default_source(module, &serde, container, &ty.ty)
+        {
             self.defaults.insert(span, source);
         }
         let renamed = container.rename_all.map_or_else(|| name.clone(), |rule| rule.field(&name));
         let rules = self.read_rules(module, &field.attrs, &ty.ty);
+        self.check_maybe_rules(&ty, &rules);
         Some(Field {
             wire: serde.rename.unwrap_or(renamed),
             ident: ident.to_string(),
@@ -198,6 +220,7 @@ impl Types<'_> {
             span,
             required: serde.flatten.is_none()
                 && ((!may_be_absent && default.is_none() && serde.skip_deserializing.is_none())
+                    || schema.required.is_some()
                     || rules.is_required()),
             write_only: serde.skip_serializing.is_some(),
             always_written: serde
@@ -243,65 +266,75 @@ impl Types<'_> {
         }
     }
 
-    /// Returns a field's wire type: its own type, or its `#[schema]` if it has a custom serializer.
-    pub(super) fn read_wire(
+    /// Returns the wire type of the only field of a newtype or variant.
+    pub(super) fn read_unnamed(
         &mut self,
         module: ModuleId,
         field: &syn::Field,
         serde: &SerdeAttributes,
     ) -> Option<TypeRef> {
-        let declared = match schema::read(&field.attrs) {
-            Ok(declared) => declared,
-            Err(finding) => {
-                self.modules.found(module, finding, Reporter::Build);
-                return None;
+        let schema = self.read_value_schema(module, &field.attrs)?;
+        let ty = self.read_wire(module, field, serde, &schema)?;
+        self.check_maybe(ty, 0)
+    }
+
+    /// Returns a field's wire type: its own type, or the one that `#[schema]` declares.
+    fn read_wire(
+        &mut self,
+        module: ModuleId,
+        field: &syn::Field,
+        serde: &SerdeAttributes,
+        schema: &Schema,
+    ) -> Option<TypeRef> {
+        let ty = &field.ty;
+        match (serde.custom_format(), &schema.wire) {
+            (None, None) => self.read_field_type(module, ty),
+            (None, Some((Wire::Keywords(_), span))) => {
+                let message =
+                    "these keys of `#[schema]` are only for fields with a custom serializer";
+                let help = "remove them, or describe the type with `#[schema(as = \"…\")]`";
+                self.refuse(module, *span, message, Some(help.into()))
             }
-        };
-        match (serde.custom_format(), declared) {
-            (None, None) => self.read_part(module, &field.ty),
-            (None, Some((_, span))) => {
-                let message = "`#[schema]` is only for fields with a custom serializer";
-                let help = "remove `#[schema]`: without `#[serde(with = \"…\")]`, the schema follows from the type";
-                self.refuse(module, span, message, Some(help.into()))
-            }
-            (Some(_), Some((declared, _))) => {
-                let ty = &field.ty;
-                let span = self.modules.span(module, ty.span());
+            (_, Some((wire, _))) => {
                 let rust = quote::quote!(#ty).to_string();
-                let is_option = matches!(ty, syn::Type::Path(path)
-                    if path.path.segments.last().is_some_and(|last| last.ident == "Option"));
+                let mut read = self.read_declared(module, wire, rust, ty.span())?;
                 let own = json_type(ty);
-                let changes_type = own.is_some_and(|own| declared.kind != Some(own));
-                let only_in = match (serde.serializer, serde.deserializer) {
+                read.changes_type = own.is_some_and(|own| match wire {
+                    Wire::Keywords(declared) => declared.kind != Some(own),
+                    Wire::As(declared) => json_type(declared).is_some_and(|kind| kind != own),
+                });
+                read.only_in = match (serde.serializer, serde.deserializer) {
                     // A function that keeps the JSON type, such as trimming, needs no counterpart.
-                    _ if own.is_some() && !changes_type && !is_time(ty) => None,
+                    _ if own.is_some() && !read.changes_type && !is_time(ty) => None,
                     (Some(_), None) => Some(Direction::Response),
                     (None, Some(_)) => Some(Direction::Request),
                     _ => None,
                 };
-                let declared = Type::Extern(declared);
-                let ty = if is_option { Type::Option(Box::new(declared)) } else { declared };
-                Some(TypeRef { only_in, changes_type, ..TypeRef::new(ty, rust, span) })
-            }
-            (Some(span), None) => {
-                if let Some(path) = &serde.with
-                    && self.is_base64(module, path)
-                {
-                    return self.read_base64(module, &field.ty);
+                read.wrappers = self.optional_layers(module, ty);
+                if !read.wrappers.is_empty() && !matches!(read.ty, Type::Option(_)) {
+                    read.ty = Type::Option(Box::new(read.ty));
                 }
-                let message = "the schema of a field with a custom serializer is unknown";
-                let help = "declare it on the field: `#[schema(type = \"string\", format = \"…\")]`, with `#[derive(doudou_rt::Schema)]` on the type";
-                self.refuse(module, span, message, Some(help.into()))
+                self.check_maybe(read, 1)
             }
+            (Some(span), None) => match self.serde_module(module, serde).as_deref() {
+                Some("doudou_rt::base64") => self.read_base64(module, ty),
+                Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
+                _ => {
+                    let message = "the schema of a field with a custom serializer is unknown";
+                    let help = "declare it on the field: `#[schema(as = \"String\")]`, with `#[derive(doudou_rt::Schema)]` on the type";
+                    self.refuse(module, span, message, Some(help.into()))
+                }
+            },
         }
     }
 
-    fn is_base64(&mut self, module: ModuleId, path: &str) -> bool {
-        let path: Vec<String> = path.split("::").map(|part| part.trim().to_owned()).collect();
-        matches!(
-            self.modules.resolve(module, &path),
-            Some(Resolved::Extern(full)) if full == ["doudou_rt", "base64"]
-        )
+    /// Returns the full path of the module in `with`, if it is in another crate.
+    fn serde_module(&mut self, module: ModuleId, serde: &SerdeAttributes) -> Option<String> {
+        let path = serde.with.as_ref()?.split("::").map(|part| part.trim().to_owned());
+        match self.modules.resolve(module, &path.collect::<Vec<_>>())? {
+            Resolved::Extern(full) => Some(full.join("::")),
+            Resolved::Item(_) => None,
+        }
     }
 }
 

@@ -135,10 +135,9 @@ impl Types<'_> {
                 self.add_rules(module, inner, ty.item(), &mut rules);
                 RuleKind::Inner(rules.all)
             }
-            // No portable JSON Schema equivalent. `alphanumeric` accepts all Unicode letters.
-            "alphanumeric" | "custom" | "matches" | "credit_card" | "phone_number" | "if" => {
-                RuleKind::Other
-            }
+            "alphanumeric" => RuleKind::Alphanumeric,
+            // No JSON Schema equivalent.
+            "custom" | "matches" | "credit_card" | "phone_number" | "if" => RuleKind::Other,
             _ => {
                 let span = written.name.span();
                 let mut finding = Finding::new(span, format!("garde has no rule `{name}`"), "");

@@ -12,6 +12,7 @@ mod envelope;
 mod errors;
 pub(crate) mod example;
 mod extern_check;
+mod extern_paths;
 mod externs;
 mod fields;
 pub(crate) mod finding;
@@ -19,10 +20,12 @@ mod garde;
 mod generics;
 pub(crate) mod links;
 pub(crate) mod modules;
+mod numeric;
 mod operation;
 mod param_rules;
 mod pattern;
 mod places;
+mod presence;
 mod reply;
 mod schema;
 mod separator;
@@ -50,6 +53,8 @@ pub(crate) struct Options {
     pub(crate) case: Case,
     pub(crate) route_style: RouteStyle,
     pub(crate) externs: BTreeMap<String, ExternType>,
+    /// The names of the package's dependencies in Rust code.
+    pub(crate) dependencies: Vec<String>,
     /// Whether the server is generated, which validates requests.
     pub(crate) server: bool,
 }
@@ -82,6 +87,7 @@ pub(crate) fn parse(
     {
         let methods = service::read_methods(&mut types, root, &item, options);
         types.check_requests(&methods);
+        types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
         service = Some(Service {
             name: ident_text(&item.ident),
             rust,
@@ -95,6 +101,8 @@ pub(crate) fn parse(
             errors: Vec::new(),
             envelope: types.read_envelope(root, &item.attrs),
             costly_types: Vec::new(),
+            checked_types: crate::model::buffering::checked_types(&types.defs),
+            takes_violations: types.takes_violations(),
         });
     }
     types.finish_names();

@@ -272,7 +272,7 @@ fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
         ("pattern", _) if syn::parse_str::<syn::LitStr>(&rule.arguments).is_ok() => return None,
         ("custom" | "pattern", _) => "write the full path, starting with `crate::`",
         ("matches" | "if", _) => "put the parameters into a struct, and the rule on its field",
-        ("alphanumeric" | "credit_card" | "phone_number", _) => return None,
+        ("credit_card" | "phone_number", _) => return None,
         ("length", RuleKind::Other) => {
             "write `length(chars, min = 1, max = 9)` with unsigned literals or `const`s"
         }

@@ -7,7 +7,7 @@ use super::modules::ModuleId;
 use super::types::Types;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
-use crate::model::types::is_text;
+use crate::model::types::{is_decimal, is_text};
 use crate::model::{
     Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text,
     is_scalar_union, kebab,
@@ -110,6 +110,8 @@ enum Body {
     Multipart,
     /// One parameter is the body.
     Whole,
+    /// The only decimal or list of decimals is the JSON body.
+    Decimal,
 }
 
 impl Body {
@@ -135,8 +137,21 @@ impl Body {
                 free(param) && [Encoding::Data, Encoding::Bytes].contains(&encoding(&ty.ty, defs))
             }
         };
-        if params.iter().any(is_body) { Self::Whole } else { Self::Form }
+        let decimals =
+            params.iter().filter(|(param, ty)| free(param) && has_decimals(&ty.ty, defs));
+        let has_form = params.iter().any(|(param, _)| param.location() == Some("form"));
+        if params.iter().any(is_body) {
+            Self::Whole
+        } else if decimals.count() == 1 && !has_form {
+            Self::Decimal
+        } else {
+            Self::Form
+        }
     }
+}
+
+fn has_decimals(ty: &Type, defs: &[TypeDef]) -> bool {
+    !matches!(ty, Type::Option(_)) && is_decimal(ty.item(), defs)
 }
 
 fn place(
@@ -164,6 +179,7 @@ fn place(
         (_, Body::None) if encoding == Encoding::File => Place::Part,
         _ if encoding == Encoding::Bytes => Place::Bytes,
         _ if encoding == Encoding::Data => Place::Body,
+        (_, Body::Decimal) if has_decimals(ty, defs) => Place::Body,
         (_, Body::Form) => Place::Form,
         _ => Place::Query,
     }
@@ -293,8 +309,9 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
         );
     };
     let data = fields.fields.iter().find(|field| {
-        ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
-            .contains(&encoding(&field.ty.ty, defs))
+        field.ty.is_maybe()
+            || ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
+                .contains(&encoding(&field.ty.ty, defs))
     })?;
     refuse(
         format!("`{}` of `{name}` can't be written as a query parameter", data.name),

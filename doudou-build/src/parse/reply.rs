@@ -202,7 +202,8 @@ impl Types<'_> {
         }
         let attribute = field.attrs.iter().find(|attribute| attribute.path().is_ident("body"));
         let syntax = attribute.map(body::read).transpose()?;
-        let Some(ty) = self.read_any(module, &field.ty) else { return Ok(()) };
+        let ty = self.read_any(module, &field.ty).and_then(|ty| self.check_maybe(ty, 0));
+        let Some(ty) = ty else { return Ok(()) };
         let wrong =
             |message: &str, help: &str| Err(Finding::over(&field.ty, message, "").with_help(help));
         reply.format = match (syntax.as_ref().map(|syntax| syntax.kind), BodyFormat::of(&ty.ty)) {

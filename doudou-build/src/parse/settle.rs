@@ -366,13 +366,15 @@ impl Types<'_> {
 
     fn has_key(&self, fields: &Fields, key: &str) -> bool {
         fields.tag.as_ref().is_some_and(|(tag, _)| tag == key)
-            || fields.fields.iter().any(|field| match (&field.ty.ty, field.flatten) {
-                (_, false) => field.wire == key,
-                (Type::Named(id), true) => match &self.defs[id.0].kind {
-                    TypeKind::Struct(inner) => self.has_key(inner, key),
+            || fields.fields.iter().any(|field| {
+                match (field.ty.ty.without_option(), field.flatten) {
+                    (_, false) => field.wire == key,
+                    (Type::Named(id), true) => match &self.defs[id.0].kind {
+                        TypeKind::Struct(inner) => self.has_key(inner, key),
+                        _ => false,
+                    },
                     _ => false,
-                },
-                _ => false,
+                }
             })
     }
 
@@ -418,6 +420,7 @@ impl Types<'_> {
             Type::Integer(_) | Type::Bool => true,
             Type::Named(id) => match &self.defs[id.0].kind {
                 TypeKind::Newtype(inner, _) => self.is_number_key(&inner.ty),
+                TypeKind::Enum(item) => item.repr.is_some(),
                 _ => false,
             },
             _ => false,

@@ -93,6 +93,26 @@ impl Types<'_> {
         }
     }
 
+    /// Returns, for each error enum, whether its module implements `From<Violations>` for it.
+    pub(super) fn takes_violations(&mut self) -> Vec<bool> {
+        let modules = &mut self.modules;
+        let takes = |error: &ItemId| {
+            let items = modules.items(error.0).to_vec();
+            let mut resolve = |ty: &syn::Type| match ty {
+                syn::Type::Path(ty) => modules.resolve(error.0, &segments_of(&ty.path)),
+                _ => None,
+            };
+            items.iter().any(|item| {
+                let Item::Impl(item) = &**item else { return false };
+                let from = item.trait_.as_ref().filter(|(path, _)| last_name(path) == "From");
+                let source = from.and_then(|(path, _)| resolve(types_of(path).first()?));
+                matches!(source, Some(Resolved::Extern(it)) if it == ["doudou_rt", "Violations"])
+                    && matches!(resolve(&item.self_ty), Some(Resolved::Item(id)) if id == *error)
+            })
+        };
+        self.error_items.iter().map(takes).collect()
+    }
+
     /// Rejects a type whose wire format does not follow from serde's own derives.
     pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) {
         let name = ident_text(ident);
@@ -114,8 +134,8 @@ impl Types<'_> {
         let path = self.modules.path_to(id.0, &name);
         let message = format!("`{ident}` {cause}: its schema is unknown");
         let help = format!(
-            "derive `Serialize` and `Deserialize`, or give its schema in build.rs: \
-             `.extern_type(\"{path}\", ExternType::{kind}())`"
+            "derive `Serialize` and `Deserialize`, describe it with `#[schema(as = \"…\")]`, or \
+             give its schema in build.rs: `.extern_type(\"{path}\", ExternType::{kind}())`"
         );
         self.refuse::<()>(id.0, ident.span(), message, Some(help));
     }

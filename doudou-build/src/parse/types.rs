@@ -13,7 +13,7 @@ use super::finding::Finding;
 use super::generics::{Arguments, Origin, Pending};
 use super::modules::{ItemId, ModuleId, Modules, Resolved, segments_of};
 use super::settle::Deferred;
-use super::{Options, attributes, defaults, example, serde};
+use super::{Options, attributes, defaults, example, numeric, serde};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
 use crate::model::{
     ErrorDef, Fields, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text,
@@ -68,6 +68,8 @@ pub(crate) struct Types<'a> {
     pub(super) dives: BTreeSet<Span>,
     /// The crate's trait implementations, once a check has needed them.
     pub(super) impls: Option<Impls>,
+    /// The paths that `extern_type` could give for the types that were read.
+    pub(super) seen_paths: BTreeSet<String>,
     steps: usize,
 }
 
@@ -107,6 +109,7 @@ impl<'a> Types<'a> {
             known_errors: BTreeMap::new(),
             dives: BTreeSet::new(),
             impls: None,
+            seen_paths: BTreeSet::new(),
             steps: 0,
         }
     }
@@ -116,14 +119,20 @@ impl<'a> Types<'a> {
     pub(crate) fn read(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let read = self.read_any(module, ty);
         self.settle();
-        read
+        self.check_maybe(read?, 0)
     }
 
     /// Parses a nested type, which must have a JSON representation.
     pub(super) fn read_part(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let read = self.read_field_type(module, ty)?;
+        self.check_maybe(read, 0)
+    }
+
+    /// Parses the type of a field, which unlike other nested types may be a `Maybe`.
+    pub(super) fn read_field_type(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let read = self.read_any(module, ty)?;
         match self.nesting_error(&read.ty) {
-            None => Some(read),
+            None => self.check_maybe(read, 1),
             Some((message, help)) => self.refuse(module, ty.span(), message, Some(help)),
         }
     }
@@ -280,6 +289,7 @@ impl<'a> Types<'a> {
         };
         let rust = rust + &arguments.text();
         let declared = self.modules.path_to(id.0, &ident_text(name));
+        self.seen_paths.insert(declared.clone());
         if let Some(declared) = self.options.externs.get(&declared).cloned() {
             let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
             return Some(TypeRef::new(ty, rust, span));
@@ -380,16 +390,29 @@ impl<'a> Types<'a> {
         let bound = std::mem::replace(&mut self.bound, bound);
         let previous = std::mem::replace(&mut self.in_signature, false);
         self.current = Some(number);
-        let container = self.read_serde(id.0, attrs, serde::On::Container);
+        let is_data = !matches!(self.defs[number.0].kind, TypeKind::Reply(_));
+        let declared = is_data.then(|| self.read_value_schema(id.0, attrs)?.wire).flatten();
+        let is_derived = declared.is_none() && !numeric::is_numeric(attrs);
+        let serde_attrs = if is_derived { &attrs[..] } else { &[] };
+        let container = self.read_serde(id.0, serde_attrs, serde::On::Container);
         self.defs[number.0].example = self.read_example(id.0, attrs);
-        self.reject_attributes(id.0, attrs, &["schema", "header", "body"]);
-        if !matches!(self.defs[number.0].kind, TypeKind::Reply(_)) {
+        self.reject_attributes(id.0, attrs, &["header", "body"]);
+        if !is_data {
+            self.reject_attributes(id.0, attrs, &["schema"]);
+        } else if is_derived {
             self.check_derives(id, ident, attrs);
             self.defs[number.0].missing_derives = self.missing_derives(number, attrs);
         }
         self.reject_status(id.0, &item, attrs);
         let kind = match &*item {
             item if super::reply::is_reply(item) => self.read_reply(id.0, item),
+            _ if let Some((wire, _)) = &declared => {
+                let def = &mut self.defs[number.0];
+                def.garde.has_rules |= def.validates;
+                let inner = self.read_declared(id.0, wire, ident.to_string(), ident.span());
+                inner.map(|inner| TypeKind::Newtype(inner, Rules::default()))
+            }
+            Item::Enum(item) if !is_derived => self.read_numeric_enum(id.0, item),
             _ if container.from.is_some() || container.into.is_some() => {
                 self.read_conversion(id.0, ident, &container, number)
             }
@@ -458,7 +481,7 @@ impl<'a> Types<'a> {
                     "body" => {
                         "put it on the one field of a result or error that isn't a `#[header]`"
                     }
-                    "schema" => "put it on a field that has `#[serde(with = \"…\")]`",
+                    "schema" => "put it on a type that is serialized, or on one of its fields",
                     "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",
                 };

@@ -11,7 +11,7 @@ use crate::model::closest;
 const IMPORTS: [(&str, &[&str]); 13] = [
     ("bytes", &["Bytes"]),
     ("chrono", &["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime", "Utc"]),
-    ("doudou_rt", &["Base64", "Context", "Download", "Error", "EventStream", "Upload"]),
+    ("doudou_rt", &["Base64", "Context", "Download", "Error", "EventStream", "Maybe", "Upload"]),
     ("rust_decimal", &["Decimal"]),
     ("serde_json", &["Value"]),
     ("std::borrow", &["Cow"]),
@@ -83,7 +83,8 @@ impl Types<'_> {
                 let message =
                     format!("`{name}` is declared in another crate: its schema is unknown");
                 let help = format!(
-                    "give its schema in build.rs: `.extern_type(\"{name}\", ExternType::string())`"
+                    "put `#[schema(as = \"String\")]` on the field, or give its schema in build.rs: \
+                     `.extern_type(\"{name}\", ExternType::string())`"
                 );
                 return self.refuse(module, path.span(), message, Some(help));
             }

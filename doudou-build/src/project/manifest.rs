@@ -48,8 +48,8 @@ impl Manifest {
         self.entries.iter().filter(move |(it, _)| it == key).map(|(_, value)| &**value)
     }
 
-    /// Returns the key under which this package depends on `package`.
-    fn dependency(&self, package: &str) -> Option<&str> {
+    /// Lists the keys of the dependencies, each with its package if it is renamed.
+    pub(crate) fn dependencies(&self) -> Vec<(&str, Option<&str>)> {
         let mut keys: Vec<(&str, Option<&str>)> = Vec::new();
         for (key, value) in &self.entries {
             let skip = if key.first().is_some_and(|it| it == "target") { 2 } else { 0 };
@@ -66,6 +66,12 @@ impl Manifest {
                 keys.push((name, original));
             }
         }
+        keys
+    }
+
+    /// Returns the key under which this package depends on `package`.
+    fn dependency(&self, package: &str) -> Option<&str> {
+        let keys = self.dependencies();
         let plain = keys.iter().find(|(name, _)| *name == package);
         let found = plain.or_else(|| keys.iter().find(|(_, original)| *original == Some(package)));
         found.map(|(name, _)| *name)

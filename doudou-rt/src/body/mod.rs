@@ -9,6 +9,7 @@ mod error;
 pub(crate) mod events;
 pub(crate) mod file_name;
 mod incoming;
+pub(crate) mod maybe;
 pub(crate) mod media_type;
 mod pace;
 pub(crate) mod shape;

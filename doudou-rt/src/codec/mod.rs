@@ -8,6 +8,7 @@
 
 mod authenticate;
 mod body;
+mod conform;
 mod declared;
 mod download;
 mod events;
@@ -27,7 +28,7 @@ pub(crate) mod text;
 mod untagged;
 mod urlencoded;
 #[cfg(feature = "garde")]
-mod valid;
+pub(crate) mod valid;
 
 pub use crate::body::BodyError;
 #[doc(hidden)]
@@ -43,7 +44,8 @@ pub use ::bytes::Bytes;
 pub use authenticate::{admit, authenticate, known};
 #[doc(hidden)]
 pub use body::{
-    BodyKind, form_pairs, from_json, from_json_limited, from_text, optional_json, read,
+    BodyKind, form_pairs, from_json, from_json_checked, from_json_limited, from_text,
+    optional_json, read,
 };
 #[doc(hidden)]
 pub use declared::{raw, set_content_type, status_in};

@@ -10,8 +10,11 @@ use super::{pattern, text};
 /// The pattern of garde's `ascii`, which all generated words match.
 const ASCII: &str = r"^[\u0000-\u007f]*$";
 
-/// The description of garde's `alphanumeric`, which has no pattern.
-const ALPHANUMERIC: &str = "only letters and digits";
+/// The pattern of garde's `alphanumeric`, which a single word matches.
+const ALPHANUMERIC: &str = r"^[\p{L}\p{N}]*$";
+
+/// The formats whose pattern only repeats them. The format gives the more readable sample.
+const WITH_PATTERN: [&str; 3] = ["date-time-local", "decimal", "time-local"];
 
 /// Maximum length to which a sample is padded, in characters.
 const LONGEST: usize = 1024;
@@ -22,7 +25,9 @@ pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> Stri
     let most = schema.smallest("maxLength", length).unwrap_or(usize::MAX);
     let least = schema.largest("minLength", length).unwrap_or(0).clamp(1, LONGEST).min(most);
     let (mut prefix, mut infix, mut suffix) = (String::new(), String::new(), String::new());
-    let patterns = schema.all("pattern").filter_map(Value::as_str).filter(|it| *it != ASCII);
+    let is_format = schema.text("format").is_some_and(|format| WITH_PATTERN.contains(&format));
+    let patterns = schema.all("pattern").filter_map(Value::as_str);
+    let patterns = patterns.filter(|it| !is_format && ![ASCII, ALPHANUMERIC].contains(it));
     for expression in patterns.filter_map(|pattern| regex_syntax::parse(pattern).ok()) {
         let properties = expression.properties();
         let is_at_start = properties.look_set_prefix().contains(Look::Start);
@@ -53,12 +58,15 @@ pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> Stri
     format!("{prefix}{middle:x<length$.length$}{infix}{suffix}")
 }
 
+pub(super) fn is_alphanumeric(schema: &Schema<'_>) -> bool {
+    schema.all("pattern").any(|pattern| pattern == ALPHANUMERIC)
+}
+
 /// Generates ASCII text for the schema's format. Without a known format, the property name selects
 /// the kind of text.
 fn base(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
     let format = schema.text("format").or_else(|| schema.get("contentEncoding").map(|_| "byte"));
-    let mut descriptions = schema.all("description").filter_map(Value::as_str);
-    let is_free = !descriptions.any(|text| text.contains(ALPHANUMERIC));
+    let is_free = !is_alphanumeric(schema);
     format
         .and_then(|format| text::of_format(format, random))
         .or_else(|| text::of_name(name, random).filter(|_| is_free))
@@ -87,7 +95,7 @@ mod tests {
             (json!({"pattern": "^é", "allOf": [{"pattern": "z$"}], "maxLength": 3}), "^é.z$"),
             (json!({"pattern": "^https://", "format": "uri"}), "^https://example.com/"),
             (json!({"pattern": "@a\\.org$", "format": "email"}), "^[a-z.]+@a.org$"),
-            (json!({"description": "Must contain only letters and digits."}), "^[a-z]+$"),
+            (json!({"pattern": ALPHANUMERIC}), "^[a-z]+$"),
             (json!({"maxLength": 0}), "^$"),
         ] {
             let mut schema = Schema::default();

@@ -312,6 +312,9 @@ fn string(schema: &Schema<'_>, place: Place<'_>) -> String {
     if let Some(text) = schema.text("format").and_then(|it| text::of_format(it, &mut random)) {
         return text;
     }
+    if sample_text::is_alphanumeric(schema) {
+        return sample_text::text(schema, name, &mut random);
+    }
     let length = |found: Option<u64>| found.and_then(|length| usize::try_from(length).ok());
     let least = length(schema.largest("minLength", Value::as_u64)).unwrap_or(0);
     let most = length(schema.smallest("maxLength", Value::as_u64)).unwrap_or(usize::MAX);

@@ -1,5 +1,6 @@
 //! The request and response types.
 
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 
 /// A stored user.
@@ -20,10 +21,12 @@ pub struct User {
 }
 
 /// The fields of a user that a caller sets.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct NewUser {
     /// A unique name of 1 to 64 characters, without leading or trailing white space.
+    #[garde(length(chars, min = 1, max = 64), pattern(r"^\S([\s\S]*\S)?$"))]
     pub name: String,
     /// The email address. It is not validated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,12 +48,14 @@ pub enum Dept {
 }
 
 /// A request for one page of users.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase", default)]
+#[garde(allow_unvalidated)]
 pub struct PageQuery {
     /// Default: all users.
     pub filter: Filter,
     /// Default: the first page of 20.
+    #[garde(dive)]
     pub page: Page,
 }
 
@@ -68,15 +73,18 @@ pub struct Filter {
 }
 
 /// The page number, page size and sort order.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, doudou_rt::Schema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, doudou_rt::Schema, Validate)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Page {
     /// Up to 4 sort keys, most significant first. The id breaks ties.
+    #[garde(length(max = 4))]
     pub orders: Vec<Order>,
     /// Counts from 1, which is the default. A page past the end is empty.
+    #[garde(range(min = 1))]
     pub page_no: u32,
     /// Users on a page: 1 to 100, and 20 by default.
     #[example(20)]
+    #[garde(range(min = 1, max = 100))]
     pub size: u32,
 }
 

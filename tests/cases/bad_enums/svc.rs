@@ -76,7 +76,7 @@ impl Serialize for ByHand {
     }
 }
 
-#[derive(Debug, serde_repr::Serialize_repr, serde_repr::Deserialize_repr)]
+#[derive(Debug, serde_repr::Serialize_repr, Deserialize)]
 #[repr(u8)]
 pub enum Number {
     One = 1,

@@ -484,7 +484,8 @@ where
             ::doudou_rt::codec::answer(200, result, &mut parts.headers)
         }
         operation::POST_SHAPES => {
-            let shapes = ::doudou_rt::codec::from_json(&bytes)?;
+            let shapes =
+                ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
             let result = service.post_shapes(shapes).await;
             ::doudou_rt::codec::answer(200, result, &mut parts.headers)
         }
@@ -817,6 +818,26 @@ impl ::doudou_rt::ProblemType for crate::cases::kitchen_sink::svc::ShopError {
         }
         Err(problem)
     }
+}
+
+/// Descriptions of the types that are checked before they are decoded.
+#[allow(dead_code)]
+mod json_shapes {
+    use ::doudou_rt::codec::Shape;
+
+    pub(super) static T17_SHAPE_LIST: Shape = Shape::List(&T17_SHAPE);
+    pub(super) static T17_SHAPE: Shape = Shape::Untagged(&[
+        &Shape::ObjectOnly(&Shape::Struct(&[
+            (&["radius"], &Shape::Required(&DOUBLE)),
+        ], &[])),
+        &Shape::ObjectOnly(&Shape::Struct(&[
+            (&["width"], &Shape::Required(&DOUBLE)),
+            (&["height"], &Shape::Required(&DOUBLE)),
+        ], &[])),
+        &TEXT,
+    ]);
+    pub(super) static TEXT: Shape = Shape::Text;
+    pub(super) static DOUBLE: Shape = Shape::Double;
 }
 
 /// Calls [`Shop`](crate::cases::kitchen_sink::svc::Shop) over HTTP.

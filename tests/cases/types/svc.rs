@@ -24,6 +24,7 @@ pub struct All {
     pub option: Option<u8>,
     pub option_of_struct: Option<Meters>,
     pub option_of_enum: Option<Level>,
+    #[serde(default, with = "doudou_rt::patch", skip_serializing_if = "Option::is_none")]
     pub option_of_option: Option<Option<String>>,
     pub option_of_value: Option<Value>,
     pub list: Vec<Vec<String>>,

@@ -31,7 +31,7 @@ fn a_wrong_type_in_a_body_is_a_400_with_its_pointer() {
         ("POST /page/users", r#"{"filter":{"name":1}}"#, "/filter/name", "expected a string"),
         ("POST /page/users", "null", "", "expected struct PageQuery"),
         ("POST /page/users", "\"{}\"", "", "expected struct PageQuery"),
-        ("POST /user", r#"{"name":"Hedy"}"#, "", "missing field `dept`"),
+        ("POST /user", r#"{"name":"Hedy"}"#, "/dept", "missing field `dept`"),
         ("POST /user", r#"{"name":["Hedy"],"dept":"sales"}"#, "/name", "expected a string"),
         ("POST /user", r#"{"name":"A","name":"B","dept":"sales"}"#, "", "duplicate field `name`"),
         ("PUT /user?id=1", r#"{"name":"Hedy","dept":0}"#, "/dept", "dept"),

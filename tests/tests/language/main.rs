@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod bodies;
+mod contract;
 mod document;
 mod guide;
 mod matrix;
@@ -14,6 +15,7 @@ mod severity;
 mod style;
 #[path = "build/table.rs"]
 mod table;
+mod wire_types;
 
 #[allow(dead_code, unreachable_pub, non_snake_case, missing_debug_implementations)]
 #[allow(clippy::all, clippy::pedantic, clippy::use_self)]

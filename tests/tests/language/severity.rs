@@ -1,21 +1,24 @@
 //! Code that can't work is an error. Code that may work builds, at most with a warning.
 
 use doudou_build::Severity::{self, Error, Warning};
-use doudou_build::{Builder, configure};
+use doudou_build::{Builder, Diagnostics, configure};
 
 const ECHO: &str = "(&self, s: S) -> Result<S>";
 const CALLER: &str = "mod caller { fn call() { crate::TClient::from_env(); } }";
 
-/// Returns the severities of the diagnostics for a service with one method.
-fn severities(builder: Builder, signature: &str, items: &str) -> Vec<Severity> {
+/// Returns the diagnostics for a service with one method.
+pub(crate) fn diagnostics(builder: Builder, signature: &str, items: &str) -> Diagnostics {
     let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let source = format!("#[doudou_rt::service] pub trait T {{ async fn m{signature}; }} {items}");
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
-    let diagnostics = match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
+    match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
         Err(doudou_build::Error::Service(diagnostics)) => *diagnostics,
         result => result.unwrap().diagnostics,
-    };
-    diagnostics.iter().map(|diagnostic| diagnostic.severity).collect()
+    }
+}
+
+fn severities(builder: Builder, signature: &str, items: &str) -> Vec<Severity> {
+    diagnostics(builder, signature, items).iter().map(|diagnostic| diagnostic.severity).collect()
 }
 
 #[test]

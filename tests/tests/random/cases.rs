@@ -214,7 +214,7 @@ structs! {
     types::svc::All {
         option, option_of_struct, option_of_enum,
         // serde reads `null` as the outer `None`.
-        option_of_option: |dice| Option::random(dice).map(Some),
+        option_of_option,
         option_of_value: |dice| Option::random(dice).filter(|value| *value != serde_json::Value::Null),
         list, array, map, numbered, boxed, tree, id, any, big, level, old, empty, foreign,
     }

@@ -13,8 +13,8 @@ const ARRAY_IN_A_BUFFER: &str = "an array for a struct in a buffer";
 /// In buffered input, serde rejects `1.0` as an integer.
 const FLOAT_IN_A_BUFFER: &str = "a number with a point for an integer in a buffer";
 
-/// A garde rule that calls a custom function, compares two fields or depends on Unicode appears
-/// only in the schema's description.
+/// A garde rule that calls a custom function or compares two fields appears only in the schema's
+/// description.
 const RULE_IN_WORDS: &str = "a rule in words";
 
 /// In buffered input, serde accepts a number that overflows an `f32`.
@@ -26,10 +26,14 @@ const UNCHECKED_WHOLE: &str = "a rule of a part whose whole is never checked";
 /// In buffered input, serde accepts a variant's index as its tag.
 const NUMBER_FOR_A_TAG: &str = "a number for a tag in a buffer";
 
+/// The differences that occur only without the check of a generated server.
+pub(crate) const IN_BUFFERS: &[&str] =
+    &[ARRAY_IN_A_BUFFER, FLOAT_IN_A_BUFFER, INFINITE_IN_A_BUFFER, NUMBER_FOR_A_TAG];
+
 /// OpenAPI 3.0 has no schema for map keys, so they appear only in the description.
 const KEYS_IN_3_0: &str = "keys in OpenAPI 3.0";
 
-/// 128-bit integers are never parsed from a float. The numeric timestamp in the `external` case has
+/// A float from 2^53 on is never read as an integer. The numeric timestamp in the `external` case has
 /// a hand-written schema without bounds.
 const TOO_LARGE: &str = "a number that is larger than it seems";
 
@@ -55,7 +59,7 @@ const ALWAYS_WRITTEN: &str = "a missing field that is always written";
 /// match. The schemas reject both values.
 const IGNORED_MEMBER: &str = "a member that serde ignores";
 
-/// Serde carries the excess nanoseconds of a `Duration` into its seconds.
+/// Serde carries the excess nanoseconds of a `Duration` into its seconds. A server rejects them.
 const CARRIED_NANOS: &str = "more than a second of nanoseconds";
 
 /// An example of a known difference: a JSON value at a pointer within a type.
@@ -101,7 +105,7 @@ examples! {
 }
 
 /// Fields whose rules appear only in the description.
-const IN_WORDS: &[&str] = &["alphanumeric", "even", "name_again"];
+const IN_WORDS: &[&str] = &["even", "name_again"];
 
 /// The aliases of each case.
 const ALIASES: &[(&str, &[&str])] = &[
@@ -157,6 +161,9 @@ pub(crate) fn excuse(
         (Err(_), Value::Number(_)) if stands_at(&["seconds", "big"]) => Some(TOO_LARGE),
         (Err(_), Value::Number(number)) => {
             let is_whole = number.is_f64() && number.as_f64()?.fract() == 0.0;
+            if is_whole && (2_f64.powi(53)..=2_f64.powi(64)).contains(&number.as_f64()?.abs()) {
+                return Some(TOO_LARGE);
+            }
             (is_whole && is_buffered()).then_some(FLOAT_IN_A_BUFFER)
         }
         (Ok(()), Value::Array(_)) => is_buffered().then_some(ARRAY_IN_A_BUFFER),
@@ -177,6 +184,8 @@ pub(crate) fn excuse(
             let trimmed = text.trim_end();
             let is_known = trimmed.parse::<chrono::DateTime<chrono::Utc>>().is_ok()
                 || trimmed.parse::<chrono::NaiveDate>().is_ok()
+                || trimmed.parse::<chrono::NaiveTime>().is_ok()
+                || trimmed.parse::<chrono::NaiveDateTime>().is_ok()
                 || trimmed.parse::<url::Url>().is_ok();
             (trimmed != text && is_known).then_some(SPACES)
         }
@@ -192,7 +201,10 @@ fn simplification(
 ) -> Option<&'static str> {
     let Place { pointer, now } = mutated.at.as_ref()?;
     match (answer, now, pointer.rsplit('/').next()?) {
-        (Err(Refusal::NotRead(reason)), ..) if reason.contains("expected unit variant") => {
+        (Err(Refusal::NotRead(reason)), ..)
+            if reason.contains("expected unit variant")
+                || reason.contains("/c`: expected `null`") =>
+        {
             Some(UNIT_CONTENT)
         }
         (Ok(()), Some(Value::Number(_)), "nanos") => Some(CARRIED_NANOS),

@@ -10,6 +10,7 @@ mod looseness;
 mod mutations;
 #[path = "../random/mod.rs"]
 mod random;
+mod servers;
 mod types;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +72,9 @@ fn deserialisation_accepts_exactly_the_values_that_match_the_schema() {
                 _ => mutations::mutate(value, &words, dice),
             };
             let json = mutated.value.to_string();
-            let answer = (described.read)(json.as_bytes());
+            let served = servers::send(described, &json);
+            let excluded = if served.is_some() { looseness::IN_BUFFERS } else { &[] };
+            let answer = served.unwrap_or_else(|| (described.read)(json.as_bytes()));
             *(if answer.is_ok() { &mut read } else { &mut refused }) += 1;
             for document in documents {
                 let differences =
@@ -79,7 +82,8 @@ fn deserialisation_accepts_exactly_the_values_that_match_the_schema() {
                 if differences.is_empty() == answer.is_ok() {
                     continue;
                 }
-                if looseness::excuse(described, document, &mutated, &answer).is_none() {
+                let excuse = looseness::excuse(described, document, &mutated, &answer);
+                if excuse.is_none_or(|excuse| excluded.contains(&excuse)) {
                     let text = format!(
                         "{described} in OpenAPI {}, changed at {:?}: {answer:?}, \
                          {differences:?}\n{json}",
@@ -143,6 +147,10 @@ fn every_type_of_the_documents_is_tried() {
     let mut described = BTreeSet::new();
     for entry in std::fs::read_dir(CASES).unwrap() {
         let case = entry.unwrap().file_name().into_string().unwrap();
+        // These cases are about HTTP messages, and `agreement` tests their wire format.
+        if case.starts_with("api_") || ["requests", "responses"].contains(&&*case) {
+            continue;
+        }
         for document in documents(&case) {
             described.extend(declared(&document).into_iter().map(|name| (case.clone(), name)));
         }

@@ -118,6 +118,9 @@ impl Checker<'_> {
         };
         let tagged = |tag: &str| value.get(tag).and_then(Value::as_str).and_then(find);
         match &item.tagging {
+            Tagging::External if item.repr.is_some() => {
+                value.is_number() && find(&value.to_string()).is_some()
+            }
             Tagging::External => match value {
                 Value::String(name) => {
                     find(name).is_some_and(|variant| matches!(variant.data, Data::None))

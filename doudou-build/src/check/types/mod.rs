@@ -1,6 +1,7 @@
 //! Checks of declared types: duplicate names and unbounded recursion.
 
 mod examples;
+mod shared_keys;
 
 use std::collections::BTreeMap;
 
@@ -29,6 +30,8 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                 for variant in &item.variants {
                     if let Data::Fields(fields) = &variant.data {
                         check_fields(service, fields, tag, diagnostics);
+                    } else if let (Data::Value(value), Some(tag)) = (&variant.data, tag) {
+                        diagnostics.extend(shared_keys::check_tagged(service, &value.ty, tag));
                     }
                 }
             }
@@ -61,6 +64,7 @@ fn check_fields(
     let tags = tag.into_iter().chain(fields.tag.as_ref().map(|(tag, _)| &**tag));
     names.extend(tags.map(|tag| (tag.to_owned(), None)));
     field_names(service, fields, None, &mut names, diagnostics);
+    shared_keys::check_flattened(service, fields, &names, diagnostics);
     flattened_maps(fields, diagnostics);
 }
 
@@ -75,7 +79,10 @@ fn field_names(
     for field in &fields.fields {
         let span = at.unwrap_or(field.span);
         match inside(service, field) {
-            Some(inner) => field_names(service, inner, Some(span), names, diagnostics),
+            Some(inner) => {
+                inner.tag.iter().for_each(|(tag, _)| one_name(tag, span, names, diagnostics));
+                field_names(service, inner, Some(span), names, diagnostics);
+            }
             None if field.flatten => {}
             None => one_name(&field.wire, span, names, diagnostics),
         }
@@ -111,16 +118,16 @@ fn one_name(
 ) {
     match names.get(name) {
         None => drop(names.insert(name.to_owned(), Some(span))),
-        Some(first) => {
-            let message = format!("two fields are called `{name}` on the wire");
-            let diagnostic = Diagnostic::error(message, span, "");
-            diagnostics.push(match first {
-                Some(first) => diagnostic.with_secondary(*first, "the first"),
-                None => {
-                    diagnostic.with_help("the tag has this name too: rename the field or the tag")
-                }
-            });
-        }
+        Some(first) => diagnostics.push(duplicate(name, span, *first)),
+    }
+}
+
+/// Reports the second use of a key. `first` is `None` if the first use is a tag.
+fn duplicate(name: &str, span: Span, first: Option<Span>) -> Diagnostic {
+    let error = Diagnostic::error(format!("two fields are called `{name}` on the wire"), span, "");
+    match first {
+        Some(first) => error.with_secondary(first, "the first"),
+        None => error.with_help("the tag has this name too: rename the field or the tag"),
     }
 }
 

@@ -12,6 +12,7 @@ use super::union::Union;
 use super::wrappers::{adds_null, exact, is_null_variant};
 use super::{formats, pattern};
 use crate::compat::document::{Document, Node, is_empty};
+use crate::model::formats::{ALPHANUMERIC, ALPHANUMERIC_TEXT};
 
 /// Returns the constraints that all variants of the intersection of schemas share.
 pub(in crate::compat) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Shape<'a> {
@@ -115,6 +116,12 @@ impl<'a> Flattening<'a> {
                 "const" => forbids_null |= self.add_values(std::slice::from_ref(value)),
                 "enum" if !listed.is_empty() => forbids_null |= self.add_values(listed),
                 "pattern" => shape.patterns.extend(value.as_str().map(|it| (pattern::key(it), it))),
+                // Older documents state this rule only in words.
+                "description"
+                    if value.as_str().is_some_and(|it| it.contains(ALPHANUMERIC_TEXT)) =>
+                {
+                    shape.patterns.extend([(pattern::key(ALPHANUMERIC), ALPHANUMERIC)]);
+                }
                 "multipleOf" => shape.steps = Number::of(value).or(shape.steps),
                 "uniqueItems" => shape.unique |= value == true,
                 "items" if !value.is_array() => shape.items.push(child()),

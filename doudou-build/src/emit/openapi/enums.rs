@@ -8,6 +8,7 @@ use crate::model::{Data, Enum, Tagging, Type, TypeKind, Variant};
 pub(super) fn kind(item: &Enum) -> Option<&'static str> {
     let is_text = |variant: &Variant| matches!(variant.data, Data::None);
     match item.tagging {
+        _ if item.repr.is_some() => Some("integer"),
         Tagging::External if item.variants.iter().all(is_text) => Some("string"),
         Tagging::External if item.variants.iter().any(is_text) => None,
         Tagging::External | Tagging::Internal { .. } | Tagging::Adjacent { .. } => Some("object"),
@@ -41,6 +42,9 @@ pub(super) fn one_of<'a>(
 impl Schemas<'_> {
     /// Returns an enum's schema and the named schemas of its variants.
     pub(super) fn enum_schemas(self, item: &Enum) -> (Node, Vec<(String, Node)>) {
+        if let Some(repr) = item.repr {
+            return (self.numeric_enum(item, repr), Vec::new());
+        }
         match &item.tagging {
             Tagging::External => (self.external(item), Vec::new()),
             Tagging::Untagged => {

@@ -4,6 +4,7 @@ mod alternatives;
 mod bodies;
 mod enums;
 mod node;
+mod numeric;
 mod portable;
 mod responses;
 mod rules;

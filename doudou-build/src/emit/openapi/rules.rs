@@ -3,7 +3,7 @@
 use serde_json::Number;
 
 use super::node::{Node, object};
-use crate::model::{LengthUnit, Rule, RuleKind, Type};
+use crate::model::{LengthUnit, Rule, RuleKind, Type, formats};
 
 /// Adds a rule's keywords to `node`, or a sentence to `words`.
 pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<String>) {
@@ -24,6 +24,10 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
         RuleKind::Prefix(text) => add_pattern(node, &format!("^{}", literal(text))),
         RuleKind::Suffix(text) => add_pattern(node, &format!("{}$", literal(text))),
         RuleKind::Ascii => add_pattern(node, "^[\\u0000-\\u007f]*$"),
+        RuleKind::Alphanumeric => {
+            add_pattern(node, formats::ALPHANUMERIC);
+            words.push(sentence(rule));
+        }
         // Handled by `Schemas::value`.
         RuleKind::Required => {}
         RuleKind::Inner(rules) => {
@@ -107,7 +111,7 @@ fn add_pattern(node: &mut Node, pattern: &str) {
 fn sentence(rule: &Rule) -> String {
     let arguments = &rule.arguments;
     match &*rule.name {
-        "alphanumeric" => "Must contain only letters and digits.".into(),
+        "alphanumeric" => formats::ALPHANUMERIC_TEXT.into(),
         "custom" => format!("Validated by `{arguments}`."),
         "matches" => format!("Must equal `{arguments}`."),
         "credit_card" => "Must be a credit card number.".into(),

@@ -284,7 +284,12 @@ impl Schemas<'_> {
 
     /// Returns a type's schema with documentation and rules applied.
     pub(super) fn value(self, ty: &Type, about: &Metadata<'_>) -> Node {
-        let required = about.rules.is_some_and(Rules::is_required);
+        self.value_or_null(ty, about, true)
+    }
+
+    /// Like [`Self::value`], but an `Option` allows `null` only if `nullable`.
+    fn value_or_null(self, ty: &Type, about: &Metadata<'_>, nullable: bool) -> Node {
+        let required = !nullable || about.rules.is_some_and(Rules::is_required);
         let mut node = match ty {
             Type::Option(inner) if required => self.schema(inner),
             ty => self.schema(ty),
@@ -375,7 +380,7 @@ impl Schemas<'_> {
             example: field.example.as_ref(),
             deprecated: field.deprecated,
         };
-        let mut property = self.value(&field.ty.ty, &about);
+        let mut property = self.value_or_null(&field.ty.ty, &about, !field.ty.never_null);
         for (name, set) in [("readOnly", field.read_only), ("writeOnly", field.write_only)] {
             if set {
                 self.wrap_reference(&mut property);

@@ -7,7 +7,10 @@ const EXPORTS: &[(&[&str], &str)] = &[
     (&["chrono", "chrono::prelude"], "DateTime"),
     (&["chrono", "chrono::prelude", "chrono::naive"], "NaiveDate NaiveDateTime NaiveTime"),
     (&["chrono", "chrono::prelude", "chrono::offset"], "FixedOffset Local Utc"),
-    (&["doudou_rt"], "Base64 Context Download Error EventStream Result Upload"),
+    (
+        &["doudou_rt"],
+        "Base64 Context Download Error EventStream Maybe Result Upload Violations patch",
+    ),
     (&["rust_decimal", "rust_decimal::prelude"], "Decimal"),
     (&["serde_json", "serde_json::value"], "Map Number Value"),
     (&["serde_json::value"], "RawValue"),

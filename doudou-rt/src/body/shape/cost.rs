@@ -104,8 +104,7 @@ impl Budget {
             return Err(TooCostly);
         }
         let scope = Scope { depth: scope.depth + 1, ..scope };
-        match *shape {
-            Shape::Scalar => self.keep(node.text().map_or(0, |_| node.size)),
+        match *shape.unrestricted() {
             Shape::Any => self.spend(node.size).and_then(|()| self.keep(node.size)),
             Shape::ObjectOnly(_) if node.entries().is_empty() => Ok(Match::Possible),
             Shape::Newtype(inner) | Shape::ObjectOnly(inner) => self.visit(inner, node, scope),
@@ -129,6 +128,8 @@ impl Budget {
                 let scope = self.buffer(node, scope, true)?;
                 self.any(variants.iter().copied(), node, scope)
             }
+            // The scalars.
+            _ => self.keep(node.text().map_or(0, |_| node.size)),
         }
     }
 
@@ -261,7 +262,5 @@ impl Budget {
 }
 
 fn find(members: &[Member], name: &Node<'_>) -> Option<&'static Shape> {
-    let name = name.text()?;
-    let member = members.iter().find(|(names, _)| names.is_empty() || names.contains(&name));
-    member.map(|(_, shape)| *shape)
+    super::find_member(members, name.text()?.as_bytes())
 }

@@ -11,7 +11,7 @@ mod node;
 use crate::Problem;
 use serde::de::{DeserializeOwned, Error};
 
-/// The structure of a type, as far as it determines the cost of decoding.
+/// The structure of a type, for the work limit and for the check of requests.
 #[non_exhaustive]
 pub enum Shape {
     /// A type without nested values.
@@ -38,17 +38,63 @@ pub enum Shape {
     Adjacent(&'static str, &'static str, &'static [Member]),
     /// An untagged enum.
     Untagged(&'static [&'static Self]),
+    /// A variant without values.
+    Unit,
+    /// A boolean.
+    Bool,
+    /// A string.
+    Text,
+    /// An `f32`.
+    Float,
+    /// An `f64`.
+    Double,
+    /// An integer with its minimum and maximum.
+    Integer(i64, u64),
+    /// An enum that is one of these numbers.
+    Numbers(&'static [i128]),
+    /// A list with exactly this many items.
+    Length(usize, &'static Self),
+    /// A struct or adjacently tagged enum that allows no other keys.
+    Closed(&'static Self),
+    /// A field or adjacent content that must be present.
+    Required(&'static Self),
+    /// A field that must not be `null`.
+    NotNull(&'static Self),
 }
 
 /// A field or variant: its name and aliases, and its shape. Without names, it matches any name.
-type Member = (&'static [&'static str], &'static Shape);
+pub(crate) type Member = (&'static [&'static str], &'static Shape);
+
+/// Returns the shape of the field or variant with this name.
+pub(crate) fn find_member(members: &[Member], name: &[u8]) -> Option<&'static Shape> {
+    let matches = |names: &[&str]| names.is_empty() || names.iter().any(|it| it.as_bytes() == name);
+    members.iter().find(|(names, _)| matches(names)).map(|(_, shape)| *shape)
+}
+
+/// Removes a byte order mark, which a parser may ignore (RFC 8259, section 8.1).
+#[inline]
+pub(crate) fn without_bom(json: &[u8]) -> &[u8] {
+    json.strip_prefix(b"\xef\xbb\xbf").unwrap_or(json)
+}
 
 impl Shape {
+    /// Removes the restrictions, which don't affect the cost of decoding.
+    fn unrestricted(&self) -> &Self {
+        match self {
+            Self::Length(_, inner)
+            | Self::Closed(inner)
+            | Self::Required(inner)
+            | Self::NotNull(inner) => inner.unrestricted(),
+            shape => shape,
+        }
+    }
+
     /// Fails if decoding `json` could exceed the work limit.
     ///
     /// Malformed JSON fails too, because serde would decode everything before the syntax error.
     pub(crate) fn check(&self, json: &[u8]) -> Result<(), serde_json::Error> {
-        cost::check(self, &serde_json::from_slice(json)?, json.len() as u64).map_err(Error::custom)
+        cost::check(self, &serde_json::from_slice(without_bom(json))?, json.len() as u64)
+            .map_err(Error::custom)
     }
 }
 
@@ -79,5 +125,5 @@ pub(crate) fn decode<T: DeserializeOwned>(
     if let Some(shape) = shape {
         shape.check(json)?;
     }
-    serde_json::from_slice(json)
+    serde_json::from_slice(without_bom(json))
 }

@@ -4,7 +4,7 @@ mod reader;
 
 use super::body::{check_encoding, content_type, unsupported};
 use super::parameter::{invalid, missing, not_utf8, refuse};
-use super::{Place, Rejection, Shape, strict};
+use super::{Place, Rejection, Shape, conform, strict};
 use crate::body::content::Spool;
 use crate::body::disposition::Disposition;
 use crate::context::input::{self, Fields};
@@ -168,6 +168,13 @@ fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejectio
     Err(refuse(413, Place::Part, name, &detail, &sentence))
 }
 
+fn not_json(name: &str) -> impl Fn((serde_json::Error, String)) -> Rejection {
+    move |(error, pointer)| match &*pointer {
+        "" => invalid(Place::Part, name, &error.to_string()),
+        pointer => invalid(Place::Part, name, &format!("at `{pointer}`: {error}")),
+    }
+}
+
 /// The boundary that the content type names.
 fn boundary(headers: &HeaderMap) -> Result<String, Rejection> {
     if !content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(MULTIPART)) {
@@ -198,7 +205,7 @@ impl Multipart {
         })
     }
 
-    /// Checks a JSON part against the work limit before it is read.
+    /// Checks a JSON part against the work limit and its shape before it is read.
     ///
     /// # Errors
     ///
@@ -207,6 +214,20 @@ impl Multipart {
         if let Some((_, Value::Json(bytes))) = self.parts.iter().rfind(|(found, _)| *found == name)
         {
             shape.check(bytes).map_err(|error| invalid(Place::Part, name, &error.to_string()))?;
+        }
+        self.check_shape(name, shape)
+    }
+
+    /// Checks a JSON part against its shape before it is read.
+    ///
+    /// # Errors
+    ///
+    /// 400 if the part doesn't match.
+    pub fn check_shape(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
+        if let Some((_, Value::Json(bytes))) = self.parts.iter_mut().rfind(|it| it.0 == name)
+            && let Cow::Owned(json) = conform::check(bytes, shape).map_err(not_json(name))?
+        {
+            *bytes = json.into();
         }
         Ok(self)
     }
@@ -234,11 +255,7 @@ impl Multipart {
             Value::File(_) | Value::Text(_) => None,
         });
         let Some(bytes) = found.pop() else { return Ok(None) };
-        let value = strict::read(&bytes).map_err(|(error, pointer)| match &*pointer {
-            "" => invalid(Place::Part, name, &error.to_string()),
-            pointer => invalid(Place::Part, name, &format!("at `{pointer}`: {error}")),
-        })?;
-        Ok(Some(value))
+        strict::read(&bytes).map(Some).map_err(not_json(name))
     }
 
     /// Takes a required upload.

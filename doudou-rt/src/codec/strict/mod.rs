@@ -2,8 +2,8 @@
 //!
 //! `serde_json` accepts input that the schema forbids: an array for a struct, `{"A":null}` for a
 //! unit variant. It also rejects `1.0` as an integer, which the schema allows. [`Strict`] wraps
-//! `serde_json` to correct both. It can't affect values that serde buffers: untagged and internally
-//! tagged enums, and flattened fields.
+//! `serde_json` to correct both. It can't affect values that serde buffers; those are checked
+//! by [`conform`](super::conform).
 //!
 //! No path is tracked while reading succeeds. As an error propagates, each list and object records
 //! the index of the failed element. [`Trail::pointer`] then rereads the text to find the keys.
@@ -12,12 +12,13 @@ mod visitors;
 
 use super::formats::WithExample;
 use super::pointer;
+use crate::body::shape::without_bom;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
 use std::cell::RefCell;
 use std::fmt;
-use visitors::{Integer, Parts, Variants};
+use visitors::{Integer, Parts, Variants, wide_integer};
 
 /// Reads a `T`.
 ///
@@ -25,13 +26,30 @@ use visitors::{Integer, Parts, Variants};
 ///
 /// Returns the error of `serde_json` and its location as a JSON pointer.
 pub(super) fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, (serde_json::Error, String)> {
-    let trail = Trail::default();
+    let (json, trail) = (without_bom(json), Trail::default());
     let mut reader = serde_json::Deserializer::from_slice(json);
     let value = T::deserialize(Strict { inner: &mut reader, trail: &trail });
     match value.and_then(|value| reader.end().map(|()| value)) {
         Ok(value) => Ok(value),
-        Err(error) => Err((error, trail.pointer(json))),
+        Err(error) => Err(locate(error, trail, json)),
     }
+}
+
+#[cold]
+fn locate(error: serde_json::Error, trail: Trail, json: &[u8]) -> (serde_json::Error, String) {
+    let (message, mut at) = (error.to_string(), trail.pointer(json));
+    // serde reports these at the object, and names the field only in the message.
+    let rest =
+        ["missing field `", "duplicate field `"].iter().find_map(|it| message.strip_prefix(it));
+    if let Some((field, _)) = rest.and_then(|rest| rest.rsplit_once('`')) {
+        pointer::push(&mut at, field);
+    }
+    (error, at)
+}
+
+/// Converts a whole number below 2^53. A larger one may have been rounded when it was parsed.
+pub(super) fn exact_integer(number: f64) -> Option<i64> {
+    (number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0).then_some(number as i64)
 }
 
 /// Indexes of the elements that enclose an error, innermost first.
@@ -125,7 +143,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
     // For these scalars, `serde_json` already agrees with the schema.
     forward! {
         |visitor, _| visitor;
-        deserialize_bool deserialize_i128 deserialize_u128 deserialize_f32 deserialize_f64 deserialize_char
+        deserialize_bool deserialize_f32 deserialize_f64 deserialize_char
         deserialize_string deserialize_unit deserialize_identifier
         deserialize_ignored_any
     }
@@ -142,6 +160,16 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         |visitor, trail| Parts { visitor, trail };
         deserialize_any deserialize_bytes deserialize_byte_buf deserialize_option
         deserialize_seq deserialize_map
+    }
+
+    fn deserialize_i128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        let integer = wide_integer(self.inner, &visitor)?;
+        visitor.visit_i128(integer)
+    }
+
+    fn deserialize_u128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        let integer = wide_integer(self.inner, &visitor)?;
+        visitor.visit_u128(integer)
     }
 
     #[inline]

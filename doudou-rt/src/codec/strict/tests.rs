@@ -145,7 +145,7 @@ fn a_variant_is_a_string_or_an_object_of_one_entry() {
                    `Unit`";
     refused::<Shape>(r#""Star""#, "", unknown);
     refused::<Shape>(r#"{"Star": 1}"#, "/Star", unknown);
-    refused::<Shape>(r#"{"Rect": {"w": 1}}"#, "/Rect", "missing field `h`");
+    refused::<Shape>(r#"{"Rect": {"w": 1}}"#, "/Rect/h", "missing field `h`");
     refused::<Shape>(r#"{"Line": [1, "x"]}"#, "/Line/1", "invalid type: string \"x\", expected u8");
 }
 
@@ -153,8 +153,11 @@ fn a_variant_is_a_string_or_an_object_of_one_entry() {
 fn a_number_without_a_fraction_is_an_integer() {
     assert_eq!(read::<[u8; 4]>(b"[1.0, 1e2, -0, 0.0]").unwrap(), [1, 100, 0, 0]);
     assert_eq!(read::<[i64; 2]>(b"[-1.0, -1E+2]").unwrap(), [-1, -100]);
-    assert_eq!(read::<u64>(b"1e19").unwrap(), 10_000_000_000_000_000_000);
-    assert_eq!(read::<i64>(b"-9223372036854775808.0").unwrap(), i64::MIN);
+    assert_eq!(read::<u64>(b"9007199254740991.0").unwrap(), (1 << 53) - 1);
+    assert_eq!(read::<(i128, u128)>(b"[-1.0, 1e2]").unwrap(), (-1, 100));
+    for rounded in ["-9223372036854775809", "9007199254740993.0", "-9007199254740993.0"] {
+        assert!(read::<i64>(rounded.as_bytes()).is_err(), "{rounded}");
+    }
     assert_eq!(read::<Option<NonZero<u8>>>(b"2.0").unwrap(), NonZero::new(2));
     refused::<u8>("1.5", "", "invalid type: floating point `1.5`, expected u8");
     refused::<u8>("256.0", "", "invalid value: integer `256`, expected u8");
@@ -190,7 +193,8 @@ fn errors_include_their_json_pointer() {
         (r#"{"size": 300}"#, "/size"),
         (r#"{"size": 1, "unknown": [[{}]], "tags": [1, 2, "x"]}"#, "/tags/2"),
         (r#"{"size": 1, "by_name": {"a": 1, "b\/~": null}}"#, "/by_name/b~1~0"),
-        (r#"{"size": 1, "next": {"size": 1, "next": {"tags": []}}}"#, "/next/next"),
+        (r#"{"size": 1, "next": {"size": 1, "next": {"tags": []}}}"#, "/next/next/size"),
+        (r#"{"size": 1, "size": 1}"#, "/size"),
         (r#"{"size": 1, "next": {"size": 1, "next": {"size": tru"#, "/next/next/size"),
         (r#"{"size": 1, "tags": [1, "#, "/tags/1"),
         (r#"{"size": 1, "tags": "#, "/tags"),

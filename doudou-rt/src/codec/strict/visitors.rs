@@ -1,12 +1,14 @@
 //! Visitor wrappers used by [`Strict`].
 
-use super::{Strict, Trail};
+use super::{Strict, Trail, exact_integer};
 use serde::de::value::{BorrowedStrDeserializer, StrDeserializer};
 use serde::de::{
-    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess, Unexpected,
-    VariantAccess, Visitor,
+    Deserialize, DeserializeSeed, Deserializer, EnumAccess, Error, Expected, IgnoredAny, MapAccess,
+    SeqAccess, Unexpected, VariantAccess, Visitor,
 };
+use serde_json::value::RawValue;
 use std::fmt;
+use std::str::FromStr;
 
 /// Forwards scalar values to the inner visitor.
 macro_rules! pass_on {
@@ -26,7 +28,7 @@ macro_rules! pass_on_expecting {
     };
 }
 
-/// Accepts any whole number as an integer, including `1.0` and `1e3`.
+/// Accepts a whole number as an integer, including `1.0` and `1e3`.
 pub(super) struct Integer<V>(pub(super) V);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {
@@ -35,16 +37,23 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {
     pass_on_expecting! { 0 }
     pass_on! { 0; visit_u64: u64, visit_i64: i64, }
 
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "in range")]
     fn visit_f64<E: Error>(self, value: f64) -> Result<V::Value, E> {
-        const END: f64 = 18_446_744_073_709_551_616.0; // 2^64
-        match value {
-            _ if value.fract() != 0.0 => self.0.visit_f64(value),
-            0.0..END => self.0.visit_u64(value as u64),
-            _ if (-END / 2.0..0.0).contains(&value) => self.0.visit_i64(value as i64),
-            _ => self.0.visit_f64(value),
+        match exact_integer(value) {
+            Some(integer @ 0..) => self.0.visit_u64(integer.unsigned_abs()),
+            Some(integer) => self.0.visit_i64(integer),
+            None => self.0.visit_f64(value),
         }
     }
+}
+
+/// Reads a 128-bit integer from its text, because `serde_json` would stop at the `.` of `1.0`.
+pub(super) fn wide_integer<'de, N: FromStr + TryFrom<i64>, D: Deserializer<'de>>(
+    deserializer: D,
+    expected: &dyn Expected,
+) -> Result<N, D::Error> {
+    let text = <&RawValue>::deserialize(deserializer)?.get();
+    let integer = text.parse().ok().or_else(|| exact_integer(text.parse().ok()?)?.try_into().ok());
+    integer.ok_or_else(|| Error::invalid_value(Unexpected::Other(text), expected))
 }
 
 /// Applies [`Strict`] to nested values.

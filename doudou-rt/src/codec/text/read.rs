@@ -20,6 +20,12 @@ fn wrong(text: &str, wanted: &str) -> TextError {
     TextError::new(mismatch(text, wanted))
 }
 
+/// Parses a float. Rust's parser also returns NaN and infinity, which no schema allows.
+fn finite<F: std::str::FromStr + Into<f64> + Copy>(text: &str) -> Result<F, TextError> {
+    let number: F = text.parse().map_err(|_| wrong(text, "a number"))?;
+    if number.into().is_finite() { Ok(number) } else { Err(wrong(text, "a number in range")) }
+}
+
 fn not_one_value(what: &str) -> TextError {
     TextError::new(format!("a single parameter can't be read as {what}"))
 }
@@ -68,11 +74,11 @@ impl<'de> Deserializer<'de> for Text<'de> {
     }
 
     fn deserialize_f32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        visitor.visit_f32(self.0.parse().map_err(|_| wrong(&self.0, "a number"))?)
+        visitor.visit_f32(finite(&self.0)?)
     }
 
     fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        visitor.visit_f64(self.0.parse().map_err(|_| wrong(&self.0, "a number"))?)
+        visitor.visit_f64(finite(&self.0)?)
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {

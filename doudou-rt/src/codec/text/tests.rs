@@ -59,7 +59,6 @@ fn every_scalar_is_the_same_after_a_round_trip() {
     same(&-0.1_f64, "-0.1");
     same(&1e300, "1e300");
     same(&f64::MIN_POSITIVE, "2.2250738585072014e-308");
-    same(&f64::INFINITY, "inf");
 }
 
 #[test]
@@ -69,8 +68,7 @@ fn every_float_is_the_same_after_a_round_trip() {
         bits = bits.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         let value = f64::from_bits(bits);
         let text = texts(&value).unwrap().remove(0);
-        let back: f64 = read(text.into()).unwrap();
-        assert!(back == value || (back.is_nan() && value.is_nan()), "{value:?} {back:?}");
+        assert_eq!(read(text.into()).ok(), value.is_finite().then_some(value));
     }
 }
 

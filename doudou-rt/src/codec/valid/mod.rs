@@ -1,8 +1,12 @@
 //! Validates parameters and bodies against their `#[garde(…)]` rules.
 
+mod violation;
+
+pub use violation::Violations;
+
 use super::pointer::{self, InBody};
 use super::{Place, Rejection};
-use crate::Problem;
+use crate::{Problem, ProblemType};
 use garde::error::Kind;
 use garde::{Path, Report, Validate};
 use serde::Serialize;
@@ -200,6 +204,18 @@ impl Findings {
         Err(Problem::new(400).with_detail(detail).with("errors", self.listed).into())
     }
 
+    /// Returns `Ok` if no violation was recorded.
+    ///
+    /// # Errors
+    ///
+    /// Returns the service's own error for the violations.
+    pub fn finish_as<E: ProblemType + From<Violations>>(self) -> Result<(), Rejection> {
+        if self.listed.is_empty() {
+            return Ok(());
+        }
+        Err(super::failed(E::from(Violations(self.listed))))
+    }
+
     fn record(&mut self, rule: &'static str, result: garde::Result, at: &dyn Fn() -> Location) {
         if let Err(error) = result {
             self.push(|| Violation { at: at(), rule, detail: error.message().to_owned() });
@@ -224,8 +240,9 @@ impl Findings {
     }
 }
 
+/// One violated rule of a request.
 #[derive(Debug, Serialize)]
-struct Violation {
+pub struct Violation {
     #[serde(flatten)]
     at: Location,
     rule: &'static str,

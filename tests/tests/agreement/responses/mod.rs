@@ -1,6 +1,7 @@
 //! Declared statuses, headers and bodies, and the APIs that need them.
 
 mod declared;
+mod discord;
 mod envelope;
 mod foreign;
 mod go_doudou;

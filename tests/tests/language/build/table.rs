@@ -28,13 +28,17 @@ const TYPES: &[(&str, &str, &str)] = &[
     ("[u8; 2]", JSON, "[1,2]"),
     ("BTreeMap<u32, bool>", JSON, r#"{"1":true}"#),
     ("Field<Shape>", JSON, r#"{"field":{"Circle":1}}"#),
-    ("rust_decimal::Decimal", JSON, r#""1.50""#),
+    ("rust_decimal::Decimal", SCALAR, r#""1.50""#),
     ("serde_json::Value", JSON, r#"{"a":[null]}"#),
 ];
 
 /// Types that are used only as written, because wrapping them adds no new case.
 const BARE_TYPES: &[(&str, &str, &str)] = &[
     ("usize", SCALAR, "7"),
+    ("Code", SCALAR, "-3"),
+    ("Vec<Code>", LIST, "[-3,16]"),
+    ("BTreeMap<Code, u8>", JSON, r#"{"16":1}"#),
+    ("doudou_rt::Maybe<u8>", "", ""),
     ("f64", SCALAR, "1e300"),
     ("Box<u8>", SCALAR, "7"),
     ("Cow<'static, str>", SCALAR, r#""a""#),

@@ -126,3 +126,11 @@ pub enum Adjacent {
     A { #[garde(dive)] n: Level },
     B { #[garde(dive)] n: Level },
 }
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(serde_repr::Serialize_repr, serde_repr::Deserialize_repr)]
+#[repr(i8)]
+pub enum Code {
+    Low = -3,
+    High = 16,
+}

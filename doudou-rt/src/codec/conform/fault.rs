@@ -1,0 +1,68 @@
+//! Mismatches and their messages. A message is built only at the end, because most variants of an
+//! untagged enum fail.
+
+use super::tokens::{MAX_DEPTH, Tokens};
+use crate::body::shape::Member;
+use crate::codec::pointer;
+use serde::de::Error;
+
+/// A value that doesn't match its shape.
+pub(super) struct Mismatch {
+    /// The index of the value's token.
+    pub(super) at: usize,
+    pub(super) fault: Fault,
+}
+
+pub(super) enum Fault {
+    /// The value isn't what the text describes.
+    Expected(&'static str),
+    /// The value isn't an integer within these bounds.
+    Range(i64, u64),
+    /// The array doesn't have this length.
+    Length(usize),
+    /// The value isn't one of these numbers.
+    Number(&'static [i128]),
+    /// The value doesn't name one of these variants.
+    Variant(&'static [Member]),
+    /// The object lacks this field.
+    Missing(&'static str),
+    /// The value belongs to a key that the object doesn't allow.
+    UnknownField,
+}
+
+impl Mismatch {
+    /// Returns the error and its JSON pointer.
+    #[cold]
+    pub(super) fn explain(self, tokens: &Tokens<'_>) -> (serde_json::Error, String) {
+        let mut path = tokens.path(self.at);
+        let found = match tokens.raw(self.at) {
+            b"[" => "an array".to_owned(),
+            b"{" => "an object".to_owned(),
+            raw => format!("`{}`", String::from_utf8_lossy(raw)),
+        };
+        let expected = |what: &str| format!("expected {what}, found {found}");
+        let one_of = |names: Vec<String>| expected(&format!("one of `{}`", names.join("`, `")));
+        let message = match self.fault {
+            _ if path.len() + 1 == MAX_DEPTH && matches!(tokens.raw(self.at), b"[" | b"{") => {
+                "recursion limit exceeded".to_owned()
+            }
+            Fault::Expected(what) => expected(what),
+            Fault::Range(min, max) => expected(&format!("an integer from {min} to {max}")),
+            Fault::Length(length) => {
+                format!("expected {length} items, found {}", tokens.children(self.at).count())
+            }
+            Fault::Number(numbers) => one_of(numbers.iter().map(i128::to_string).collect()),
+            Fault::Variant(variants) => {
+                one_of(variants.iter().filter_map(|it| Some((*it.0.first()?).to_owned())).collect())
+            }
+            Fault::Missing(name) => {
+                path.push(name.to_owned());
+                format!("missing field `{name}`")
+            }
+            Fault::UnknownField => format!("unknown field `{}`", path.last().map_or("", |it| it)),
+        };
+        let mut at = String::new();
+        path.iter().for_each(|segment| pointer::push(&mut at, segment));
+        (Error::custom(message), at)
+    }
+}

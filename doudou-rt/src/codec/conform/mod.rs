@@ -1,0 +1,36 @@
+//! Checks a JSON request against its [`Shape`] before serde decodes it.
+//!
+//! serde buffers tagged enums, untagged enums and flattened fields. [`strict`](super::strict) can't
+//! reach into these buffers, where serde takes an array for a struct and a number for a tag, and
+//! rejects `1.0` as an integer. serde also knows nothing of `#[schema(required)]` and
+//! `nullable = false`. The generator adds this pass only for types that have one of these.
+
+mod fault;
+mod tokens;
+mod walk;
+
+use super::Shape;
+use crate::body::shape::without_bom;
+use serde::de::IgnoredAny;
+use std::borrow::Cow;
+use tokens::Tokens;
+
+/// Returns the JSON to decode, in which integers such as `1.0` are respelled as `1`. Malformed JSON
+/// is returned unchanged, for the decoder to report.
+///
+/// # Errors
+///
+/// Returns the first mismatch and its location as a JSON pointer.
+pub(super) fn check<'j>(
+    json: &'j [u8],
+    shape: &Shape,
+) -> Result<Cow<'j, [u8]>, (serde_json::Error, String)> {
+    let json = without_bom(json);
+    let Some(tokens) = Tokens::scan(json) else { return Ok(json.into()) };
+    match walk::check(&tokens, shape) {
+        Ok(integers) if integers.is_empty() => Ok(json.into()),
+        _ if serde_json::from_slice::<IgnoredAny>(json).is_err() => Ok(json.into()),
+        Ok(integers) => Ok(tokens.respell(integers).into()),
+        Err(mismatch) => Err(mismatch.explain(&tokens)),
+    }
+}

@@ -1,0 +1,127 @@
+//! An index of the values and keys in a JSON text.
+//!
+//! Unlike a tree from `serde_json`, it needs no allocation per value and keeps the position of each
+//! number. The scan doesn't validate the syntax.
+
+use std::borrow::Cow;
+
+/// The nesting depth that `serde_json` refuses to decode. Deeper values aren't indexed.
+pub(super) const MAX_DEPTH: usize = 128;
+
+/// The values and keys of a text, in order. The first is the whole document.
+pub(super) struct Tokens<'j> {
+    json: &'j [u8],
+    all: Vec<Token>,
+}
+
+struct Token {
+    start: u32,
+    /// The end of a scalar, or of the opening bracket of a container.
+    end: u32,
+    /// The index of the first token after this value and its children.
+    next: u32,
+}
+
+impl<'j> Tokens<'j> {
+    /// Indexes a text. Returns `None` if it is empty, unbalanced or larger than 4 GiB.
+    pub(super) fn scan(json: &'j [u8]) -> Option<Self> {
+        u32::try_from(json.len()).ok()?;
+        let mut all: Vec<Token> = Vec::with_capacity(json.len().min(4096) / 4);
+        let (mut open, mut depth, mut end) = ([0; MAX_DEPTH], 0_usize, 0);
+        while let Some(byte) = json.get(end) {
+            let start = end;
+            end += 1;
+            match byte {
+                0..=b' ' | b',' | b':' => continue,
+                b']' | b'}' => {
+                    depth = depth.checked_sub(1)?;
+                    if let Some(&index) = open.get(depth) {
+                        all[index as usize].next = all.len() as u32;
+                    }
+                    continue;
+                }
+                b'[' | b'{' => {}
+                b'"' => end = string_end(json, end)?,
+                _ => {
+                    let is_inside = |byte: &&u8| !matches!(byte, 0..=b' ' | b',' | b']' | b'}');
+                    end += json[end..].iter().take_while(is_inside).count();
+                }
+            }
+            if let Some(index) = open.get_mut(depth) {
+                *index = all.len() as u32;
+                all.push(Token { start: start as u32, end: end as u32, next: *index + 1 });
+            }
+            depth += usize::from(matches!(byte, b'[' | b'{'));
+        }
+        (depth == 0 && !all.is_empty()).then_some(Self { json, all })
+    }
+
+    /// Returns the text of a scalar, or the opening bracket of a container. It is never empty.
+    pub(super) fn raw(&self, at: usize) -> &'j [u8] {
+        &self.json[self.all[at].start as usize..self.all[at].end as usize]
+    }
+
+    /// Returns the unescaped content of a string.
+    pub(super) fn text(&self, at: usize) -> Option<Cow<'j, [u8]>> {
+        let raw @ [b'"', content @ .., _] = self.raw(at) else { return None };
+        if !content.contains(&b'\\') {
+            return Some(content.into());
+        }
+        serde_json::from_slice(raw).ok().map(|text: String| text.into_bytes().into())
+    }
+
+    /// Lists the items of an array, or alternately the keys and values of an object.
+    pub(super) fn children(&self, at: usize) -> impl Iterator<Item = usize> {
+        let inside = move |index| Some(index).filter(|index| *index < self.all[at].next as usize);
+        std::iter::successors(inside(at + 1), move |index| inside(self.all[*index].next as usize))
+    }
+
+    /// Lists the keys of an object with their values.
+    pub(super) fn entries(&self, at: usize) -> impl Iterator<Item = (Cow<'j, [u8]>, usize)> {
+        let mut children = self.children(at);
+        std::iter::from_fn(move || {
+            Some((self.text(children.next()?).unwrap_or_default(), children.next()?))
+        })
+    }
+
+    /// Returns the keys and indexes that lead to a value.
+    pub(super) fn path(&self, target: usize) -> Vec<String> {
+        let (mut path, mut at) = (Vec::new(), 0);
+        while let Some((index, child)) =
+            self.children(at).take_while(|child| *child <= target).enumerate().last()
+        {
+            path.push(match self.text(child - 1).filter(|_| self.raw(at) == b"{") {
+                Some(key) => String::from_utf8_lossy(&key).into_owned(),
+                None => index.to_string(),
+            });
+            at = child;
+        }
+        path
+    }
+
+    /// Returns the text with some tokens replaced by integers.
+    pub(super) fn respell(&self, mut integers: Vec<(usize, i64)>) -> Vec<u8> {
+        integers.sort_unstable();
+        integers.dedup();
+        let (mut json, mut copied) = (Vec::with_capacity(self.json.len()), 0);
+        for (at, integer) in integers {
+            json.extend(&self.json[copied..self.all[at].start as usize]);
+            // The padding keeps the columns that later errors report.
+            json.extend(format!("{integer:<0$}", self.raw(at).len()).bytes());
+            copied = self.all[at].end as usize;
+        }
+        json.extend(&self.json[copied..]);
+        json
+    }
+}
+
+/// Returns the position after the closing quote of the string whose content begins at `at`.
+fn string_end(json: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        at += memchr::memchr2(b'"', b'\\', json.get(at..)?)?;
+        if json[at] == b'"' {
+            return Some(at + 1);
+        }
+        at += 2;
+    }
+}

@@ -1,0 +1,242 @@
+//! Compares JSON with a shape. The walk follows serde's derived code and stops no later than the
+//! work limit's estimate does, so that limit bounds it too.
+
+use super::fault::{Fault, Mismatch};
+use super::tokens::Tokens;
+use crate::body::shape::{Member, Shape, find_member};
+use crate::codec::strict::exact_integer;
+use std::borrow::Cow;
+use std::str::FromStr;
+
+/// Maximum length of a number with bounds, in bytes. The work limit counts a number as one step.
+const LONGEST_NUMBER: usize = 256;
+
+/// Returns the tokens that are integers written as floats, with their values.
+pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, i64)>, Mismatch> {
+    let mut walk = Walk { tokens, integers: Vec::new() };
+    walk.visit(shape, Value::at(0))?;
+    Ok(walk.integers)
+}
+
+/// A JSON value, without the keys that enclosing types have taken from it.
+#[derive(Clone, Copy)]
+struct Value<'v> {
+    at: usize,
+    is_taken: &'v dyn Fn(&[u8]) -> bool,
+}
+
+impl Value<'_> {
+    fn at(at: usize) -> Self {
+        Self { at, is_taken: &|_| false }
+    }
+
+    fn mismatch(self, fault: Fault) -> Mismatch {
+        Mismatch { at: self.at, fault }
+    }
+
+    fn require(self, holds: bool, fault: Fault) -> Outcome {
+        if holds { Ok(()) } else { Err(self.mismatch(fault)) }
+    }
+}
+
+type Outcome = Result<(), Mismatch>;
+
+struct Walk<'t> {
+    tokens: &'t Tokens<'t>,
+    integers: Vec<(usize, i64)>,
+}
+
+impl<'t> Walk<'t> {
+    fn visit(&mut self, shape: &Shape, value: Value<'_>) -> Outcome {
+        let tokens = self.tokens;
+        let first = tokens.raw(value.at)[0];
+        let expect = |holds, what| value.require(holds, Fault::Expected(what));
+        match *shape {
+            Shape::Any | Shape::Scalar => Ok(()),
+            Shape::Optional(_) if first == b'n' => Ok(()),
+            Shape::NotNull(_) if first == b'n' => expect(false, "a value or no such field"),
+            Shape::Optional(inner)
+            | Shape::NotNull(inner)
+            | Shape::Required(inner)
+            | Shape::Newtype(inner)
+            | Shape::ObjectOnly(inner) => self.visit(inner, value),
+            Shape::Unit => expect(first == b'n', "`null`"),
+            Shape::Bool => expect(matches!(first, b't' | b'f'), "`true` or `false`"),
+            Shape::Text => expect(first == b'"', "a string"),
+            Shape::Double => expect(matches!(first, b'-' | b'0'..=b'9'), "a number"),
+            Shape::Float => {
+                let is_finite = self.number(value.at).is_some_and(f32::is_finite);
+                expect(is_finite, "a number that fits 32 bits")
+            }
+            Shape::Integer(min, max) => {
+                let fits = |it| (i128::from(min)..=i128::from(max)).contains(&it);
+                value.require(self.integer(value.at).is_some_and(fits), Fault::Range(min, max))
+            }
+            Shape::Numbers(numbers) => {
+                let is_known = self.integer(value.at).is_some_and(|it| numbers.contains(&it));
+                value.require(is_known, Fault::Number(numbers))
+            }
+            Shape::List(item) => {
+                expect(first == b'[', "an array")?;
+                tokens.children(value.at).try_for_each(|at| self.visit(item, Value::at(at)))
+            }
+            Shape::Length(length, list) => {
+                self.visit(list, value)?;
+                value.require(tokens.children(value.at).count() == length, Fault::Length(length))
+            }
+            Shape::Untagged(variants) => self.untagged(variants, value),
+            Shape::External(variants) => self.external(variants, value),
+            _ if first != b'{' => expect(false, "an object"),
+            Shape::Map(item) => {
+                self.entries(value).try_for_each(|(_, at)| self.visit(item, Value::at(at)))
+            }
+            Shape::Closed(inner) => {
+                self.visit(inner, value)?;
+                let unknown = self.entries(value).find(|(key, _)| !takes(inner, key));
+                unknown.map_or(Ok(()), |(_, at)| Err(Mismatch { at, fault: Fault::UnknownField }))
+            }
+            Shape::Struct(fields, flattened) => {
+                self.fields(fields, value)?;
+                self.flattened(flattened, value, shape)
+            }
+            Shape::Internal(tag, variants) => self.internal(tag, variants, value),
+            Shape::Adjacent(tag, content, variants) => {
+                match (self.variant(tag, variants, value)?, self.field(content, value)) {
+                    (shape, Ok(content)) => self.visit(shape, content),
+                    (Shape::Required(_), Err(missing)) => Err(missing),
+                    _ => Ok(()),
+                }
+            }
+        }
+    }
+
+    fn number<N: FromStr>(&self, at: usize) -> Option<N> {
+        let raw = Some(self.tokens.raw(at)).filter(|raw| raw.len() <= LONGEST_NUMBER)?;
+        str::from_utf8(raw).ok()?.parse().ok()
+    }
+
+    /// Reads an integer, and records it if serde would see a float.
+    fn integer(&mut self, at: usize) -> Option<i128> {
+        self.number(at).filter(|_| self.tokens.raw(at) != b"-0").or_else(|| {
+            let integer = exact_integer(self.number(at)?)?;
+            self.integers.push((at, integer));
+            Some(integer.into())
+        })
+    }
+
+    fn entries<'v>(
+        &self,
+        object: Value<'v>,
+    ) -> impl Iterator<Item = (Cow<'t, [u8]>, usize)> + use<'t, 'v> {
+        self.tokens.entries(object.at).filter(move |(key, _)| !(object.is_taken)(key))
+    }
+
+    fn field(&self, name: &'static str, object: Value<'_>) -> Result<Value<'static>, Mismatch> {
+        let entry = self.entries(object).find(|(key, _)| **key == *name.as_bytes());
+        entry.map(|(_, at)| Value::at(at)).ok_or(object.mismatch(Fault::Missing(name)))
+    }
+
+    fn fields(&mut self, fields: &'static [Member], object: Value<'_>) -> Outcome {
+        let is_required = |shape: &Shape| matches!(shape, Shape::Required(_));
+        let mut present = 0;
+        for (key, at) in self.entries(object) {
+            let Some(shape) = find_member(fields, &key) else { continue };
+            present += usize::from(is_required(shape));
+            self.visit(shape, Value::at(at))?;
+        }
+        // A repeated key may hide a missing one, but serde rejects the repetition.
+        let required = fields.iter().filter(|(_, shape)| is_required(shape));
+        if present < required.clone().count() {
+            for (names, _) in required {
+                let is_there = names.iter().any(|name| self.field(name, object).is_ok());
+                object.require(is_there, Fault::Missing(names[0]))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks flattened fields against the keys that `previous` has left.
+    fn flattened(&mut self, shapes: &[&Shape], object: Value<'_>, previous: &Shape) -> Outcome {
+        let [shape, later @ ..] = shapes else { return Ok(()) };
+        let is_taken = |key: &[u8]| takes(previous, key) || (object.is_taken)(key);
+        let (rest, recorded) = (Value { at: object.at, is_taken: &is_taken }, self.integers.len());
+        match (self.visit(shape, rest), shape) {
+            // serde reads a flattened `Option` that doesn't match as `None`.
+            (Err(_), Shape::Optional(_)) => self.integers.truncate(recorded),
+            (outcome, _) => outcome?,
+        }
+        let previous = match if let Shape::Optional(inner) = shape { inner } else { shape } {
+            // A struct with flattened fields of its own reads keys without taking them.
+            Shape::Struct(_, [_, ..]) => &Shape::Any,
+            shape => *shape,
+        };
+        self.flattened(later, rest, previous)
+    }
+
+    /// Returns the variant that the field `tag` names.
+    fn variant(
+        &self,
+        tag: &'static str,
+        variants: &'static [Member],
+        object: Value<'_>,
+    ) -> Result<&'static Shape, Mismatch> {
+        let tag = self.field(tag, object)?;
+        let variant = self.tokens.text(tag.at).and_then(|name| find_member(variants, &name));
+        variant.ok_or(tag.mismatch(Fault::Variant(variants)))
+    }
+
+    fn internal(
+        &mut self,
+        tag: &'static str,
+        variants: &'static [Member],
+        object: Value<'_>,
+    ) -> Outcome {
+        let is_taken = |key: &[u8]| key == tag.as_bytes() || (object.is_taken)(key);
+        match self.variant(tag, variants, object)? {
+            Shape::Unit => Ok(()),
+            shape => self.visit(shape, Value { at: object.at, is_taken: &is_taken }),
+        }
+    }
+
+    fn external(&mut self, variants: &'static [Member], value: Value<'_>) -> Outcome {
+        let unknown = || value.mismatch(Fault::Variant(variants));
+        if let Some(name) = self.tokens.text(value.at) {
+            let is_unit = matches!(find_member(variants, &name).ok_or_else(unknown)?, Shape::Unit);
+            return value.require(is_unit, Fault::Expected("an object, as the variant has values"));
+        }
+        value.require(self.tokens.raw(value.at) == b"{", Fault::Variant(variants))?;
+        let mut entries = self.entries(value);
+        let (Some((name, at)), None) = (entries.next(), entries.next()) else {
+            return Err(value.mismatch(Fault::Expected("exactly one variant")));
+        };
+        match find_member(variants, &name).ok_or_else(unknown)? {
+            Shape::Unit => Err(value.mismatch(Fault::Expected("the variant's name as a string"))),
+            shape => self.visit(shape, Value::at(at)),
+        }
+    }
+
+    /// Prefers a variant that takes the value as written, so that `1.0` stays a float if it can.
+    fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
+        let (recorded, mut respelled) = (self.integers.len(), None);
+        for shape in variants {
+            let matches = self.visit(shape, value).is_ok();
+            let integers = self.integers.split_off(recorded);
+            if matches && integers.is_empty() {
+                return Ok(());
+            }
+            respelled = respelled.or(matches.then_some(integers));
+        }
+        let fault = Fault::Expected("a value that matches one of the variants");
+        self.integers.extend(respelled.ok_or(value.mismatch(fault))?);
+        Ok(())
+    }
+}
+
+/// Whether a key is one of a shape's named fields.
+fn takes(shape: &Shape, key: &[u8]) -> bool {
+    match shape {
+        Shape::Struct(fields, _) => find_member(fields, key).is_some(),
+        Shape::Adjacent(tag, content, _) => key == tag.as_bytes() || key == content.as_bytes(),
+        _ => false,
+    }
+}

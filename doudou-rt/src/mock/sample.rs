@@ -45,7 +45,7 @@ struct Samples<'a> {
 }
 
 impl<'a> Samples<'a> {
-    /// Returns the original of a header list or of the merged errors of a status.
+    /// Returns the original of a schema that was simplified for client generators.
     fn exact_schema(&self, schema: &'a Value) -> Option<&'a Value> {
         let target = schema["$ref"].as_str().and_then(|it| self.document.pointer(it.get(1..)?));
         target.unwrap_or(schema).get("x-exact-schema")
@@ -62,7 +62,8 @@ impl<'a> Samples<'a> {
         let exact = self.exact_schema(schema);
         let value = value::make(self.document, exact.unwrap_or(schema), name, random, purpose);
         let value = match value.ok()? {
-            Value::Array(items) if exact.is_some() => header_list(&items),
+            value if exact.is_some() && schema["type"] == "string" => as_text(&value).into(),
+            Value::Array(items) if exact.is_some() => items.iter().map(as_text).collect(),
             value => value,
         };
         Some(&mut self.all.push_mut((node.pointer.clone(), value)).1)
@@ -114,9 +115,13 @@ impl<'a> Samples<'a> {
     }
 }
 
-fn header_list(items: &[Value]) -> Value {
-    let items = items.iter().map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
-    items.collect::<Vec<_>>().join(",").into()
+/// Formats a value as in a header.
+fn as_text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Array(items) => items.iter().map(as_text).collect::<Vec<_>>().join(","),
+        value => value.to_string(),
+    }
 }
 
 /// Whether a schema describes a file or a list of files.

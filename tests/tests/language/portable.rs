@@ -69,6 +69,8 @@ fn untagged_variants_are_merged_only_if_clients_cannot_tell_them_apart() {
     let merged = &of("A { a: u8, b: u8 }, B { b: u8 }")["S"];
     assert_eq!([&merged["required"], &merged["not"]["not"]["anyOf"]], [&json!(["b"]), &named]);
     assert_eq!(of("A(uuid::Uuid), B(String)")["S"]["type"], "string");
+    let nested = "A(String), B(U) } @ #[serde(untagged)] pub enum U { A(char), B(bool)";
+    assert_eq!(of(nested)["S"]["anyOf"], json!([reference("SString"), {"type": "boolean"}]));
     let recursive = &of("A(String), B(Vec<S>)")["S"];
     assert_eq!(recursive["anyOf"][1]["items"], json!({"not": {"not": reference("S")}}));
 }
@@ -118,4 +120,13 @@ fn lists_and_times_outside_json_have_portable_forms() {
     }
     let form = &operation["requestBody"]["content"]["application/x-www-form-urlencoded"];
     assert_eq!(form["encoding"], json!({"tags": {"style": "form", "explode": true}}));
+}
+
+#[test]
+fn the_bodies_of_one_status_are_a_named_union() {
+    let items = "@ pub struct A { pub a: u8 } @ pub struct B { pub b: u8 }
+        #[derive(Debug, thiserror::Error, doudou_rt::Problem)]
+        pub enum E { #[status(409)] One(#[body] A), #[status(409)] Two(#[body] B) }";
+    let schemas = schemas("async fn m(&self) -> Result<(), E>;", items);
+    assert_eq!(schemas["M409Body"], json!({"oneOf": [reference("A"), reference("B")]}));
 }

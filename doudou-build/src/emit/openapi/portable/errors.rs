@@ -23,6 +23,11 @@ pub(super) fn rewrite(service: &Service, components: &mut Components, document: 
             let Some(schema) = problem_schema(response) else { continue };
             let first = schema.variants().first().unwrap_or(schema);
             let Some(owner) = first.target().and_then(|name| owners.get(name)) else { continue };
+            // A variant with a body of its own may use this media type too.
+            let is_problem = |name: &str| name == "Problem" || owners.contains_key(name);
+            if !schema.variants().iter().all(|it| it.target().is_some_and(is_problem)) {
+                continue;
+            }
             let known = named.entry((status.clone(), schema.to_text())).or_insert_with(|| {
                 let name = format!("{owner}{}", crate::model::pascal(status));
                 if schema.has("anyOf") || LAYER_STATUSES.contains(&&**status) {

@@ -83,7 +83,7 @@ impl Object {
 
 /// Reads schemas as [`Object`]s, from a copy of the components that later edits don't affect.
 pub(super) struct Objects<'a> {
-    components: &'a Components,
+    pub(super) components: &'a Components,
     known: BTreeMap<String, Object>,
     depth: usize,
 }

@@ -5,8 +5,10 @@ use super::components::Components;
 use super::merge::without;
 use crate::emit::openapi::node::{Node, object};
 
-/// Bytes of any media type (RFC 2046 §4.5.1), for generators that don't know wildcards. Without the
-/// parameter, ogen would drop the wildcard beside it and refuse all other types.
+const BYTES: &str = "application/octet-stream";
+
+/// Bytes of any media type (RFC 2046 §4.5.1). Without the parameter, ogen would drop the wildcard
+/// beside it and could send no other type. In a response, it can't generate code for both.
 const ANY_BYTES: &str = "application/octet-stream; type=\"*/*\"";
 
 pub(super) fn rewrite(components: &Components, operation: &mut Node) {
@@ -14,19 +16,27 @@ pub(super) fn rewrite(components: &Components, operation: &mut Node) {
         if parameter.string_of("in") == Some("header") {
             header(components, parameter);
         }
+        if parameter.get_mut("schema").is_some_and(|schema| scalar_union(components, schema)) {
+            examples_as_text(parameter);
+        }
     }
     if let Some(body) = operation.get_mut("requestBody") {
-        content(components, body);
+        content(components, body, ANY_BYTES);
     }
     for (_, response) in operation.members_of_mut("responses") {
-        content(components, response);
+        content(components, response, BYTES);
     }
 }
 
-fn content(components: &Components, body: &mut Node) {
+/// Rewrites a body. `bytes` is the media type for generators that don't know `*/*`.
+fn content(components: &Components, body: &mut Node, bytes: &str) {
     let Some(content) = body.get_mut("content") else { return };
     if let Some(form) = content.get_mut("application/x-www-form-urlencoded") {
         list_encodings(components, form);
+        let fields = form.get_mut("schema").map(|schema| schema.members_of_mut("properties"));
+        for (_, field) in fields.unwrap_or_default() {
+            scalar_union(components, field);
+        }
     }
     // Generators parse the events themselves, and apply the schema to the data of each.
     if let Some(stream) = content.get_mut("text/event-stream")
@@ -35,9 +45,10 @@ fn content(components: &Components, body: &mut Node) {
         stream.set("schema", data);
     }
     if let Some(any) = content.get("*/*").cloned()
-        && !content.has("application/octet-stream")
+        && !content.has(BYTES)
+        && any.get("schema").is_some_and(|it| it.has("format") || it.has("contentMediaType"))
     {
-        content.set(ANY_BYTES, any);
+        content.set(bytes, any);
     }
 }
 
@@ -89,7 +100,36 @@ fn header(components: &Components, parameter: &mut Node) {
     }
 }
 
-/// Formats a scalar as it appears in a header.
+/// Describes a union of a string and other scalars as the string that it is outside JSON. Generators
+/// encode unions reliably only in JSON. Returns whether the schema changed.
+fn scalar_union(components: &Components, schema: &mut Node) -> bool {
+    let kinds = components.json_types(schema.get("items").unwrap_or(schema));
+    if kinds.len() < 2 || !kinds.contains("string") || kinds.contains("null") {
+        return false;
+    }
+    let (exact, text) = (schema.clone(), object().with("type", "string"));
+    match schema.get_mut("items") {
+        Some(items) => *items = text,
+        None => *schema = text.merged(schema.extract_annotations()),
+    }
+    schema.set(EXACT, exact);
+    examples_as_text(schema);
+    true
+}
+
+fn examples_as_text(node: &mut Node) {
+    fn as_text(value: &mut Node) {
+        match value {
+            Node::List(items) => items.iter_mut().for_each(as_text),
+            _ => *value = plain(value).into(),
+        }
+    }
+    for keyword in ["default", "example", "examples"] {
+        node.get_mut(keyword).into_iter().for_each(as_text);
+    }
+}
+
+/// Formats a scalar as it appears outside JSON.
 fn plain(value: &Node) -> String {
     value.string().map_or_else(|| value.to_text().trim_end().to_owned(), str::to_owned)
 }

@@ -40,10 +40,13 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
     let before_cycles = leading_to_cycles(&all);
     let in_cycles = &before_cycles & &leading_to_cycles(&reversed(&all));
     components.each_component(|components, _, schema| {
-        let mut optional = Vec::new();
+        let (listed, mut optional) = (schema.items_of("required").to_vec(), Vec::new());
         for (name, property) in schema.members_of_mut("properties") {
             let [value, null] = property.items_of("anyOf") else { continue };
-            if !null.is_null_schema() || held(value).is_disjoint(&before_cycles) {
+            if !null.is_null_schema()
+                || held(value).is_disjoint(&before_cycles)
+                || !listed.contains(&Node::from(&*name))
+            {
                 continue;
             }
             // Here ogen recognises `null` only in `type`. Otherwise it needs an optional field.

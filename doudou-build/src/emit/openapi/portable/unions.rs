@@ -1,10 +1,10 @@
 //! Rewrites enums with data, so that clients can name their variants and tell them apart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::components::Components;
 use super::merge::{Object, Objects, common, simplify};
-use super::{recursion, references};
+use super::{recursion, references, tree};
 use crate::emit::openapi::enums::one_of;
 use crate::emit::openapi::node::{Node, object};
 use crate::emit::openapi::schema::{Metadata, Schemas, component_key};
@@ -33,7 +33,30 @@ pub(super) fn rewrite(schemas: Schemas<'_>, components: &mut Components, documen
         }
         components.set(&name, schema);
     }
+    response_bodies(components, objects, document);
     components.each_schema(document, &mut |_, schema| nested(objects, schema));
+}
+
+/// Treats the different bodies of one status as an untagged enum, named after its first use.
+fn response_bodies(components: &mut Components, objects: &mut Objects<'_>, document: &mut Node) {
+    let mut named = BTreeMap::new();
+    tree::each_operation(document, |operation| {
+        let id = pascal(operation.string_of("operationId").unwrap_or_default());
+        for (status, response) in operation.members_of_mut("responses") {
+            let bodies = response.members_of_mut("content").iter_mut();
+            for schema in bodies.filter_map(|(_, body)| body.get_mut("schema")) {
+                if schema.items_of("anyOf").iter().filter(|it| !it.is_null_schema()).count() < 2 {
+                    continue;
+                }
+                let known = named.entry(schema.to_text()).or_insert_with(|| {
+                    let name = format!("{id}{}Body", pascal(status));
+                    untagged(components, objects, &name, schema);
+                    components.add(&name, schema.take())
+                });
+                *schema = known.clone();
+            }
+        }
+    });
 }
 
 /// Describes the data variants of an externally tagged enum as one object with exactly one
@@ -87,7 +110,7 @@ fn external(
 fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, schema: &mut Node) {
     let mut groups: Vec<(Option<String>, Vec<Node>)> = Vec::new();
     let mut positions = BTreeMap::new();
-    for variant in schema.items_of("anyOf") {
+    for variant in &flat_variants(objects.components, schema) {
         let kinds = components.json_types(variant);
         let kind = kinds.first().filter(|_| kinds.len() == 1).map(|kind| (*kind).to_owned());
         let position = kind.clone().map(|kind| *positions.entry(kind).or_insert(groups.len()));
@@ -128,6 +151,21 @@ fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, 
     if positions.contains_key("any") {
         simplify(schema, object());
     }
+}
+
+/// Returns the members of `anyOf`. A union of several JSON types is replaced with its own members.
+fn flat_variants(components: &Components, schema: &Node) -> Vec<Node> {
+    let (mut flat, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut pending: Vec<&Node> = schema.items_of("anyOf").iter().rev().collect();
+    while let Some(variant) = pending.pop() {
+        let union = components.resolve(variant);
+        if union.variants().is_empty() || components.json_types(union).len() < 2 {
+            flat.push(variant.clone());
+        } else if seen.insert(std::ptr::from_ref(union)) {
+            pending.extend(union.variants().iter().rev());
+        }
+    }
+    flat
 }
 
 /// Whether each object requires a property that no other has, so that a written value matches one.

@@ -175,6 +175,8 @@ fn a_baseline_may_be_swagger_in_yaml_and_utf_16() {
         builder.compatible_with("api.yaml").try_compile("svc.rs").map_err(|it| it.to_string())
     };
     run("pub total: i64").unwrap();
+    // A default applies to requests; responses always have the field.
+    run("#[serde(default)] pub total: i64").unwrap();
     let error =
         run("#[serde(default, skip_serializing_if = \"is_zero\")] pub total: i64").unwrap_err();
     assert!(error.contains("`Page.total` in responses: it is now optional"), "{error}");

@@ -69,7 +69,9 @@ impl Tally {
         self.compatible += compatible.len();
         match source {
             None => {
-                tooling::summarise(&breaking).iter().for_each(|change| self.report(&change.message))
+                tooling::summarise(&breaking)
+                    .iter()
+                    .for_each(|change| self.report(&change.message));
             }
             Some(source) => {
                 for change in tooling::locate_changes(&source.model, &breaking) {

@@ -8,6 +8,8 @@ use super::normal::{STRING, Shape, Unknown, is_null, unwrap};
 use super::pair::{Medium, Usage};
 use super::{ChangeKind, Direction, Effect};
 
+pub(super) const NOW_OPTIONAL: &str = "it is now optional";
+
 impl<'a> Shapes<'_, 'a> {
     pub(super) fn objects(&mut self) {
         let names = [self.old, self.new]
@@ -53,7 +55,7 @@ impl<'a> Shapes<'_, 'a> {
                 let (effect, text) = match (a.required, b.required) {
                     (false, true) if is_request => (Effect::NARROWER, "it is now required"),
                     (false, true) => (Effect::NARROWER, "it is now always present"),
-                    (true, false) => (Effect::WIDER, "it is now optional"),
+                    (true, false) => (Effect::WIDER, NOW_OPTIONAL),
                     _ => return,
                 };
                 (ChangeKind::FieldRequired, effect, text)

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use super::document::steps;
+use super::fields::NOW_OPTIONAL;
 use super::{Change, ChangeKind, summarise};
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind};
@@ -10,7 +11,8 @@ use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind};
 /// Converts breaking changes to diagnostics. `accept` is the advice on how to accept a change.
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
     let index = Index::new(service);
-    summarise(changes)
+    let changes = changes.iter().filter(|change| !index.is_still_written(change));
+    summarise(&Vec::from_iter(changes.cloned()))
         .iter()
         .map(|change| {
             let help = change.help.iter().map(|help| format!("{help}; or "));
@@ -73,6 +75,18 @@ impl<'a> Index<'a> {
         {
             self.add_fields(schema, &fields.fields);
         }
+    }
+
+    /// Whether a field became optional for requests only. A type has one schema for both
+    /// directions, so the document can't say that.
+    fn is_still_written(&self, change: &Change) -> bool {
+        let steps = steps(&change.new);
+        let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
+        let ["components", "schemas", schema, .., "properties", field] = steps[..] else {
+            return false;
+        };
+        change.message.ends_with(NOW_OPTIONAL)
+            && self.fields.get(&(schema, field)).is_some_and(|field| field.always_written)
     }
 
     /// Locates the changed element, or its parent if it was removed. Falls back to the trait's name.

@@ -121,7 +121,7 @@ pub(super) fn schema_help(kind: ChangeKind, direction: Direction) -> Option<&'st
         (Kind::FieldAdded, Direction::Response) => {
             "clients reject unknown fields here: add a new method with a new type"
         }
-        (Kind::FieldRequired, Direction::Response) => "don't make it an `Option`",
+        (Kind::FieldRequired | Kind::Null, Direction::Response) => "don't make it an `Option`",
         (Kind::FieldRemoved, _) => {
             "keep the field; `#[serde(rename = \"…\")]` keeps the name of one that was renamed"
         }

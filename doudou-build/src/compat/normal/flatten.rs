@@ -134,7 +134,7 @@ impl<'a> Flattening<'a> {
                     if matches!(other.get(..3), Some("min" | "max" | "exc"))
                         && !other.ends_with("Contains") =>
                 {
-                    shape.limits.add(node)
+                    shape.limits.add(node);
                 }
                 other if keywords::OPAQUE.contains(&other) => {
                     shape.keywords.entry(other).or_insert_with(|| keywords::canonical(value));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use annotate_snippets::{Annotation, AnnotationKind, Element, Level, Renderer, Snippet};
+use annotate_snippets::{AnnotationKind, Element, Level, Renderer, Snippet};
 
 use crate::source::Sources;
 pub(crate) use crate::source::Span;
@@ -148,20 +148,31 @@ impl Diagnostics {
     }
 
     fn snippets<'a>(&'a self, diagnostic: &'a Diagnostic) -> Vec<Element<'a>> {
-        let (span, label) = &diagnostic.primary;
-        let label = Some(&**label).filter(|label| !label.is_empty());
-        let snippet =
-            self.snippet(*span).annotation(AnnotationKind::Primary.span(span.range()).label(label));
-        let Some((other, label)) = &diagnostic.secondary else { return vec![snippet.into()] };
-        let context = AnnotationKind::Context.span(other.range()).label(&**label);
-        if other.file == span.file {
-            return vec![snippet.annotation(context).into()];
+        /// Maximum distance in bytes between the two spans of one snippet.
+        const NEARBY: usize = 2_000;
+        let primary = (AnnotationKind::Primary, &diagnostic.primary);
+        let Some(other) = &diagnostic.secondary else { return vec![self.snippet(&[primary])] };
+        let (span, context) = (diagnostic.primary.0, (AnnotationKind::Context, other));
+        if other.0.file == span.file && other.0.start.abs_diff(span.start) <= NEARBY {
+            return vec![self.snippet(&[primary, context])];
         }
-        vec![snippet.into(), self.snippet(*other).annotation(context).into()]
+        vec![self.snippet(&[primary]), self.snippet(&[context])]
     }
 
-    fn snippet(&self, span: Span) -> Snippet<'_, Annotation<'_>> {
-        Snippet::source(self.sources.text(span.file)).path(self.sources.name(span.file))
+    /// Quotes the lines of spans in one file. The renderer's time depends on the length of its text.
+    fn snippet<'a>(&'a self, marks: &[(AnnotationKind, &'a (Span, String))]) -> Element<'a> {
+        let whole = marks.iter().fold(marks[0].1.0, |all, (_, (span, _))| Span {
+            start: all.start.min(span.start),
+            end: all.end.max(span.end),
+            ..all
+        });
+        let (line, bytes) = self.sources.lines_around(whole);
+        let annotations = marks.iter().map(|(kind, (span, label))| {
+            let label = Some(&**label).filter(|label| !label.is_empty());
+            kind.span(span.start - bytes.start..span.end - bytes.start).label(label)
+        });
+        let snippet = Snippet::source(&self.sources.text(whole.file)[bytes.clone()]);
+        snippet.line_start(line).path(self.sources.name(whole.file)).annotations(annotations).into()
     }
 }
 

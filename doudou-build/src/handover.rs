@@ -3,10 +3,10 @@
 //! It is one file in `OUT_DIR` that lists the generated services and the errors in their traits.
 //! Each run of the build script starts it afresh, and cargo then recompiles the package.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use proc_macro2::{LineColumn, TokenStream, TokenTree};
+use proc_macro2::{LineColumn, Span, TokenStream, TokenTree};
 use quote::ToTokens;
 use serde_json::{Value, json};
 use syn::ItemTrait;
@@ -182,7 +182,17 @@ pub fn take(out_dir: &Path, item: &ItemTrait) -> Vec<(TokenStream, String)> {
     let mut tokens = Vec::new();
     flatten(item.to_token_stream(), &mut tokens);
     // If the file has changed since the build script ran, the trait's name is underlined.
-    let underline = |ends| between(&tokens, ends).unwrap_or_else(|| item.ident.to_token_stream());
+    let by = |end: fn(&Span) -> LineColumn| {
+        let positions = tokens.iter().rev().map(|token| (end(&token.span()), token));
+        positions.map(|(at, token)| ((at.line, at.column + 1), token)).collect::<BTreeMap<_, _>>()
+    };
+    let (starts, ends) = (by(Span::start), by(Span::end));
+    // The first and the last token of a range are enough to underline it.
+    let between = |[start, end]: [(usize, usize); 2]| {
+        let first = *starts.get(&start)?;
+        Some([first, ends.get(&end).unwrap_or(&first)].into_iter().cloned().collect())
+    };
+    let underline = |ends| between(ends).unwrap_or_else(|| item.ident.to_token_stream());
     entry.errors.into_iter().map(|(ends, text)| (underline(ends), text)).collect()
 }
 
@@ -193,12 +203,4 @@ fn flatten(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
             single => tokens.push(single),
         }
     }
-}
-
-/// Returns the token that starts at `start` and the token that ends at `end`.
-fn between(tokens: &[TokenTree], [start, end]: [(usize, usize); 2]) -> Option<TokenStream> {
-    let position = |at: LineColumn| (at.line, at.column + 1);
-    let first = tokens.iter().position(|token| position(token.span().start()) == start)?;
-    let length = tokens[first..].iter().position(|token| position(token.span().end()) == end);
-    Some([&tokens[first], &tokens[first + length.unwrap_or(0)]].into_iter().cloned().collect())
 }

@@ -40,13 +40,15 @@ pub use source::Span;
 pub mod syntax {
     pub use crate::emit::code::Code;
     pub use crate::handover::{Inclusion, inclusion, take};
-    pub use crate::model::names::{closest, ident_text};
+    pub use crate::model::names::{Suggestions, closest, ident_text};
     pub use crate::parse::attribute_table;
     pub use crate::parse::attributes::docs;
     pub use crate::parse::cfg::hold;
     pub use crate::parse::contract::{check, strip_attributes};
     pub use crate::parse::finding::Finding;
-    pub use crate::parse::modules::{ItemId, ModuleId, Modules, Resolved, encoding, segments_of};
+    pub use crate::parse::modules::{
+        DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
+    };
     pub use crate::project::dependency_names;
     pub use crate::source::{Sources, Unreadable};
     pub use crate::write::write_if_changed;

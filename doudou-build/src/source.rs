@@ -40,8 +40,8 @@ pub struct Sources {
     /// The directory that file names in messages are relative to, as in rustc's messages.
     root: PathBuf,
     files: Vec<File>,
-    /// The files that the result depends on. Some may not exist.
-    watched: BTreeSet<PathBuf>,
+    /// The files that the result depends on. Some may be repeated or may not exist.
+    watched: Vec<PathBuf>,
 }
 
 #[derive(Debug, Clone)]
@@ -108,7 +108,7 @@ impl Sources {
 
     /// Records a file that the result depends on.
     pub fn watch(&mut self, path: &Path) {
-        self.watched.insert(path.to_owned());
+        self.watched.push(path.to_owned());
     }
 
     pub(crate) fn unwatch(&mut self, path: &Path) {
@@ -159,9 +159,27 @@ impl Sources {
         (line, before.chars().count() + 1)
     }
 
+    /// Returns the first line number and the bytes of a span's lines, with one line before them.
+    pub(crate) fn lines_around(&self, span: Span) -> (usize, Range<usize>) {
+        let Some(File { text, lines, .. }) = self.files.get(span.file) else { return (1, 0..0) };
+        let after = |offset| lines.partition_point(|begin| *begin <= offset);
+        let first = after(span.start).saturating_sub(2);
+        (first + 1, lines[first]..lines.get(after(span.end)).copied().unwrap_or(text.len()))
+    }
+
+    /// Returns the span between two positions: lines from 1, and columns in characters from 0.
+    pub fn span(&self, file: usize, ends: [(u32, u32); 2]) -> Span {
+        let Some(File { text, lines, .. }) = self.files.get(file) else { return self.begin(file) };
+        let [start, end] = ends.map(|(line, column)| {
+            let begin = lines.get(line.saturating_sub(1) as usize).copied().unwrap_or(text.len());
+            text[begin..].char_indices().nth(column as usize).map_or(text.len(), |it| begin + it.0)
+        });
+        Span { file, start, end }
+    }
+
     /// Lists the files that the build script must watch.
     pub fn watched(&self) -> impl Iterator<Item = &Path> {
-        self.watched.iter().map(|path| &**path)
+        self.watched.iter().map(|path| &**path).collect::<BTreeSet<_>>().into_iter()
     }
 }
 

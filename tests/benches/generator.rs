@@ -1,4 +1,4 @@
-//! Times the generator on 1,000 methods, and `cargo check` on its output.
+//! Times the generator on 1,000 methods and at growing sizes, and `cargo check` on its output.
 //!
 //! `cargo bench -p doudou-tests --bench generator`; see `docs/performance.md`.
 
@@ -11,12 +11,14 @@ use std::time::{Duration, Instant};
 
 use doudou_bench_rig::package::{self, Cost, Package};
 use doudou_bench_rig::table::table;
-use doudou_bench_rig::{Error, process, synthetic};
+use doudou_bench_rig::{Error, growth, process, synthetic};
 
 /// Number of resources, each with two structs and four methods.
 const RESOURCES: usize = 250;
 /// Number of generator runs. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 5;
+/// The two sizes at which growth is measured.
+const SIZES: [usize; 2] = [300, 3_000];
 /// Number of compiler runs.
 const CHECKS: usize = 3;
 
@@ -40,6 +42,8 @@ fn main() -> Result<(), Error> {
         text.lines().count()
     );
     println!("{}", phases(&generate, &package)?);
+    println!("Growth at ten times the size; the goal is at most 12 times the CPU time\n");
+    println!("{}", growth(&generate, &package)?);
     println!("cargo check of the service's crate alone, not incremental\n");
     println!("{}", checks(&generate, &package)?);
     Ok(())
@@ -100,6 +104,25 @@ fn phases(generate: &Path, package: &Package) -> Result<String, Error> {
     ];
     let rows = rows.map(|(what, time, note)| vec![what.to_owned(), milliseconds(time), note]);
     Ok(table(&["", "CPU time", ""], &rows))
+}
+
+/// Times the generator on services that grow in one respect each.
+fn growth(generate: &Path, package: &Package) -> Result<String, Error> {
+    let mut rows = Vec::new();
+    for growth::Dimension { name, .. } in growth::DIMENSIONS {
+        let mut shortest = [Duration::MAX; 2];
+        for _ in 0..RUNS {
+            for (size, shortest) in SIZES.iter().zip(&mut shortest) {
+                *shortest = run(generate, package, &format!("{name}={size}"))?.min(*shortest);
+                fs::remove_dir_all(out(package))?;
+            }
+        }
+        let [small, large] = shortest;
+        let ratio = format!("{:.1}", large.div_duration_f64(small));
+        rows.push(vec![(*name).to_owned(), milliseconds(small), milliseconds(large), ratio]);
+    }
+    fs::create_dir(out(package))?;
+    Ok(table(&["", &SIZES[0].to_string(), &SIZES[1].to_string(), "ratio"], &rows))
 }
 
 fn milliseconds(time: Duration) -> String {

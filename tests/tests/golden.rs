@@ -3,6 +3,8 @@
 //! `DOUDOU_BLESS=1` updates the golden files. Review the diff before committing.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+#[cfg(target_os = "linux")]
+mod growth;
 #[path = "../cases/options.rs"]
 mod options;
 

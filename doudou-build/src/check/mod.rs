@@ -7,7 +7,7 @@ mod routes;
 mod types;
 mod usage;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use usage::omit_uncompilable;
 
@@ -41,14 +41,14 @@ pub(crate) fn check(
     let (mut diagnostics, mut client_only) = (Vec::new(), Vec::new());
     routes::check(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
-    let setters = service.credential_setters();
+    let setters: BTreeSet<_> = service.credential_setters().into_iter().map(|it| it.1).collect();
     for method in &service.methods {
         parameter_names(method, &mut diagnostics);
         query_names(service, method, &mut diagnostics);
         reserved_path(method, &mut diagnostics);
         request::check(service, method, &mut diagnostics, &mut client_only);
         headers::check(method, &mut diagnostics, &mut client_only);
-        let is_setter = setters.iter().any(|(_, name)| *name == method.name);
+        let is_setter = setters.contains(&method.name);
         if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
             let message =
                 format!("the generated client already has a function named `{}`", method.name);
@@ -104,22 +104,21 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
 }
 
 fn parameter_names(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
-    for (i, param) in method.params.iter().enumerate() {
-        let same = |other: &&Param| {
-            let same_name = match param.place {
-                // Header names are case-insensitive (RFC 9110 §5.1).
-                Place::Header => other.wire.eq_ignore_ascii_case(&param.wire),
-                Place::Path | Place::Cookie | Place::Part => other.wire == param.wire,
-                // `query_names` checks query and form parameters. A body has no name.
-                _ => false,
+    for place in [Place::Header, Place::Path, Place::Cookie, Place::Part] {
+        let mut names = BTreeMap::new();
+        for param in method.params_in(place) {
+            let name = if place == Place::Header {
+                param.wire.to_ascii_lowercase()
+            } else {
+                param.wire.clone()
             };
-            other.place == param.place && same_name
-        };
-        if let Some(first) = method.params[..i].iter().find(same) {
-            let message = format!("two parameters are called `{}` on the wire", param.wire);
-            diagnostics.push(
-                Diagnostic::error(message, param.span, "").with_secondary(first.span, "the first"),
-            );
+            let first = *names.entry(name).or_insert(param.span);
+            if first != param.span {
+                let message = format!("two parameters are called `{}` on the wire", param.wire);
+                diagnostics.push(
+                    Diagnostic::error(message, param.span, "").with_secondary(first, "the first"),
+                );
+            }
         }
     }
 }

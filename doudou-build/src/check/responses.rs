@@ -1,5 +1,7 @@
 //! Checks the statuses, headers and media types of declared responses.
 
+use std::collections::BTreeMap;
+
 use super::headers;
 use super::types::header_names;
 use crate::diagnostics::{Diagnostic, Span};
@@ -14,7 +16,8 @@ pub(super) fn check(
         results(service, method, diagnostics);
     }
     for error in &service.errors {
-        for (index, variant) in error.variants.iter().enumerate() {
+        let mut by_body: BTreeMap<_, Vec<Response<'_>>> = BTreeMap::new();
+        for variant in &error.variants {
             let own = &variant.reply;
             reply(own, false, diagnostics);
             if let Some(body) = own.body.as_ref().filter(|_| own.format.is_streamed()) {
@@ -33,13 +36,16 @@ pub(super) fn check(
                     help,
                 ));
             }
-            let mut earlier = error.variants[..index].iter().filter(|it| !it.is_problem);
-            if let Some(first) =
-                earlier.find(|it| !variant.is_problem && hides(it.response(), variant.response()))
-            {
-                let help = "merge the variants, or give them different statuses or body types";
-                client_only.push(ambiguous(first.response(), variant.response(), help));
+            if variant.is_problem {
+                continue;
             }
+            let body = own.body.as_ref().map(|body| format!("{:?}", body.ty.ty));
+            let earlier = by_body.entry((variant.statuses, own.media_types(), body)).or_default();
+            if let Some(first) = earlier.iter().find(|it| hides(**it, variant.response())) {
+                let help = "merge the variants, or give them different statuses or body types";
+                client_only.push(ambiguous(*first, variant.response(), help));
+            }
+            earlier.push(variant.response());
         }
     }
     if let Some(envelope) = service.envelope.as_ref().and_then(|ty| service.reply_of(ty)) {
@@ -109,16 +115,11 @@ fn reply(reply: &Reply, is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
     diagnostics.push(refusal(message, body.span, help));
 }
 
-/// Whether every response of the error variant `second` also decodes as `first`.
+/// Whether the error variant `second` has all the headers that `first` requires.
 fn hides(first: Response<'_>, second: Response<'_>) -> bool {
-    let [one, other] = [first, second].map(|it| {
-        (it.statuses, it.reply.media_types(), it.reply.body.as_ref().map(|body| &body.ty.ty))
-    });
     let mut required = first.reply.headers.iter().filter(|header| header.required);
-    one == other
-        && required.all(|header| {
-            second.reply.header(&header.wire).is_some_and(|it| it.ty.ty == header.ty.ty)
-        })
+    required
+        .all(|header| second.reply.header(&header.wire).is_some_and(|it| it.ty.ty == header.ty.ty))
 }
 
 fn ambiguous(first: Response<'_>, second: Response<'_>, help: &str) -> Diagnostic {

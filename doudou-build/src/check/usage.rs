@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::Sides;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{
-    Direction, ErrorVariant, Field, Method, Reply, Service, Type, TypeDef, TypeRef, Wrapper, types,
+    Direction, ErrorVariant, Field, Method, Reply, Service, Type, TypeDef, TypeRef, Wrapper, graph,
+    types,
 };
 
 /// Checks the request and response types for the sides that are generated.
@@ -16,7 +17,8 @@ pub(super) fn check(
     client_only: &mut Vec<Diagnostic>,
 ) {
     let [requests, responses] = roots(service, &service.methods);
-    let mut found = missing_traits(service, &service.methods, sides);
+    let mut found =
+        missing_traits(service, &service.methods, sides, &|it| reachable(service, it).collect());
     let mut in_calls = Vec::new();
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
         for def in reachable(service, roots) {
@@ -43,7 +45,21 @@ pub(super) fn check(
 /// Removes the methods whose types lack a trait. [`check`] has reported them, and rustc would
 /// repeat each error in the generated code.
 pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
-    let compiles = |methods: &[Method]| missing_traits(service, methods, sides).is_empty();
+    // One nested `Rc` of each kind decides, so the types aren't searched again for each method.
+    let defs = &service.types;
+    let graph = graph::of(defs, 0, |def| def.kind.parts());
+    let kinds: [fn(&TypeDef) -> bool; 2] =
+        [|def| def.kind.parts().into_iter().any(has_rc), |def| def.skipped_rc.is_some()];
+    let with_rc =
+        kinds.map(|has| graph::first_reached(&graph, (0..defs.len()).filter(|at| has(&defs[*at]))));
+    let nested = |roots: &[&TypeRef]| {
+        let mut found = Vec::new();
+        for root in roots {
+            root.ty.each_named(&mut |id| found.extend(with_rc.iter().filter_map(|it| it[id.0])));
+        }
+        found.into_iter().map(|at| &defs[at]).collect()
+    };
+    let compiles = |methods: &[Method]| missing_traits(service, methods, sides, &nested).is_empty();
     if !compiles(&service.methods) {
         service.methods =
             service.methods.chunks(1).filter(|it| compiles(it)).flatten().cloned().collect();
@@ -64,7 +80,12 @@ fn roots<'a>(service: &'a Service, methods: &'a [Method]) -> [Vec<&'a TypeRef>; 
 }
 
 /// Reports the types that lack `Serialize`, `Deserialize` or `Send` where generated code needs it.
-fn missing_traits(service: &Service, methods: &[Method], sides: Sides) -> Vec<Diagnostic> {
+fn missing_traits<'a>(
+    service: &Service,
+    methods: &[Method],
+    sides: Sides,
+    nested_types: &impl Fn(&[&TypeRef]) -> Vec<&'a TypeDef>,
+) -> Vec<Diagnostic> {
     let [requests, responses] = roots(service, methods);
     let mut found = Vec::new();
     for (roots, side, is_generated, needed) in [
@@ -82,14 +103,14 @@ fn missing_traits(service: &Service, methods: &[Method], sides: Sides) -> Vec<Di
     }
     let events = responses.into_iter().filter(|output| matches!(output.ty, Type::Events(_)));
     let sent: Vec<_> = requests.into_iter().chain(events).collect();
-    let nested = reachable(service, &sent).flat_map(|def| def.kind.parts());
+    let nested = nested_types(&sent).into_iter().flat_map(|def| def.kind.parts());
     found.extend(
         nested.chain(sent.iter().copied()).filter(|ty| has_rc(ty)).map(|ty| not_send(ty.span)),
     );
     // A server alone never holds such a value across an await.
     let is_held = |ty: &&TypeRef| sides.mock || (sides.client && matches!(ty.ty, Type::Events(_)));
     let held: Vec<_> = sent.into_iter().filter(is_held).collect();
-    found.extend(reachable(service, &held).filter_map(|def| def.skipped_rc).map(not_send));
+    found.extend(nested_types(&held).into_iter().filter_map(|def| def.skipped_rc).map(not_send));
     found
 }
 

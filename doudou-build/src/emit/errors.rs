@@ -51,12 +51,13 @@ fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
 /// Emits code that tries the variants with a body of their own, the most specific first.
 fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code: &mut Code) {
     variants.sort_by_key(|variant| (variant.statuses, variant.reply.format));
-    for (index, variant) in variants.iter().enumerate() {
-        // The last media type of a status also takes the responses with a wrong one.
-        let is_strict = variants[index..].iter().any(|later| {
-            later.statuses == variant.statuses
-                && later.reply.media_types() != variant.reply.media_types()
-        });
+    // The last media type of a status also takes the responses with a wrong one.
+    let mut strict = vec![false; variants.len()];
+    for (at, [variant, next]) in variants.array_windows().enumerate().rev() {
+        strict[at] = next.statuses == variant.statuses
+            && (strict[at + 1] || next.reply.media_types() != variant.reply.media_types());
+    }
+    for (variant, is_strict) in variants.iter().zip(strict) {
         lines!(
             code,
             "if {} {{",

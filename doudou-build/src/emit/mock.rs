@@ -59,7 +59,8 @@ fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> 
 /// Returns the name of the mock's field for one response header of a method.
 fn header_field(service: &Service, method: &Method, index: usize) -> String {
     let mut field = format!("{}_header_{index}", method.name);
-    while service.methods.iter().any(|other| other.name == field) {
+    let names = || service.methods.iter().map(|other| other.name.clone()).collect();
+    while service.method_names.get_or_init(names).contains(&field) {
         field.push('_');
     }
     field

@@ -155,7 +155,7 @@ fn fresh(name: &str, taken: &[crate::model::Param]) -> String {
 
 /// Allows generated code to use the user's deprecated items.
 fn push_deprecation(service: &Service, method: &Method, code: &mut Code) {
-    if method.deprecated || service.is_deprecated() {
+    if method.deprecated || *service.deprecated.get_or_init(|| service.is_deprecated()) {
         code.push("#[allow(deprecated)]");
     }
 }

@@ -363,7 +363,7 @@ impl<'a> Server<'a> {
             [methods.first(), methods.last()].map(|method| method.map_or("", |it| &*it.name));
         let [first, last] = first_and_last;
         lines!(code, "\n/// Calls one of the methods from `{first}` to `{last}`.");
-        if service.is_deprecated() {
+        if *service.deprecated.get_or_init(|| service.is_deprecated()) {
             code.push("#[allow(deprecated)]");
         }
         lines!(code, "async fn serve_{number}<{generics}>(\nservice: &S,");

@@ -1,6 +1,6 @@
 //! Principal types, and the names of the client functions that set credentials.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Method, Scheme, Service};
 
@@ -29,6 +29,8 @@ impl Service {
             Scheme::Basic | Scheme::Bearer | Scheme::Token { .. } => None,
         });
         let keys: Vec<String> = keys.collect();
+        let mut uses = BTreeMap::new();
+        keys.iter().for_each(|key| *uses.entry(key).or_insert(0) += 1);
         let mut taken = BTreeSet::from(["with_context".to_owned()]);
         let setters = schemes.into_iter().map(|scheme| {
             let base = match scheme {
@@ -38,7 +40,7 @@ impl Service {
                 Scheme::ApiKey { .. } if keys.len() == 1 => "with_api_key".to_owned(),
                 Scheme::ApiKey { place, name } => {
                     let name = identifier(name);
-                    match keys.iter().filter(|key| **key == name).count() {
+                    match uses[&name] {
                         1 => format!("with_api_key_{name}"),
                         _ => format!("with_api_key_{place}_{name}"),
                     }

@@ -6,12 +6,16 @@ pub(crate) mod annotation;
 pub(crate) mod buffering;
 mod credentials;
 pub(crate) mod formats;
+pub(crate) mod graph;
 pub(crate) mod names;
 mod path;
 mod replies;
 mod request;
 mod rules;
 pub(crate) mod types;
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
@@ -61,6 +65,10 @@ pub struct Service {
     pub(crate) checked_types: Vec<bool>,
     /// For each error enum, whether it implements `From<Violations>`.
     pub(crate) takes_violations: Vec<bool>,
+    /// The result of [`Self::is_deprecated`], which the emitters need for each method.
+    pub(crate) deprecated: OnceLock<bool>,
+    /// The names of the methods, collected at first use.
+    pub(crate) method_names: OnceLock<BTreeSet<String>>,
 }
 
 impl Service {

@@ -1,5 +1,6 @@
 //! Case conversion and spelling suggestions.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 /// The case of parameter names on the wire.
@@ -47,7 +48,7 @@ pub(crate) fn kebab(name: &str) -> String {
 /// Returns the text of an identifier without the `r#` prefix.
 pub fn ident_text(ident: &impl ToString) -> String {
     let text = ident.to_string();
-    text.strip_prefix("r#").map_or(text.clone(), str::to_owned)
+    text.strip_prefix("r#").map(str::to_owned).unwrap_or(text)
 }
 
 fn push_capitalised(out: &mut String, word: &str) {
@@ -61,17 +62,43 @@ pub fn closest<'a>(
     written: &str,
     candidates: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
-    candidates
-        .into_iter()
-        .map(|candidate| (distance(written, candidate), candidate))
-        .filter(|(distance, candidate)| *distance <= candidate.chars().count().div_ceil(3))
-        .min_by_key(|(distance, _)| *distance)
-        .map(|(_, candidate)| candidate)
+    let written: Vec<char> = written.chars().collect();
+    let (mut best, mut least) = (None, usize::MAX);
+    for candidate in candidates {
+        let length = candidate.chars().count();
+        let bound = least.min(length.div_ceil(3) + 1);
+        // Each missing character and each unknown one costs an edit.
+        if length.abs_diff(written.len()) < bound
+            && candidate.chars().filter(|c| !written.contains(c)).count() < bound
+            && let distance = distance(&written, &Vec::from_iter(candidate.chars()))
+            && distance < bound
+        {
+            (best, least) = (Some(candidate), distance);
+        }
+    }
+    best
+}
+
+/// Suggests names for the first errors of a run only, because each search reads all names.
+#[derive(Debug, Default)]
+pub struct Suggestions(Cell<usize>);
+
+impl Suggestions {
+    const MAX_SEARCHES: usize = 16;
+
+    /// Returns the result of [`closest`], or `None` once the limit is reached.
+    pub fn closest<'a>(
+        &self,
+        written: &str,
+        candidates: impl IntoIterator<Item = &'a str>,
+    ) -> Option<&'a str> {
+        self.0.update(|searches| searches + 1);
+        (self.0.get() <= Self::MAX_SEARCHES).then(|| closest(written, candidates))?
+    }
 }
 
 /// Returns the optimal string alignment distance between two strings.
-fn distance(a: &str, b: &str) -> usize {
-    let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
+fn distance(a: &[char], b: &[char]) -> usize {
     let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];
     for i in 1..=a.len() {
         let mut row = vec![i];

@@ -4,7 +4,7 @@
 //! a name are all prefixed with the shortest distinguishing module path (`VoUser`, `AdminUser`), so
 //! names do not depend on declaration order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::Span as SynSpan;
 use syn::spanned::Spanned;
@@ -160,7 +160,8 @@ impl Types<'_> {
         let mut around = self.current;
         while let Some(outer) = around.map(|outer| &self.origins[outer.0]) {
             turns += usize::from(outer.item == id);
-            around = outer.parent;
+            // Arguments can't grow through a type that has none.
+            around = outer.parent.filter(|_| !outer.arguments.is_empty());
         }
         if turns <= MAX_RECURSIONS && rust.len() <= MAX_LENGTH {
             return Some(());
@@ -249,12 +250,9 @@ impl Types<'_> {
 
     /// Returns module-prefixed names for items that share a name.
     fn distinct_names(&self, items: Vec<(ItemId, String)>) -> BTreeMap<ItemId, String> {
-        let mut groups: BTreeMap<String, Vec<ItemId>> = BTreeMap::new();
+        let mut groups: BTreeMap<String, BTreeSet<ItemId>> = BTreeMap::new();
         for (item, name) in items {
-            let group = groups.entry(name).or_default();
-            if !group.contains(&item) {
-                group.push(item);
-            }
+            groups.entry(name).or_default().insert(item);
         }
         let mut names = BTreeMap::new();
         for (name, group) in groups.iter().filter(|(_, group)| group.len() > 1) {
@@ -267,7 +265,7 @@ impl Types<'_> {
                 paths.iter().map(last).collect()
             };
             let distinct = |prefixes: &Vec<String>| {
-                prefixes.iter().collect::<std::collections::BTreeSet<_>>().len() == group.len()
+                prefixes.iter().collect::<BTreeSet<_>>().len() == group.len()
             };
             let lengths = (1..=longest).map(prefixes);
             let Some(prefixes) = lengths.into_iter().find(distinct) else { continue };

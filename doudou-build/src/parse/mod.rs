@@ -38,6 +38,7 @@ mod types;
 mod unknown;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use syn::spanned::Spanned;
 
@@ -103,6 +104,8 @@ pub(crate) fn parse(
             costly_types: Vec::new(),
             checked_types: crate::model::buffering::checked_types(&types.defs),
             takes_violations: types.takes_violations(),
+            deprecated: OnceLock::new(),
+            method_names: OnceLock::new(),
         });
     }
     types.finish_names();

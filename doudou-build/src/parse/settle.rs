@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::types::Types;
 use crate::diagnostics::Span;
 use crate::model::types::is_text;
-use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind};
+use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph};
 
 /// Maximum number of fields in a struct, including flattened ones.
 const MAX_FIELDS: usize = 2_000;
@@ -37,7 +37,8 @@ impl Types<'_> {
             return;
         }
         self.settled = self.defs.len();
-        for number in new.clone() {
+        let inlined = graph::of(&self.defs, new.start, inlined_parts);
+        for number in graph::cyclic(&inlined).into_iter().map(|at| new.start + at) {
             self.break_newtype_cycle(TypeId(number));
             self.break_flatten_cycle(TypeId(number));
             self.break_untagged_cycle(TypeId(number));
@@ -381,26 +382,18 @@ impl Types<'_> {
     /// Extends `marks` to the new types. A type is marked if it satisfies `seed` or contains a
     /// marked type.
     fn spread(&self, mut marks: Vec<bool>, seed: impl Fn(&Self, &TypeDef) -> bool) -> Vec<bool> {
-        let old = marks.len();
-        let new = self.defs[old..].iter().map(|def| seed(self, def));
-        marks.extend(new);
-        loop {
-            let mut changed = false;
-            // Field types usually have higher ids, so reverse order converges faster.
-            for number in (old..self.defs.len()).rev() {
-                if marks[number] {
-                    continue;
-                }
-                let mut holds = false;
-                for part in self.defs[number].kind.parts() {
-                    part.ty.each_named(&mut |id| holds |= marks[id.0]);
-                }
-                (marks[number], changed) = (holds, changed || holds);
+        let graph = graph::of(&self.defs, marks.len(), |def| def.kind.parts());
+        let is_marked = |at: &usize| {
+            let def = &self.defs[marks.len() + at];
+            let mut marked = seed(self, def);
+            for part in def.kind.parts() {
+                part.ty.each_named(&mut |id| marked |= marks.get(id.0) == Some(&true));
             }
-            if !changed {
-                return marks;
-            }
-        }
+            marked
+        };
+        let reached = graph::first_reached(&graph, (0..graph.len()).filter(is_marked));
+        marks.extend(reached.iter().map(Option::is_some));
+        marks
     }
 
     /// Whether serde's internal buffer cannot hold the type: 128-bit integers, non-string keys and
@@ -492,5 +485,16 @@ fn has_own_rules(def: &TypeDef) -> bool {
             .iter()
             .any(|variant| matches!(&variant.data, Data::Fields(fields) if any(fields))),
         TypeKind::Reply(_) => false,
+    }
+}
+
+/// Lists the parts of a type that must not lead back to it.
+fn inlined_parts(def: &TypeDef) -> Vec<&TypeRef> {
+    match &def.kind {
+        TypeKind::Newtype(inner, _) => vec![inner],
+        TypeKind::Enum(item) if item.tagging == Tagging::Untagged => {
+            def.kind.parts().into_iter().filter(|part| flat_named(&part.ty).is_some()).collect()
+        }
+        kind => kind.fields().into_iter().filter(|it| it.flatten).map(|it| &it.ty).collect(),
     }
 }

@@ -86,7 +86,9 @@ impl Types<'_> {
         }
         let (name, impls) = (ident_text(&item.ident), self.impls());
         // Any manual implementation could be `Display` under another name.
-        if !impls.macro_words.contains(&name) && !impls.traits.iter().any(|(of, _)| *of == id) {
+        if !impls.macro_words.contains(&name)
+            && impls.traits.range((id, String::new())..).next().is_none_or(|(of, _)| *of != id)
+        {
             let message = format!("`{name}` needs `Display` for the detail of its responses");
             let help = "derive `thiserror::Error`, with `#[error(\"…\")]` on each variant";
             self.refuse::<()>(id.0, item.ident.span(), message, Some(help.into()));

@@ -1,11 +1,9 @@
 //! Diagnostics for types that cannot be resolved or have no schema.
 
 use syn::spanned::Spanned;
-use syn::{Item, UseTree};
 
 use super::modules::ModuleId;
 use super::types::{Types, last_name};
-use crate::model::closest;
 
 /// Supported types that need an import, by module.
 const IMPORTS: [(&str, &[&str]); 13] = [
@@ -30,12 +28,12 @@ impl Types<'_> {
         let name = last_name(path);
         let import = IMPORTS.iter().find(|(_, names)| names.contains(&&*name));
         let in_scope = self.modules.names_in_scope(module).chain(["String", "Option", "Vec"]);
-        let similar = closest(&name, in_scope.filter(|other| *other != name));
-        let has_glob = |item: &Item| matches!(item, Item::Use(item) if is_glob(&item.tree));
+        let similar =
+            self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
         let help = match (import, similar) {
             (Some((from, _)), _) => format!("write `use {from}::{name};`"),
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
-            _ if self.modules.items(module).iter().any(|item| has_glob(item)) => format!(
+            _ if self.modules.has_globs(module) => format!(
                 "declare it, or import it by name (`use …::{name};`): the build script can't \
                  see what `*` imports from another crate"
             ),
@@ -90,14 +88,5 @@ impl Types<'_> {
             }
         };
         self.refuse(module, path.span(), message, Some(help.to_owned()))
-    }
-}
-
-fn is_glob(tree: &UseTree) -> bool {
-    match tree {
-        UseTree::Glob(_) => true,
-        UseTree::Path(path) => is_glob(&path.tree),
-        UseTree::Group(group) => group.items.iter().any(is_glob),
-        _ => false,
     }
 }

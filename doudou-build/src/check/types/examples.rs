@@ -1,6 +1,7 @@
 //! Checks that each `#[example]` matches its type.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
@@ -102,9 +103,9 @@ impl Checker<'_> {
             Some(value) => self.ty(value, &field.ty.ty),
             None => !field.required,
         };
-        let is_known = |name: &String| {
-            beside.contains(&&**name) || fields.fields.iter().any(|field| field.wire == *name)
-        };
+        let known = fields.fields.iter().map(|field| &*field.wire).chain(beside.iter().copied());
+        let known: BTreeSet<&str> = known.filter(|_| fields.closed).collect();
+        let is_known = |name: &String| known.contains(&**name);
         fields.fields.iter().all(fits_field) && (!fields.closed || members.keys().all(is_known))
     }
 

@@ -1,5 +1,6 @@
 //! Checks of declared types: duplicate names and unbounded recursion.
 
+mod endless;
 mod examples;
 mod shared_keys;
 
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 pub(super) use examples::fits;
 
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Data, Field, Fields, Service, Tagging, Type, TypeDef, TypeId, TypeKind};
+use crate::model::{Data, Field, Fields, Service, Tagging, Type, TypeDef, TypeKind};
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     for ty in &service.types {
@@ -50,7 +51,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             }
         }
     }
-    endless(service, diagnostics);
+    endless::check(service, diagnostics);
     examples::check(service, diagnostics);
 }
 
@@ -175,83 +176,4 @@ fn flattened_maps(fields: &Fields, diagnostics: &mut Vec<Diagnostic>) {
             .with_secondary(other.span, "also flattened")
             .with_help("flatten at most one map, put it last, and don't combine it with a flattened `Option`"),
     );
-}
-
-/// Rejects recursive types that have no finite value.
-fn endless(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let mut finite = vec![false; service.types.len()];
-    loop {
-        let mut changed = false;
-        // Field types usually have higher ids, so reverse order converges faster.
-        for number in (0..service.types.len()).rev() {
-            if !finite[number] && ends(&service.types[number].kind, &finite) {
-                (finite[number], changed) = (true, true);
-            }
-        }
-        if !changed {
-            break;
-        }
-    }
-    for (number, ty) in service.types.iter().enumerate() {
-        // Report only the types on the cycle, not those that merely contain one.
-        if !finite[number] && leads_back(service, TypeId(number), &finite) {
-            diagnostics.push(
-                Diagnostic::error(
-                    format!("`{}` always contains itself, so it has no finite value", ty.name),
-                    ty.span,
-                    "",
-                )
-                .with_help("put the type that repeats into an `Option` or a `Vec`"),
-            );
-        }
-    }
-}
-
-/// Whether a type has a finite value, given the types already known to have one.
-fn ends(kind: &TypeKind, finite: &[bool]) -> bool {
-    let all = |fields: &Fields| {
-        fields.fields.iter().all(|field| !field.required || type_ends(&field.ty.ty, finite))
-    };
-    match kind {
-        TypeKind::Struct(fields) => all(fields),
-        TypeKind::Newtype(inner, _) => type_ends(&inner.ty, finite),
-        TypeKind::Enum(item) => item.variants.iter().any(|variant| match &variant.data {
-            Data::None => true,
-            Data::Value(value) => type_ends(&value.ty, finite),
-            Data::Fields(fields) => all(fields),
-        }),
-        TypeKind::Reply(_) => true,
-    }
-}
-
-fn type_ends(ty: &Type, finite: &[bool]) -> bool {
-    match ty {
-        Type::List(item, Some(1..)) => type_ends(item, finite),
-        Type::Named(id) => finite[id.0],
-        _ => true,
-    }
-}
-
-/// Whether a type is on a cycle of types without a finite value.
-fn leads_back(service: &Service, start: TypeId, finite: &[bool]) -> bool {
-    let mut seen = vec![false; finite.len()];
-    let mut next = vec![start];
-    while let Some(id) = next.pop() {
-        for part in service.type_def(id).kind.parts() {
-            if type_ends(&part.ty, finite) {
-                continue;
-            }
-            let mut back = false;
-            part.ty.each_named(&mut |inner| {
-                back |= inner == start;
-                if !std::mem::replace(&mut seen[inner.0], true) {
-                    next.push(inner);
-                }
-            });
-            if back {
-                return true;
-            }
-        }
-    }
-    false
 }

@@ -1,5 +1,7 @@
 //! Describes the responses that share a status as one OpenAPI response.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::node::{Node, object};
 use super::schema::{Metadata, Schemas};
 use crate::model::{BodyFormat, Field, Reply, Type};
@@ -43,11 +45,11 @@ pub(super) fn merged(schemas: Schemas<'_>, description: &str, all: &[Alternative
 
 fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     let fields = || all.iter().flat_map(|one| one.headers.iter().copied());
+    let mut by_name: BTreeMap<String, Vec<&Field>> = BTreeMap::new();
+    fields().for_each(|it| by_name.entry(it.wire.to_ascii_lowercase()).or_default().push(it));
     let mut described: Vec<(String, Node)> = Vec::new();
     for field in fields() {
-        if described.iter().any(|(name, _)| name.eq_ignore_ascii_case(&field.wire)) {
-            continue;
-        }
+        let Some(same) = by_name.remove(&field.wire.to_ascii_lowercase()) else { continue };
         let mut header = object();
         if !field.docs.is_empty() {
             header.set("description", &field.docs);
@@ -55,14 +57,10 @@ fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)>
         if field.deprecated {
             header.set("deprecated", true);
         }
-        let is_same = |other: &&Field| other.wire.eq_ignore_ascii_case(&field.wire);
-        let requires =
-            |other: &&Field| is_same(other) && super::is_required(&other.ty.ty, &other.rules);
-        if all.iter().all(|one| one.headers.iter().any(requires)) {
+        if same.iter().filter(|it| super::is_required(&it.ty.ty, &it.rules)).count() >= all.len() {
             header.set("required", true);
         }
-        let types =
-            fields().filter(is_same).map(|it| super::text_schema(schemas, &it.ty.ty, &about(it)));
+        let types = same.iter().map(|it| super::text_schema(schemas, &it.ty.ty, &about(it)));
         described.push((field.wire.clone(), header.with("schema", any_of(types))));
     }
     described
@@ -82,11 +80,9 @@ fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
 }
 
 fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
-    let mut distinct = Vec::new();
-    for schema in schemas {
-        if !distinct.contains(&schema) {
-            distinct.push(schema);
-        }
+    let (mut distinct, mut seen) = (Vec::from_iter(schemas), BTreeSet::new());
+    if distinct.len() > 1 {
+        distinct.retain(|schema| seen.insert(schema.to_text()));
     }
     if distinct.len() == 1 {
         distinct.remove(0)

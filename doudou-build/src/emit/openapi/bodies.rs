@@ -49,7 +49,7 @@ fn whole(schemas: Schemas<'_>, param: &Param) -> Node {
 
 /// Describes a form whose fields are the parameters in `place`.
 fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -> Option<Node> {
-    let (mut properties, mut required, mut encoding) = (Vec::new(), Vec::new(), object());
+    let (mut properties, mut required, mut encoding) = (Vec::new(), Vec::new(), Vec::new());
     for param in method.params_in(place) {
         let is_json = place == Place::Part && schemas.service.is_json_part(&param.ty.ty);
         let docs = with_limit(param);
@@ -65,10 +65,10 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
         let property = text_schema(schemas, &param.ty.ty, &about);
         properties.push((param.wire.clone(), property));
         if is_json {
-            encoding.set(&param.wire, object().with("contentType", JSON));
+            encoding.push((param.wire.clone(), object().with("contentType", JSON)));
         }
         if let Some(separator) = param.separator {
-            encoding.set(&param.wire, list_style(separator));
+            encoding.push((param.wire.clone(), list_style(separator)));
         }
         let is_json = is_json && !matches!(param.ty.ty, Type::Option(_));
         if is_json || param.default.is_none() && is_required(&param.ty.ty, &param.rules) {
@@ -84,8 +84,8 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
         schema.set("required", Node::list(required));
     }
     let mut content = object().with("schema", schema);
-    if encoding != object() {
-        content.set("encoding", encoding);
+    if !encoding.is_empty() {
+        content.set("encoding", Node::Object(encoding));
     }
     // A multipart body needs at least one part (RFC 2046 §5.1.1).
     let needed = needed || place == Place::Part;

@@ -108,12 +108,9 @@ fn license(expression: &str, version: OpenApiVersion) -> Node {
 
 /// Lists the tags in order of first use. The service's own tag gets the trait's docs.
 fn tags(service: &Service, methods: &[&Method]) -> Node {
-    let mut names: Vec<&String> = Vec::new();
-    for tag in methods.iter().flat_map(|method| &method.tags) {
-        if !names.contains(&tag) {
-            names.push(tag);
-        }
-    }
+    let mut seen = std::collections::BTreeSet::new();
+    let used = methods.iter().flat_map(|method| &method.tags);
+    let mut names: Vec<&String> = used.filter(|tag| seen.insert(*tag)).collect();
     // A service without methods still gets its own tag.
     if names.is_empty() {
         names.push(&service.name);

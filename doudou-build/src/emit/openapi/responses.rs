@@ -171,12 +171,18 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
     // The runtime can send these statuses with a generic problem.
     let is_shared = RUNTIME_STATUSES.iter().any(|status| statuses.range().contains(status));
     let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
+    let mut union = Some(any_variant(&problems));
     let alternatives = variants.iter().map(|variant| {
         if !variant.is_problem {
             return Alternative::of(schemas, &variant.reply);
         }
-        let schema = if is_shared { reference(&variant.schema) } else { any_variant(&problems) };
-        let mut alternative = problem(schemas, schema);
+        // The first variant describes the bodies of all.
+        let schema = if is_shared { Some(reference(&variant.schema)) } else { union.take() };
+        let is_described = schema.is_none();
+        let mut alternative = problem(schemas, schema.unwrap_or_else(object));
+        if is_described {
+            alternative.content.clear();
+        }
         alternative.headers.extend(&variant.reply.headers);
         alternative
     });

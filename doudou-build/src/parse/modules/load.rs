@@ -6,6 +6,7 @@ use std::rc::Rc;
 use syn::spanned::Spanned;
 use syn::{Item, ItemMod, UseTree};
 
+use super::deferred::may_declare_modules;
 use super::syntax::{self, Visibility};
 use super::tree::{Binding, Dirs, Module, ModuleId, Modules, Namespace};
 use crate::diagnostics::{Diagnostic, Reporter};
@@ -68,6 +69,12 @@ impl Modules {
         let children = if owns_dir { base.clone() } else { file.with_extension("") };
         let dirs = Dirs { children, base };
         let module = Module { path, file: Some(number), parent, dirs, ..Module::default() };
+        if let Some(deferred) = &mut self.deferred
+            && !may_declare_modules(self.sources.text(number))
+        {
+            deferred.push(ModuleId(self.modules.len()));
+            return Ok(self.insert(module));
+        }
         Ok(match parse_file(self.sources.text(number), number) {
             Ok(file) => {
                 self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
@@ -77,7 +84,7 @@ impl Modules {
         })
     }
 
-    fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
+    pub(super) fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
         let id = self.insert(module);
         for mut item in items {
             let name = syntax::declaration(&item).map(|(name, _)| name).unwrap_or_default();
@@ -138,7 +145,7 @@ impl Modules {
         let (ident, alias) = match tree {
             UseTree::Name(name) => (&name.ident, None),
             UseTree::Rename(rename) => (&rename.ident, Some(ident_text(&rename.rename))),
-            UseTree::Glob(_) => return self.modules[module.0].pending_globs.push((path, vis)),
+            UseTree::Glob(_) => return self.declare_glob(module, path, vis),
             UseTree::Path(tree) => {
                 path.push(ident_text(&tree.ident));
                 return self.add_use(module, path, &tree.tree, vis);
@@ -181,7 +188,6 @@ impl Modules {
         }
         let candidates =
             explicit.as_ref().map_or_else(|| files_of(&dir), |file| [file.clone(), file.clone()]);
-        let span = self.span(parent, item.span());
         let error = match self.sources.find(candidates.clone()) {
             // rustc reports a module that contains its own file.
             Some(file) if explicit.is_some() && self.is_inside(parent, &file) => return None,
@@ -191,7 +197,7 @@ impl Modules {
                     Err(Unreadable::Encoding(span)) => syntax::encoding(span),
                     Err(Unreadable::Io(error)) => Diagnostic::error(
                         format!("module `{name}` can't be read: {error}"),
-                        span,
+                        self.span(parent, item.span()),
                         "",
                     ),
                 }
@@ -199,8 +205,12 @@ impl Modules {
             None => {
                 let mut names = candidates.map(|file| self.sources.relative(&file)).to_vec();
                 names.dedup();
-                Diagnostic::error(format!("module `{name}` has no file"), span, "")
-                    .with_help(format!("create `{}`", names.join("` or `")))
+                Diagnostic::error(
+                    format!("module `{name}` has no file"),
+                    self.span(parent, item.span()),
+                    "",
+                )
+                .with_help(format!("create `{}`", names.join("` or `")))
             }
         };
         Some(self.insert(Module { error: Some(error.by(Reporter::Rustc)), ..module }))
@@ -261,7 +271,7 @@ fn files_of(dir: &Path) -> [PathBuf; 2] {
     [dir.with_extension("rs"), dir.join("mod.rs")]
 }
 
-fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
+pub(super) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
     if let Some(at) = syntax::too_deep(text) {
         let error =
             Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");

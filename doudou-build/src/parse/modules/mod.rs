@@ -3,6 +3,7 @@
 //! The entry module (svc.rs, or a domain) and its descendants are read at once. Other modules of
 //! the crate are read only when a path leads through them.
 
+mod deferred;
 mod exports;
 mod load;
 mod reach;
@@ -11,6 +12,7 @@ mod search;
 mod syntax;
 mod tree;
 
+pub use deferred::{DeferredFile, Outline};
 pub(crate) use syntax::escape;
 pub use syntax::{encoding, segments_of};
 pub use tree::{ItemId, ModuleId, Modules, Resolved};

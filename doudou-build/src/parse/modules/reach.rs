@@ -1,5 +1,7 @@
 //! The inverse of name resolution: a path by which generated code can refer to an item.
 
+use std::collections::BTreeSet;
+
 use super::resolve::Query;
 use super::syntax::{declaration, escape};
 use super::tree::{ItemId, ModuleId, Modules, Namespace, Target};
@@ -44,21 +46,28 @@ impl Modules {
         }
         // Ends cycles of modules that re-export each other.
         self.paths.insert(key.clone(), None);
+        // A re-export can't be more visible than the declaration.
+        self.lookup(home, Query { name: &name, namespace: Namespace::Types, viewer, depth: 0 })?;
         let names = self.with_aliases(name);
         // The ancestors are the likely places, then the modules that import the target by name.
-        let importers = names.iter().filter_map(|name| self.by_name.get(name)).flatten().copied();
-        let likely: Vec<ModuleId> = self.ancestors(home).chain(importers).collect();
-        // Any module can re-export an item with a glob. Private modules are too common to search
-        // the whole crate for each of them.
-        let others = if matches!(target, Target::Item(_)) { self.modules.len() } else { 0 };
-        let mut modules = likely.into_iter().chain((0..others).map(ModuleId));
-        let path = modules.find_map(|module| {
+        let through = |tree: &mut Self, module| {
             let name = names.iter().find(|name| {
                 let query = Query { name, namespace: Namespace::Types, viewer, depth: 0 };
-                self.lookup(module, query).as_ref() == Some(target)
+                tree.lookup(module, query).as_ref() == Some(target)
             })?;
-            let outer = self.visible_path(&Target::Module(module), viewer, depth + 1)?;
+            let outer = tree.visible_path(&Target::Module(module), viewer, depth + 1)?;
             Some(format!("{outer}::{}", escape(name)))
+        };
+        let ancestors: Vec<ModuleId> = self.ancestors(home).collect();
+        let path = ancestors.into_iter().find_map(|module| through(self, module)).or_else(|| {
+            let importers = names.iter().filter_map(|name| self.by_name.get(name)).flatten();
+            let mut others: Vec<ModuleId> = importers.copied().collect();
+            // Any visible glob may re-export an item.
+            if matches!(target, Target::Item(_)) {
+                let globs = self.exporters.iter().copied().chain(self.enclosing(viewer));
+                others.extend(globs.collect::<BTreeSet<_>>());
+            }
+            others.into_iter().find_map(|module| through(self, module))
         });
         self.paths.insert(key, path.clone());
         path

@@ -3,7 +3,7 @@
 //! Glob imports are resolved once and become the edges of a graph. A lookup searches that graph
 //! breadth first, so import cycles cost nothing extra. Imports by name are cached.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use syn::Item;
@@ -162,7 +162,7 @@ impl Modules {
                     seen.insert(source, usize::MAX);
                 }
             }
-            for (&source, &visibility) in &self.modules[module.0].globs {
+            for (source, visibility) in self.globs_towards(module, query) {
                 let inner = self.access(source, query.viewer, access);
                 if visibility <= access && seen.get(&source).is_none_or(|before| *before < inner) {
                     seen.insert(source, inner);
@@ -190,6 +190,27 @@ impl Modules {
             true => binders.iter().copied().filter(in_both).collect(),
             false => globs.keys().copied().filter(in_both).collect(),
         }
+    }
+
+    /// Returns the globs of a module that may lead to a name. Searches backwards from the modules
+    /// that bind the name, unless trying all globs is cheaper.
+    fn globs_towards(&self, module: ModuleId, query: Query<'_>) -> Vec<(ModuleId, Visibility)> {
+        let globs = &self.modules[module.0].globs;
+        let binders = self.by_name.get(query.name).into_iter().flatten().copied();
+        let starts = binders.chain(self.enclosing(query.viewer));
+        let (mut pending, mut found) = (Vec::from_iter(starts.take(globs.len())), BTreeSet::new());
+        let mut steps = pending.len();
+        while let Some(next) = pending.pop() {
+            let exporters = &self.modules[next.0].exported_by;
+            steps += exporters.len();
+            if steps >= globs.len() {
+                return globs.clone().into_iter().collect();
+            }
+            if found.insert(next) {
+                pending.extend(exporters);
+            }
+        }
+        found.into_iter().filter_map(|source| Some((source, *globs.get(&source)?))).collect()
     }
 
     /// Looks a name up among the items and the named imports of a module.
@@ -273,6 +294,9 @@ impl Modules {
     }
 
     fn add_glob(&mut self, module: ModuleId, source: ModuleId, visibility: Visibility) {
+        if visibility < self.path(module).len() {
+            self.modules[source.0].exported_by.push(module);
+        }
         let widest = self.modules[module.0].globs.entry(source).or_insert(visibility);
         *widest = visibility.min(*widest);
     }

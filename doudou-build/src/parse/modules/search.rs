@@ -37,6 +37,9 @@ impl Modules {
     /// Whether the crate includes generated code by one of these names, with `include_service!`,
     /// `include!` or `#[path]`.
     pub(crate) fn includes(&mut self, names: &[&str], output: &Path) -> bool {
+        if let Some(known) = self.included.get(output) {
+            return *known;
+        }
         let is_inclusion = |tree: &Self, module, item: &Item| match item {
             Item::Macro(item) => {
                 let text = item.mac.tokens.to_string();
@@ -54,7 +57,8 @@ impl Modules {
         let has_inclusion = |tree: &Self, module| {
             tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
         };
-        self.search(|_, _, _| true, has_inclusion).is_some()
+        let found = self.search(|_, _, _| true, has_inclusion).is_some();
+        *self.included.entry(output.to_owned()).or_insert(found)
     }
 
     /// Whether the generated code is compiled. A crate may use only the document.

@@ -72,7 +72,7 @@ pub(super) fn too_deep(text: &str) -> Option<usize> {
     const DEEPEST: usize = 100;
     let (mut depth, mut angles, mut signs, mut before) = (0_usize, 0_usize, 0_usize, 0);
     for (at, byte) in text.bytes().enumerate() {
-        signs = if b"&*!-".contains(&byte) { signs + 1 } else { 0 };
+        signs = if matches!(byte, b'&' | b'*' | b'!' | b'-') { signs + 1 } else { 0 };
         match byte {
             b'(' | b'[' | b'{' => (depth, angles) = (depth + 1, 0),
             b')' | b']' | b'}' => (depth, angles) = (depth.saturating_sub(1), 0),

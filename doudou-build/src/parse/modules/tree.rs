@@ -1,6 +1,6 @@
 //! The data of the module tree, and its accessors.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -9,6 +9,7 @@ use syn::Item;
 
 use super::syntax::{Visibility, escape, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::names::Suggestions;
 use crate::parse::cfg::Cfg;
 use crate::parse::finding::Finding;
 use crate::source::{Sources, Span};
@@ -82,6 +83,10 @@ pub(super) struct Module {
     /// Glob imports that are not resolved yet.
     pub(super) pending_globs: Vec<(Vec<String>, Visibility)>,
     pub(super) globs: BTreeMap<ModuleId, Visibility>,
+    /// Whether the module has a glob import, even an unresolved one.
+    pub(super) has_globs: bool,
+    /// The modules that re-export this one with a glob.
+    pub(super) exported_by: Vec<ModuleId>,
     /// Types that implement serde's traits without the derives.
     pub(super) by_hand: BTreeSet<String>,
     /// Names of the children and functions that a `cfg` disables.
@@ -124,15 +129,23 @@ pub struct Modules {
     pub(super) crate_dir: PathBuf,
     /// The module of the service.
     pub(super) entry: Option<ModuleId>,
-    pub(super) by_path: BTreeMap<Vec<String>, ModuleId>,
+    pub(super) by_path: HashMap<Vec<String>, ModuleId>,
     /// For each name, the modules that declare it or import it by name.
-    pub(super) by_name: BTreeMap<String, BTreeSet<ModuleId>>,
+    pub(super) by_name: HashMap<String, BTreeSet<ModuleId>>,
     /// For each name, the names that `use … as …` gives it.
     pub(super) aliases: BTreeMap<String, BTreeSet<String>>,
     /// Resolved imports. `None` also marks an import that is being resolved, which ends cycles.
     pub(super) imports: BTreeMap<(ModuleId, Vec<String>, Namespace), Option<Target>>,
     /// While globs are being resolved: modules whose globs must be resolved too.
     pub(super) glob_queue: Option<Vec<ModuleId>>,
+    /// The modules with a glob import that isn't private.
+    pub(super) exporters: BTreeSet<ModuleId>,
+    /// The modules whose files wait to be parsed. `None` if files are parsed at once.
+    pub(super) deferred: Option<Vec<ModuleId>>,
+    /// Whether the crate includes a generated file, for the files that were searched for.
+    pub(super) included: BTreeMap<PathBuf, bool>,
+    /// Limits the searches for names that are similar to an unknown one.
+    pub suggestions: Suggestions,
     /// Cached paths for generated code, by target and by depth of the viewing module.
     pub(super) paths: BTreeMap<(Target, usize), Option<String>>,
 }
@@ -230,7 +243,30 @@ impl Modules {
     }
 
     pub(super) fn bind(&mut self, module: ModuleId, name: String, to: Binding, vis: Visibility) {
-        self.by_name.entry(name.clone()).or_default().insert(module);
+        self.index_name(module, &name);
         self.modules[module.0].bindings.entry(name).or_default().push((to, vis));
+    }
+
+    pub(super) fn index_name(&mut self, module: ModuleId, name: &str) {
+        match self.by_name.get_mut(name) {
+            Some(binders) => binders.extend([module]),
+            None => self.by_name.extend([(name.to_owned(), [module].into())]),
+        }
+    }
+
+    pub(super) fn declare_glob(&mut self, module: ModuleId, path: Vec<String>, vis: Visibility) {
+        self.exporters.extend((vis < self.path(module).len()).then_some(module));
+        self.modules[module.0].has_globs = true;
+        self.modules[module.0].pending_globs.push((path, vis));
+    }
+
+    /// Whether a module has a `use …::*`.
+    pub(crate) fn has_globs(&self, module: ModuleId) -> bool {
+        self.modules[module.0].has_globs
+    }
+
+    /// Lists the modules whose private names the module at `viewer` can see.
+    pub(super) fn enclosing(&self, viewer: &[String]) -> impl Iterator<Item = ModuleId> {
+        (1..=viewer.len()).filter_map(|length| self.by_path.get(&viewer[..length]).copied())
     }
 }

@@ -3,7 +3,7 @@
 //! One service has several implementations: [`by_hand`] on hyper, [`generated`] by doudou from
 //! [`svc`], and [`peers`] on other frameworks. The programs `by-hand` and `generated` run the first
 //! two. [`calls`] has the clients, and [`routes`] adds routes to the generated server. The program
-//! `generate` times the generator on [`synthetic`] services.
+//! `generate` times the generator on [`synthetic`] and [`growth`] services.
 //!
 //! [`endpoints`] generates services for comparing compile times, and [`package`] compiles them.
 //!
@@ -17,6 +17,7 @@ pub mod cpu;
 pub mod endpoints;
 pub mod fillers;
 pub mod generated;
+pub mod growth;
 pub mod load;
 pub mod package;
 pub mod peers;

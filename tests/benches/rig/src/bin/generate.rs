@@ -2,12 +2,13 @@
 //!
 //! Arguments: the package folder, the output folder and a mode. `parse` runs only the Rust parser.
 //! `check` runs the generator with all outputs disabled. `server`, `client`, `openapi` or a list
-//! such as `server,client` selects the outputs.
+//! such as `server,client` selects the outputs. `fields=1000` generates that service of [`growth`]
+//! in the output folder instead.
 
 use std::fs;
 use std::time::Instant;
 
-use doudou_bench_rig::{Error, cpu};
+use doudou_bench_rig::{Error, cpu, growth};
 
 fn main() -> Result<(), Error> {
     let mut arguments = std::env::args().skip(1);
@@ -18,6 +19,9 @@ fn main() -> Result<(), Error> {
     let (clock, start) = (Instant::now(), cpu::of_this_thread());
     if what == "parse" {
         syn::parse_file(&text)?;
+    } else if let Some((name, count)) = what.split_once('=') {
+        let dimension = growth::DIMENSIONS.iter().find(|dimension| dimension.name == name);
+        dimension.ok_or("unknown service")?.generate(count.parse()?, out.as_ref())?;
     } else {
         let wanted = |product| what.split(',').any(|word| word == product);
         doudou_build::configure()

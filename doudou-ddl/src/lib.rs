@@ -7,6 +7,7 @@ mod diff;
 pub mod emit;
 pub mod model;
 pub mod normalise;
+mod parallel;
 pub mod parse;
 mod plan;
 pub mod sql;

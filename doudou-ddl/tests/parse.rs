@@ -179,3 +179,35 @@ fn broken_sources_never_panic() {
     std::fs::remove_file(&file).unwrap();
     assert!(parsed_whole > 0 && refused > 0, "{parsed_whole} {refused}");
 }
+
+/// A file that has the word `mod` is parsed by the calling thread, and any other by a worker.
+#[test]
+fn threads_change_neither_tables_nor_diagnostics() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("threads");
+    std::fs::create_dir_all(&folder).unwrap();
+    let root: Vec<_> = (0..80).map(|n| format!("mod t{n}; pub use t{n}::*;\n")).collect();
+    std::fs::write(folder.join("mod.rs"), root.concat()).unwrap();
+    let [sequential, parallel] = ["// mod", ""].map(|last_line| {
+        for n in 0..80 {
+            let (other, broken) = ((n + 33) % 79, if n == 79 { "struct" } else { "" });
+            let text = format!(
+                "use super::*;
+                pub enum Kind{n} {{ A{n} }}
+                pub struct Base{n} {{ /* 豆 */ #[dd(pk, atuo)] id: u64 }}
+                #[derive(Table)] {broken} pub struct T{n} {{
+                    #[dd(embed)] base: Base{other},
+                    #[dd(references(T{other}.id))] parent: i8,
+                    #[dd(default = \"'B'\")] kind: Option<Kind{other}>,
+                    name: Strng,
+                }}\n{last_line}"
+            );
+            std::fs::write(folder.join(format!("t{n}.rs")), text).unwrap();
+        }
+        parse(&folder, "").unwrap()
+    });
+    let names = parallel.schema.tables.iter().map(|table| table.name.clone());
+    assert!(names.eq((0..79).map(|n| format!("t_{n}"))), "{}", tables(&parallel));
+    assert_eq!(tables(&parallel), tables(&sequential));
+    assert_eq!(parallel.diagnostics.iter().count(), 79 * 4 + 1, "{}", parallel.diagnostics);
+    assert!(parallel.diagnostics.iter().eq(sequential.diagnostics.iter()));
+}

@@ -21,6 +21,10 @@ use sqlx::{ConnectOptions as _, Connection as _};
 
 use self::server::{Database, servers};
 
+/// The allocator of the program `doudou-ddl`.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Number of tables.
 const TABLES: usize = 1_000;
 /// Repetitions of the fast steps. The shortest time is reported, because noise only adds time.

@@ -18,10 +18,12 @@ mod table;
 mod tests;
 mod undeclared;
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::{Schema, Server, Table};
 use crate::normalise::{canonical, keep_former_collations, unsupported};
+use crate::parallel;
 use crate::plan::Plan;
 
 /// Options for comparing schemas.
@@ -79,21 +81,22 @@ pub fn diff_understood(
 ) -> Result<Plan, Vec<Conflict>> {
     let mut conflicts = conflicts(desired, actual, server);
     let existing = actual.matcher(server);
-    let complete = |table: &Table| match existing(table) {
-        Some(actual) => keep_former_collations(table, actual, server).into_owned(),
-        None => table.clone(),
-    };
-    let declared: Vec<Table> = desired.tables.iter().map(complete).collect();
-    let to_canonical = |declared: &Table| {
-        let Some(respelled) = understood.iter().find(|table| table.name == declared.name) else {
+    let declared = desired.tables.iter().map(|table| match existing(table) {
+        Some(actual) => keep_former_collations(table, actual, server),
+        None => Cow::Borrowed(table),
+    });
+    let declared: Vec<Cow<'_, Table>> = declared.collect();
+    let understood: BTreeMap<_, _> = understood.iter().rev().map(|it| (&it.name, it)).collect();
+    let to_canonical = |declared: &Cow<'_, Table>| {
+        let Some(&respelled) = understood.get(&declared.name) else {
             return canonical(declared, server);
         };
         let mut table = respelled.clone();
         keep_renames(&mut table, declared);
         canonical(&table, server)
     };
-    let desired: Vec<Table> = declared.iter().map(to_canonical).collect();
-    let actual: Vec<Table> = actual.tables.iter().map(|table| canonical(table, server)).collect();
+    let desired = parallel::map(&declared, to_canonical);
+    let actual = parallel::map(&actual.tables, |table| canonical(table, server));
     let plan = order::plan(&declared, desired, &actual, server, options, &mut conflicts);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
 }
@@ -110,15 +113,17 @@ fn keep_renames(table: &mut Table, declared: &Table) {
 fn conflicts(desired: &Schema, actual: &Schema, server: &Server) -> Vec<Conflict> {
     let mut conflicts = Vec::new();
     let mut names = BTreeMap::new();
-    for table in &desired.tables {
-        let problems = unsupported(table, server).into_iter();
+    let views: BTreeSet<_> = actual.views.iter().map(|view| server.table_key(view)).collect();
+    let checked = parallel::map(&desired.tables, |table| (table, unsupported(table, server)));
+    for (table, problems) in checked {
+        let problems = problems.into_iter();
         conflicts.extend(problems.map(|one| Conflict { table: one.table, message: one.message }));
         let key = server.table_key(&table.name);
         if let Some(other) = names.insert(key.clone(), &table.name) {
             let message = format!("`{other}` is the same table on this server: rename one of them");
             conflicts.push(Conflict { table: table.name.clone(), message });
         }
-        if actual.views.iter().any(|view| server.table_key(view) == key) {
+        if views.contains(&key) {
             let message = "a view with this name exists: drop it, or rename the struct";
             conflicts.push(Conflict { table: table.name.clone(), message: message.to_owned() });
         }

@@ -1,6 +1,7 @@
 //! Orders the statements of a plan: referenced tables first, dropped tables last. Foreign keys are
 //! dropped temporarily while their columns change.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::counts::{Parent, orphans};
@@ -50,7 +51,7 @@ struct KeyMoves {
 }
 
 pub(super) fn plan(
-    declared: &[Table],
+    declared: &[Cow<'_, Table>],
     desired: Vec<Table>,
     actual: &[Table],
     server: &Server,
@@ -73,14 +74,17 @@ pub(super) fn plan(
             && !desired.is_partitioned()
             && !desired.columns.iter().any(|it| it.auto_increment)
         {
-            current.remove_generated_key(server);
+            current.to_mut().remove_generated_key(server);
         }
         match renames::of_columns(&desired, &current) {
             Err(conflict) => conflicts.push(conflict),
             Ok((renames, done)) => {
                 let table = desired.name.clone();
                 plan.kept.extend(done.map(|reason| Kept { table, reason }));
-                let actual = renames::renamed(current, &renames);
+                let actual = match renames.is_empty() {
+                    true => current,
+                    false => Cow::Owned(renames::renamed(current.into_owned(), &renames)),
+                };
                 let mut pair = Pair { declared, desired, actual, original, renames, server };
                 if options.keep_undeclared {
                     undeclared::keep_checks(&mut pair, &mut plan.kept);
@@ -98,7 +102,7 @@ pub(super) fn plan(
     }
 
     // The remaining tables have no struct.
-    let outside: Vec<&Table> = actual.values().map(|(current, _)| current).collect();
+    let outside: Vec<&Table> = actual.values().map(|(current, _)| &**current).collect();
     let mut dropped = Vec::new();
     for current in
         outside.iter().filter(|current| server.has_prefix(&current.name, &options.prefix))
@@ -190,12 +194,15 @@ fn under_new_names<'a>(
     actual: &'a [Table],
     renamed: &[Rename],
     server: &Server,
-) -> BTreeMap<String, (Table, &'a Table)> {
+) -> BTreeMap<String, (Cow<'a, Table>, &'a Table)> {
     let new_name = |name: &str| {
         let rename = renamed.iter().find(|rename| rename.from == name);
         rename.map_or_else(|| name.to_owned(), |rename| rename.to.clone())
     };
     let renamed = |table: &'a Table| {
+        if renamed.is_empty() {
+            return (table.name.clone(), (Cow::Borrowed(table), table));
+        }
         let mut current = table.clone();
         current.name = new_name(&table.name);
         // Server-generated constraint names follow the table name.
@@ -215,7 +222,7 @@ fn under_new_names<'a>(
         for key in current.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
             key.table = new_name(&key.table);
         }
-        (current.name.clone(), (current, table))
+        (current.name.clone(), (Cow::Owned(current), table))
     };
     actual.iter().map(renamed).collect()
 }
@@ -231,10 +238,10 @@ fn follow_column_renames(tables: &mut [TablePlan<'_>]) {
             _ => None,
         })
         .collect();
-    for entry in tables {
+    for entry in tables.iter_mut().filter(|_| !renames.is_empty()) {
         let TablePlan::Existing(pair, _) = entry else { continue };
         let own = pair.desired.name.clone();
-        for key in pair.actual.foreign_keys.iter_mut().filter(|key| key.table != own) {
+        for key in pair.actual.to_mut().foreign_keys.iter_mut().filter(|key| key.table != own) {
             let Some(renames) = renames.get(&key.table) else { continue };
             for column in &mut key.references {
                 if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, column))

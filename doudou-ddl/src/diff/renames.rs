@@ -39,8 +39,9 @@ pub(super) fn of_columns(
         }
     }
     // Names that differ only in case.
-    for column in &desired.columns {
-        let Some(old) = actual.column(&column.name) else { continue };
+    for (at, column) in desired.columns.iter().enumerate() {
+        let unmoved = actual.columns.get(at).filter(|old| old.name == column.name);
+        let Some(old) = unmoved.or_else(|| actual.column(&column.name)) else { continue };
         let is_renamed = |rename: &Rename| rename.from == old.name || rename.to == column.name;
         if old.name != column.name && !pending.iter().any(is_renamed) {
             pending.push(Rename { from: old.name.clone(), to: column.name.clone() });
@@ -142,9 +143,6 @@ fn distance(desired: &Table, actual: &Table, cycle: &[Rename]) -> usize {
 
 /// Returns the table with the column renames applied.
 pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
-    if renames.is_empty() {
-        return table;
-    }
     let new_name = |name: &mut String| {
         if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, name)) {
             name.clone_from(&rename.to);

@@ -1,5 +1,7 @@
 //! Compares two versions of a table and builds its `ALTER TABLE` clauses.
 
+use std::borrow::Cow;
+
 use super::columns::{self, own_check, sequence};
 use super::loss::Rows;
 use super::renames::Rename;
@@ -15,7 +17,7 @@ pub(super) struct Pair<'a> {
     /// The declared table in canonical form. Used for comparison.
     pub(super) desired: Table,
     /// The database's table in canonical form, with pending renames applied.
-    pub(super) actual: Table,
+    pub(super) actual: Cow<'a, Table>,
     /// The database's table in canonical form, with its current names. Used to count rows.
     pub(super) original: &'a Table,
     /// The columns that are to be renamed.
@@ -136,7 +138,7 @@ pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
     let Options { ignore_order, keep_undeclared, .. } = *options;
     let mut delta = Delta::default();
     // Fast path: most tables are unchanged.
-    if pair.renames.is_empty() && pair.desired == pair.actual {
+    if pair.renames.is_empty() && pair.desired == *pair.actual {
         return delta;
     }
     let mut recreated = Vec::new();

@@ -1,5 +1,7 @@
 //! Detects declared features that a server does not support.
 
+use std::fmt::{self, Display};
+
 use doudou_build::syntax::closest;
 
 use super::charset::{rename_charset, rename_collation};
@@ -46,18 +48,18 @@ pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
 }
 
 /// Formats the product and version: `MySQL 5.7.44`.
-fn name(server: &Server) -> String {
+fn name(server: &Server) -> impl Display {
     let name = match server.flavor {
         Flavor::MySql => "MySQL",
         Flavor::MariaDb => "MariaDB",
     };
     let (major, minor, patch) = server.version;
-    format!("{name} {major}.{minor}.{patch}")
+    fmt::from_fn(move |f| write!(f, "{name} {major}.{minor}.{patch}"))
 }
 
 fn of_column(column: &Column, server: &Server) -> Vec<String> {
-    let what = format!("column `{}`", column.name);
-    let mut found = text(&what, &column.charset, &column.collation, server);
+    let what = format_args!("column `{}`", column.name);
+    let mut found = text(what, &column.charset, &column.collation, server);
     let name = name(server);
     let mut report = |complaint: String| found.push(format!("{what} {complaint}"));
     if let ColumnType::Other(ty) = &column.ty
@@ -109,7 +111,7 @@ fn has_type(ty: &str, server: &Server) -> bool {
 }
 
 fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
-    let what = format!("index `{}`", index.name);
+    let what = format_args!("index `{}`", index.name);
     let name = name(server);
     let mut found = Vec::new();
     let is_expression = |key: &IndexKey| matches!(key, IndexKey::Expression(_));
@@ -218,7 +220,7 @@ fn of_check(check: &Check, server: &Server) -> Option<String> {
 
 /// Reports an unknown charset or collation.
 fn text(
-    what: &str,
+    what: impl Display,
     charset: &Option<String>,
     collation: &Option<String>,
     server: &Server,

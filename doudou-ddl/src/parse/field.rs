@@ -7,12 +7,21 @@ use syn::{Lit, Type};
 use super::index::{self, IndexSyntax};
 use super::names::{RenameRule, column_name};
 use super::problem::{Declared, Problem, SourceSpan};
-use super::reader::Reader;
 use super::reference::ReferenceSyntax;
-use super::registry::Target;
+use super::registry::{Target, attribute_items};
 use super::syntax::{Item, Value, text};
+use super::types::{RustType, TypeSyntax};
 use super::{sql, sqlx, types};
 use crate::model::{Column, ColumnType, DefaultValue, Generated};
+
+/// A field before the names in its type are resolved.
+pub(super) enum MemberSyntax {
+    /// A column whose type has only built-in names.
+    Column(Box<Field>),
+    Unresolved(Box<FieldSyntax>, TypeSyntax),
+    /// The path of an embedded struct, and the attribute that embeds it.
+    Embed(Declared<Vec<String>>, SourceSpan),
+}
 
 /// The contribution of a field to its table.
 #[derive(Debug)]
@@ -75,10 +84,10 @@ struct Attributes {
 }
 
 impl Attributes {
-    fn read(reader: &mut Reader, module: ModuleId, field: &syn::Field) -> Self {
+    fn read(module: ModuleId, field: &syn::Field, problems: &mut Vec<Problem>) -> Self {
         let mut declared = Self::default();
-        for item in reader.items(module, &field.attrs, Target::Field) {
-            declared.read_item(&item, &mut reader.problems);
+        for item in attribute_items(module, &field.attrs, Target::Field, problems) {
+            declared.read_item(&item, problems);
         }
         declared
     }
@@ -203,22 +212,22 @@ fn expression(item: &Item, problems: &mut Vec<Problem>) -> Option<Declared<Strin
 /// Parses a field. `rule` is the struct's `#[sqlx(rename_all)]`. Returns `None` if the field adds
 /// no column.
 pub(super) fn read(
-    reader: &mut Reader,
     module: ModuleId,
     field: &syn::Field,
     rule: Option<RenameRule>,
-) -> Option<Member> {
+    problems: &mut Vec<Problem>,
+) -> Option<MemberSyntax> {
     let ident = field.ident.as_ref()?;
     let place = SourceSpan::new(module, ident.span());
     let ident = ident_text(ident);
     let sqlx = sqlx::child(&field.attrs);
-    let declared = Attributes::read(reader, module, field);
+    let declared = Attributes::read(module, field, problems);
     if declared.skip.is_some() || sqlx.skip {
         return None;
     }
     if let Some(place) = declared.embed.or(sqlx.flatten.then_some(place)) {
         if let Some(column) = declared.declares_column() {
-            reader.problems.push(
+            problems.push(
                 Problem::error(
                     column,
                     format!("`{ident}` is embedded and can't have column attributes"),
@@ -226,71 +235,73 @@ pub(super) fn read(
                 .help("move the attribute to a field of the embedded struct"),
             );
         }
-        return embed(reader, module, &field.ty, place);
+        let value = match &field.ty {
+            Type::Path(path) if path.qself.is_none() => segments_of(&path.path),
+            _ => Vec::new(),
+        };
+        let path = Declared { value, place: types::place_of(module, &field.ty) };
+        return Some(MemberSyntax::Embed(path, place));
     }
-    let name = name(&ident, place, &declared, &sqlx, rule, &mut reader.problems);
-    let rust = types::read(
-        &mut reader.modules,
-        &reader.named,
-        module,
-        sqlx.try_from.as_ref().unwrap_or(&field.ty),
-    );
+    let name = name(&ident, place, &declared, &sqlx, rule, problems);
     let ty_place = match &declared.ty {
         Some(ty) => ty.place,
         None => types::place_of(module, &field.ty),
     };
-    let problems = &mut reader.problems;
-    let ty = match &declared.ty {
-        Some(ty) => sql::column_type(ty, problems),
-        None if sqlx.json => Some(ColumnType::Json),
-        None => rust.column.map_err(|problem| problems.push(*problem)).ok(),
-    };
-    // A rejected type gets a placeholder, which later checks skip.
-    let mut column = Column::new(name.value, ty.unwrap_or(ColumnType::Other(String::new())));
-    column.nullable = (rust.nullable || declared.null.is_some()) && declared.not_null.is_none();
-    let at = |place: Option<SourceSpan>| place.unwrap_or(name.place);
-    let mut places = ColumnSpans {
-        name: name.place,
-        ty: ty_place,
-        default: at(declared.default.as_ref().map(|declared| declared.place)),
-        auto: at(declared.auto),
-        on_update: at(declared.on_update.as_ref().map(|declared| declared.place)),
-        renamed_from: at(declared.rename_from.as_ref().map(|declared| declared.place)),
-        comment: at(declared.comment.as_ref().map(|declared| declared.place)),
-    };
-    fill(&mut column, &declared, problems);
-    let mut check = declared.check;
-    if let Some(extra) = &declared.extra {
-        add_extra(&mut column, &mut places, &mut check, extra, problems);
-    }
-    if column.comment.is_empty() && declared.comment.is_none() {
-        column.comment = docs(&field.attrs);
-    }
-    let (indexes, references) = (declared.indexes, declared.references);
-    Some(Member::Column(Box::new(Field { ident, column, places, indexes, references, check })))
+    let (docs, is_json) = (docs(&field.attrs), sqlx.json);
+    let syntax = FieldSyntax { ident, name, declared, ty_place, docs, is_json };
+    Some(match TypeSyntax::read(module, sqlx.try_from.as_ref().unwrap_or(&field.ty)) {
+        TypeSyntax::Known(rust) => MemberSyntax::Column(syntax.finish(rust, problems)),
+        ty => MemberSyntax::Unresolved(Box::new(syntax), ty),
+    })
 }
 
-/// Resolves the struct of an embedded field.
-fn embed(reader: &mut Reader, module: ModuleId, ty: &Type, place: SourceSpan) -> Option<Member> {
-    let path = match ty {
-        Type::Path(path) if path.qself.is_none() => segments_of(&path.path),
-        _ => Vec::new(),
-    };
-    let found = reader.named.resolve(&mut reader.modules, module, &path);
-    if let Some(id) = found
-        && matches!(&*reader.modules.item(id), syn::Item::Struct(_))
-    {
-        return Some(Member::Embed(id, place));
+/// A field that lacks only its resolved Rust type.
+pub(super) struct FieldSyntax {
+    ident: String,
+    name: Declared<String>,
+    declared: Attributes,
+    ty_place: SourceSpan,
+    docs: String,
+    is_json: bool,
+}
+
+impl FieldSyntax {
+    /// Whether the column's type follows from the Rust type.
+    pub(super) fn needs_column_type(&self) -> bool {
+        self.declared.ty.is_none() && !self.is_json
     }
-    if !reader.modules.broken {
-        let message = "only a struct of the domain can be embedded";
-        let meant = path.last().and_then(|name| reader.named.closest(name));
-        reader.problems.push(Problem::error(types::place_of(module, ty), message).meant(
-            meant.filter(|meant| Some(*meant) != path.last().map(|name| &**name)),
-            "name a struct with named fields",
-        ));
+
+    pub(super) fn finish(self, rust: RustType, problems: &mut Vec<Problem>) -> Box<Field> {
+        let Self { ident, name, declared, ty_place, docs, is_json } = self;
+        let ty = match &declared.ty {
+            Some(ty) => sql::column_type(ty, problems),
+            None if is_json => Some(ColumnType::Json),
+            None => rust.column.map_err(|problem| problems.push(*problem)).ok(),
+        };
+        // A rejected type gets a placeholder, which later checks skip.
+        let mut column = Column::new(name.value, ty.unwrap_or(ColumnType::Other(String::new())));
+        column.nullable = (rust.nullable || declared.null.is_some()) && declared.not_null.is_none();
+        let at = |place: Option<SourceSpan>| place.unwrap_or(name.place);
+        let mut places = ColumnSpans {
+            name: name.place,
+            ty: ty_place,
+            default: at(declared.default.as_ref().map(|declared| declared.place)),
+            auto: at(declared.auto),
+            on_update: at(declared.on_update.as_ref().map(|declared| declared.place)),
+            renamed_from: at(declared.rename_from.as_ref().map(|declared| declared.place)),
+            comment: at(declared.comment.as_ref().map(|declared| declared.place)),
+        };
+        fill(&mut column, &declared, problems);
+        let mut check = declared.check;
+        if let Some(extra) = &declared.extra {
+            add_extra(&mut column, &mut places, &mut check, extra, problems);
+        }
+        if column.comment.is_empty() && declared.comment.is_none() {
+            column.comment = docs;
+        }
+        let (indexes, references) = (declared.indexes, declared.references);
+        Box::new(Field { ident, column, places, indexes, references, check })
     }
-    None
 }
 
 /// Determines the column name and checks that sqlx uses the same name.
@@ -327,7 +338,7 @@ fn name(
 
 /// Applies the declared attributes to the column.
 fn fill(column: &mut Column, declared: &Attributes, problems: &mut Vec<Problem>) {
-    let name = column.name.clone();
+    let name = &column.name;
     let mut refuse = |place: SourceSpan, message: String, help: &str| {
         problems.push(Problem::error(place, message).help(help));
     };

@@ -1,11 +1,14 @@
 //! The files of a domain: the module tree, or every file of the folder.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use doudou_build::Diagnostic;
-use doudou_build::syntax::{Modules, Sources, Unreadable, dependency_names, encoding};
+use doudou_build::syntax::{ItemId, Modules, Sources, Unreadable, dependency_names, encoding};
+
+use super::definition::{self, Definition};
+use crate::parallel;
 
 /// An error that prevents reading a domain.
 #[derive(Debug, thiserror::Error)]
@@ -27,8 +30,19 @@ pub enum ParseError {
     },
 }
 
+/// Whether the modules keep their syntax trees.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Syntax {
+    Keep,
+    /// Lets several threads parse the files.
+    Discard,
+}
+
 /// Reads every module of a domain.
-pub(super) fn read(domain: &Path) -> Result<Modules, ParseError> {
+pub(super) fn read(
+    domain: &Path,
+    syntax: Syntax,
+) -> Result<(Modules, BTreeMap<ItemId, Definition>), ParseError> {
     let whole = std::path::absolute(domain).map_err(|source| unreadable(domain, source))?;
     let root = root_file(&whole);
     let folder = Some(&whole).filter(|path| path.is_dir());
@@ -38,23 +52,37 @@ pub(super) fn read(domain: &Path) -> Result<Modules, ParseError> {
     let place = Location::of(&whole);
     let mut modules = Modules::new(Sources::new(&place.package), &place.crate_dir);
     let files = folder.map_or(Ok(Vec::new()), |folder| rust_files(folder))?;
-    if let Some(root) = root {
-        load(&mut modules, &place, &root)?;
-        if !modules.broken {
-            warn_of_unreached(&mut modules, &files);
-        }
-        return Ok(modules);
+    if syntax == Syntax::Discard {
+        modules.defer();
     }
-    let (mut read, mut seen) = (BTreeSet::new(), 0);
-    for file in files {
-        if !read.contains(&file) {
-            load(&mut modules, &place, &file)?;
+    let (mut read, mut count) = (HashSet::new(), 0);
+    for file in if root.is_some() { root.as_slice() } else { &files } {
+        if !read.contains(file) {
+            load(&mut modules, &place, file)?;
         }
         // Reading a file also reads its submodules.
-        read.extend(paths(&modules, seen));
-        seen = modules.ids().count();
+        while let Some(path) = modules.sources.path(count) {
+            read.insert(path.to_owned());
+            count += 1;
+        }
     }
-    Ok(modules)
+    let definitions = definitions(&mut modules);
+    if !modules.broken {
+        warn_of_unreached(&mut modules, files.iter().filter(|file| !read.contains(*file)));
+    }
+    Ok((modules, definitions))
+}
+
+/// Parses the deferred files, and returns the definitions of all modules.
+fn definitions(modules: &mut Modules) -> BTreeMap<ItemId, Definition> {
+    let parsed = parallel::map(&modules.deferred_files(), |file| {
+        let (outline, items) = file.parse();
+        (outline, definition::read_all(file.module, &items))
+    });
+    let (outlines, deferred): (_, Vec<_>) = parsed.into_iter().unzip();
+    modules.complete(outlines);
+    let others = modules.ids().map(|module| definition::read_all(module, modules.items(module)));
+    others.chain(deferred).flatten().collect()
 }
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
@@ -126,12 +154,15 @@ fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
     let failed = |source| unreadable(folder, source);
     let mut entries = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(failed)? {
-        let path = entry.map_err(failed)?.path();
-        entries.push((path.is_dir(), !path.ends_with("mod.rs"), path));
+        let entry = entry.map_err(failed)?;
+        let (name, kind) = (entry.file_name(), entry.file_type().map_err(failed)?);
+        let is_folder = kind.is_dir() || kind.is_symlink() && entry.path().is_dir();
+        entries.push((is_folder, name != "mod.rs", name));
     }
     entries.sort();
     let mut files = Vec::new();
-    for (is_folder, _, path) in entries {
+    for (is_folder, _, name) in entries {
+        let path = folder.join(name);
         if is_folder {
             files.extend(rust_files(&path)?);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
@@ -141,16 +172,9 @@ fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
     Ok(files)
 }
 
-/// Returns the files of all modules except the first `seen`.
-fn paths(modules: &Modules, seen: usize) -> BTreeSet<PathBuf> {
-    let files = modules.ids().skip(seen).map(|module| modules.file(module));
-    files.filter_map(|file| modules.sources.path(file).map(Path::to_owned)).collect()
-}
-
 /// Warns about files without a `mod` declaration, whose tables would be ignored silently.
-fn warn_of_unreached(modules: &mut Modules, files: &[PathBuf]) {
-    let read = paths(modules, 0);
-    for file in files.iter().filter(|file| !read.contains(*file)) {
+fn warn_of_unreached<'a>(modules: &mut Modules, files: impl Iterator<Item = &'a PathBuf>) {
+    for file in files {
         let stem = file.file_stem().map(|stem| stem.to_string_lossy().into_owned());
         let name = stem.unwrap_or_default();
         let Ok(number) = modules.sources.read(file) else { continue };

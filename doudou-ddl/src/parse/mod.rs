@@ -44,6 +44,7 @@
 
 pub(crate) mod bindings;
 mod check;
+mod definition;
 mod field;
 mod files;
 mod index;
@@ -52,6 +53,8 @@ mod problem;
 mod reader;
 mod reference;
 mod registry;
+mod resolve;
+mod settings;
 mod sql;
 mod sqlx;
 mod syntax;
@@ -112,7 +115,7 @@ pub(crate) struct Site {
 ///
 /// There is no such folder or file, or it can't be read.
 pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
-    let mut reader = reader::Reader::new(files::read(domain)?, files::derive_crates(domain));
+    let mut reader = reader::Reader::new(domain, files::Syntax::Discard)?;
     let structs = reader.tables();
     let drafts = table::assemble(&mut reader, &structs, prefix);
     check::check(&drafts, &mut reader.problems);
@@ -120,8 +123,7 @@ pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
     let mut places = BTreeMap::new();
     let mut tables = Vec::new();
     let found = problem::locate_all(problems, &mut modules);
-    let spans: Vec<_> =
-        drafts.iter().map(|draft| modules.span(draft.place.module, draft.place.span)).collect();
+    let spans: Vec<_> = drafts.iter().map(|draft| draft.place.locate(&modules)).collect();
     let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
     let files: BTreeSet<PathBuf> = modules.ids().filter_map(path).collect();
     let mut sites = BTreeMap::new();

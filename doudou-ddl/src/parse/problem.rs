@@ -11,23 +11,25 @@ use proc_macro2::Span as SynSpan;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SourceSpan {
     pub(super) module: ModuleId,
-    pub(super) span: SynSpan,
+    /// The line and column of both ends. syn's spans are valid only on their own thread.
+    ends: [(u32, u32); 2],
     /// A byte range within the string literal at the span, if only that part is meant.
-    within: Option<(usize, usize)>,
+    within: Option<(u32, u32)>,
 }
 
 impl SourceSpan {
     pub(super) fn new(module: ModuleId, span: SynSpan) -> Self {
-        Self { module, span, within: None }
+        let ends = [span.start(), span.end()].map(|at| (at.line as u32, at.column as u32));
+        Self { module, ends, within: None }
     }
 
     /// Narrows the span of a string literal to a byte range of its value.
     pub(super) fn part(self, range: Range<usize>) -> Self {
-        Self { within: Some((range.start, range.end)), ..self }
+        Self { within: Some((range.start as u32, range.end as u32)), ..self }
     }
 
-    fn locate(self, modules: &Modules) -> Span {
-        let span = modules.span(self.module, self.span);
+    pub(super) fn locate(self, modules: &Modules) -> Span {
+        let span = modules.sources.span(modules.file(self.module), self.ends);
         let Some((start, end)) = self.within else { return span };
         let source = modules.sources.text(modules.file(self.module));
         let Some(literal) = source.get(span.range()) else { return span };
@@ -35,7 +37,7 @@ impl SourceSpan {
         let Some(quote) = literal.find('"').filter(|_| !literal.contains('\\')) else {
             return span;
         };
-        let (start, end) = (quote + 1 + start, quote + 1 + end.max(start + 1));
+        let (start, end) = (quote + 1 + start as usize, quote + 1 + end.max(start + 1) as usize);
         match literal.is_char_boundary(start) && literal.is_char_boundary(end) {
             true => span.part(start..end),
             false => span,
@@ -51,7 +53,7 @@ pub(super) struct Declared<T> {
 }
 
 /// An error or a warning.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Problem {
     severity: Severity,
     place: SourceSpan,

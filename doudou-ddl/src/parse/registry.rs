@@ -2,11 +2,14 @@
 
 use std::fmt;
 
+use doudou_build::syntax::ModuleId;
 use doudou_build::syntax::attribute_table::{Spec, list, markdown, misplaced, spec, suggest};
 use doudou_build::syntax::closest;
+use syn::spanned::Spanned;
+use syn::{Attribute, Meta};
 
-use super::problem::Problem;
-use super::syntax::Item;
+use super::problem::{Problem, SourceSpan};
+use super::syntax::{Item, items, metas};
 
 /// The kind of item that carries an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -196,8 +199,40 @@ pub fn attributes_table() -> String {
     markdown(ATTRIBUTES, "| `#[dd(…)]` | on | what it does |")
 }
 
+/// Returns the items of all `#[dd(…)]` attributes. Misplaced items are reported and omitted.
+pub(super) fn attribute_items(
+    module: ModuleId,
+    attributes: &[Attribute],
+    target: Target,
+    problems: &mut Vec<Problem>,
+) -> Vec<Item> {
+    let mut all: Vec<Item> = Vec::new();
+    for meta in metas(attributes) {
+        if !meta.path().is_ident("dd") {
+            continue;
+        }
+        let Meta::List(list) = &*meta else {
+            let problem = Problem::error(SourceSpan::new(module, meta.span()), "this says nothing");
+            problems.push(problem.help("write `#[dd(…)]`"));
+            continue;
+        };
+        for item in items(module, list.tokens.clone(), problems) {
+            let Some(spec) = lookup(&item, target, problems) else { continue };
+            if let Some(first) = all.iter().find(|first| first.name == item.name && !spec.repeats) {
+                problems.push(
+                    Problem::error(item.place, format!("`{}` is given twice", item.name))
+                        .also(first.place, "first here"),
+                );
+                continue;
+            }
+            all.push(item);
+        }
+    }
+    all
+}
+
 /// Looks up an attribute. Reports it if it is unknown or not allowed on `target`.
-pub(super) fn lookup(
+fn lookup(
     item: &Item,
     target: Target,
     problems: &mut Vec<Problem>,

@@ -74,14 +74,15 @@ pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, Sour
         Some(other) => return Err(place(&other)),
         None => return Err(SourceSpan::new(module, proc_macro2::Span::call_site())),
     };
-    let rest: Vec<TokenTree> = tokens.collect();
+    let mut rest: Vec<TokenTree> = tokens.collect();
     let value = match &rest[..] {
         [] => Value::Nothing,
         [TokenTree::Punct(equals), value @ ..]
             if equals.as_char() == '=' && equals.spacing() == Spacing::Alone
                 || equals.as_char() == '=' && !value.is_empty() =>
         {
-            Value::Assigned(value.to_vec())
+            rest.remove(0);
+            Value::Assigned(rest)
         }
         [TokenTree::Group(group)] if group.delimiter() == Delimiter::Parenthesis => {
             Value::List(group.clone())
@@ -94,13 +95,16 @@ pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, Sour
 /// Returns the value of a string literal.
 pub(super) fn text(module: ModuleId, tokens: &[TokenTree]) -> Option<Declared<String>> {
     match tokens {
-        [TokenTree::Literal(literal)] => match Lit::new(literal.clone()) {
-            Lit::Str(text) => Some(Declared {
-                value: text.value(),
-                place: SourceSpan::new(module, literal.span()),
-            }),
-            _ => None,
-        },
+        [TokenTree::Literal(literal)] => {
+            let written = literal.to_string();
+            let value = match written.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+                // syn would decode the literal twice, one character at a time.
+                Some(plain) if !plain.contains(['\\', '\r']) => plain.to_owned(),
+                _ if let Lit::Str(text) = Lit::new(literal.clone()) => text.value(),
+                _ => return None,
+            };
+            Some(Declared { value, place: SourceSpan::new(module, literal.span()) })
+        }
         [TokenTree::Group(group)] if group.delimiter() == Delimiter::None => {
             text(module, &group.stream().into_iter().collect::<Vec<_>>())
         }

@@ -1,7 +1,7 @@
 //! Assembles tables from parsed structs.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use doudou_build::syntax::{ItemId, closest};
 
@@ -12,6 +12,7 @@ use super::problem::{Declared, Problem, SourceSpan};
 use super::reader::{Reader, Struct};
 use super::reference::{ReferenceSyntax, Target};
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name};
+use crate::parallel;
 
 /// A table with the source locations of its parts.
 #[derive(Debug)]
@@ -51,7 +52,7 @@ pub(super) struct ForeignKeySpans {
 }
 
 /// A field, identified by its struct and its index there. The struct may be an embedded one.
-type FieldOf = (Rc<Struct>, usize);
+type FieldOf = (Arc<Struct>, usize);
 
 fn field_of((structure, at): &FieldOf) -> Option<&Field> {
     match structure.members.get(*at) {
@@ -60,29 +61,43 @@ fn field_of((structure, at): &FieldOf) -> Option<&Field> {
     }
 }
 
+/// The positions of the drafts, by struct and by table name.
+struct Positions {
+    structs: BTreeMap<ItemId, usize>,
+    tables: BTreeMap<String, usize>,
+}
+
 /// Builds a table for each struct.
 pub(super) fn assemble(
     reader: &mut Reader,
-    structs: &[(ItemId, Rc<Struct>)],
+    structs: &[(ItemId, Arc<Struct>)],
     prefix: &str,
 ) -> Vec<Draft> {
-    let mut fields: Vec<Vec<FieldOf>> = Vec::new();
-    let mut drafts = Vec::new();
-    for (id, structure) in structs {
-        let own = flatten(reader, structure, &mut vec![*id]);
-        drafts.push(draft(structure, &own, prefix, &mut reader.problems));
-        fields.push(own);
-    }
-    let names: BTreeMap<ItemId, usize> =
-        structs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect();
-    for (at, ((_, structure), own)) in structs.iter().zip(&fields).enumerate() {
+    let flat = structs.iter().map(|(id, it)| (it, flatten(reader, it, &mut vec![*id])));
+    let flat: Vec<_> = flat.collect();
+    let drafted = parallel::map(&flat, |(structure, own)| {
+        let mut problems = Vec::new();
+        (draft(structure, own, prefix, &mut problems), problems)
+    });
+    let (mut drafts, problems): (Vec<_>, Vec<_>) = drafted.into_iter().unzip();
+    reader.problems.extend(problems.into_iter().flatten());
+    let names = Positions {
+        structs: structs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect(),
+        tables: drafts
+            .iter()
+            .enumerate()
+            .rev()
+            .map(|(at, it)| (it.table.name.clone(), at))
+            .collect(),
+    };
+    for (at, (structure, own)) in flat.iter().enumerate() {
         for reference in &structure.settings.foreign_keys {
             let declared = Reference { reference, field: None, is_embedded: false };
             add_foreign_key(reader, &mut drafts, &names, at, &declared, prefix);
         }
         for of in own {
             let Some(field) = field_of(of) else { continue };
-            let is_embedded = !Rc::ptr_eq(&of.0, structure);
+            let is_embedded = !Arc::ptr_eq(&of.0, structure);
             for reference in &field.references {
                 let declared =
                     Reference { reference, field: Some(&field.column.name), is_embedded };
@@ -95,7 +110,7 @@ pub(super) fn assemble(
 
 /// Returns the fields of a struct with embedded structs expanded. A direct field overrides an
 /// embedded field of the same column.
-fn flatten(reader: &mut Reader, structure: &Rc<Struct>, around: &mut Vec<ItemId>) -> Vec<FieldOf> {
+fn flatten(reader: &mut Reader, structure: &Arc<Struct>, around: &mut Vec<ItemId>) -> Vec<FieldOf> {
     let own: Vec<&str> = structure
         .members
         .iter()
@@ -107,7 +122,7 @@ fn flatten(reader: &mut Reader, structure: &Rc<Struct>, around: &mut Vec<ItemId>
     let mut fields = Vec::new();
     for (at, member) in structure.members.iter().enumerate() {
         let Member::Embed(inner, place) = member else {
-            fields.push((Rc::clone(structure), at));
+            fields.push((Arc::clone(structure), at));
             continue;
         };
         if around.contains(inner) {
@@ -374,7 +389,7 @@ struct Reference<'a> {
 fn add_foreign_key(
     reader: &mut Reader,
     drafts: &mut [Draft],
-    names: &BTreeMap<ItemId, usize>,
+    names: &Positions,
     at: usize,
     declared: &Reference<'_>,
     prefix: &str,
@@ -394,7 +409,7 @@ fn add_foreign_key(
     let target = match &reference.target {
         Target::Struct(path) => struct_target(reader, names, drafts, path),
         Target::Table(name) if reference.database.is_some() => Some((name.value.clone(), None)),
-        Target::Table(name) => table_target(reader, drafts, name, prefix),
+        Target::Table(name) => table_target(reader, names, drafts, name, prefix),
     };
     let Some((table, found)) = target else { return };
     let found = found.and_then(|found| drafts.get(found));
@@ -457,12 +472,12 @@ fn add_foreign_key(
 /// Resolves a struct path to its table.
 fn struct_target(
     reader: &mut Reader,
-    names: &BTreeMap<ItemId, usize>,
+    names: &Positions,
     drafts: &[Draft],
     path: &Declared<Vec<String>>,
 ) -> Option<(String, Option<usize>)> {
-    let found = reader.named.resolve(&mut reader.modules, path.place.module, &path.value);
-    if let Some(at) = found.and_then(|id| names.get(&id)) {
+    let found = reader.resolve(path.place.module, &path.value);
+    if let Some(at) = found.and_then(|id| names.structs.get(&id)) {
         return drafts.get(*at).map(|draft| (draft.table.name.clone(), Some(*at)));
     }
     // The struct may be in a file that couldn't be read.
@@ -471,7 +486,11 @@ fn struct_target(
     }
     let name = path.value.join("::");
     let last = path.value.last().map_or("", |last| &**last);
-    let meant = closest(last, drafts.iter().map(|draft| &*draft.ident)).filter(|it| *it != last);
+    let meant = reader
+        .modules
+        .suggestions
+        .closest(last, drafts.iter().map(|draft| &*draft.ident))
+        .filter(|it| *it != last);
     let message = match found {
         Some(_) => format!("`{name}` is not a table: it doesn't derive `Table`"),
         None => format!("unknown table struct `{name}`"),
@@ -484,17 +503,18 @@ fn struct_target(
 /// Resolves a table name. The table must be in the domain unless the name begins with `=`.
 fn table_target(
     reader: &mut Reader,
+    names: &Positions,
     drafts: &[Draft],
     name: &Declared<String>,
     prefix: &str,
 ) -> Option<(String, Option<usize>)> {
     let table = with_prefix(prefix, &name.value);
-    let found = drafts.iter().position(|draft| draft.table.name == table);
+    let found = names.tables.get(&table).copied();
     if found.is_some() || name.value.starts_with('=') || reader.modules.broken {
         return Some((table, found));
     }
     let known = drafts.iter().filter_map(|draft| draft.table.name.strip_prefix(prefix));
-    let meant = closest(&name.value, known);
+    let meant = reader.modules.suggestions.closest(&name.value, known);
     let help = format!(
         "declare it, or write `\"={}\"` for a table that belongs to another program",
         name.value

@@ -1,13 +1,9 @@
 //! Maps Rust types to column types.
 
-use std::collections::BTreeMap;
-
-use doudou_build::syntax::{
-    ItemId, ModuleId, Modules, Resolved, closest, hold, ident_text, segments_of,
-};
+use doudou_build::syntax::{ModuleId, hold, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
-use syn::{GenericArgument, Item, ItemEnum, ItemStruct, Meta, PathArguments, Type};
+use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type};
 
 use super::problem::{Problem, SourceSpan};
 use super::sqlx;
@@ -15,7 +11,7 @@ use super::syntax::{metas, split};
 use crate::model::{ColumnType, IntegerKind};
 
 /// The column type and nullability of a Rust type.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct RustType {
     /// Whether the type is an `Option`.
     pub(super) nullable: bool,
@@ -24,7 +20,7 @@ pub(super) struct RustType {
 }
 
 /// Supported type names, used for suggestions.
-const KNOWN: &[&str] = &[
+pub(super) const KNOWN: &[&str] = &[
     "bool",
     "i8",
     "i16",
@@ -57,115 +53,71 @@ const KNOWN: &[&str] = &[
     "Json",
 ];
 
-/// The domain's type definitions, by unqualified name.
-#[derive(Debug, Default)]
-pub(super) struct Named(BTreeMap<String, Vec<ItemId>>);
+/// A Rust type, mapped as far as that is possible without resolving names.
+#[derive(Debug, Clone)]
+pub(super) enum TypeSyntax {
+    Known(RustType),
+    Option(Box<Self>, SourceSpan),
+    Path(TypePath),
+}
 
-impl Named {
-    pub(super) fn new(modules: &Modules) -> Self {
-        let mut named: BTreeMap<String, Vec<ItemId>> = BTreeMap::new();
-        for module in modules.ids() {
-            for (at, item) in modules.items(module).iter().enumerate() {
-                let ident = match &**item {
-                    Item::Struct(item) => &item.ident,
-                    Item::Enum(item) => &item.ident,
-                    Item::Type(item) => &item.ident,
-                    _ => continue,
-                };
-                named.entry(ident_text(ident)).or_default().push((module, at));
+#[derive(Debug, Clone)]
+pub(super) struct TypePath {
+    pub(super) segments: Vec<String>,
+    pub(super) place: SourceSpan,
+    pub(super) has_argument: bool,
+    /// Whether the type argument is `Utc` or `Local`.
+    has_known_zone: bool,
+}
+
+impl TypeSyntax {
+    pub(super) fn read(module: ModuleId, ty: &Type) -> Self {
+        let path = match ty {
+            Type::Paren(inner) => return Self::read(module, &inner.elem),
+            Type::Group(inner) => return Self::read(module, &inner.elem),
+            Type::Path(path) if path.qself.is_none() => &path.path,
+            _ => return Self::Known(unsupported(place_of(module, ty))),
+        };
+        let segments = segments_of(path);
+        let name = segments.last().map_or("", |name| &**name);
+        let argument = argument(path);
+        if let (1, Some(column), None) = (segments.len(), primitive(name), argument) {
+            return Self::Known(plain(column));
+        }
+        let place = place_of(module, ty);
+        match (name, argument) {
+            ("Option", Some(inner)) => match Self::read(module, inner) {
+                Self::Known(inner) => Self::Known(optional(inner, place)),
+                inner => Self::Option(Box::new(inner), place),
+            },
+            ("Box", Some(inner)) if is_named(inner, "str") => {
+                Self::Known(plain(ColumnType::Varchar(255)))
             }
+            ("Box", Some(inner)) => Self::read(module, inner),
+            ("Vec", Some(inner)) if is_named(inner, "u8") => Self::Known(plain(BLOB)),
+            _ => Self::Path(TypePath {
+                segments,
+                place,
+                has_argument: argument.is_some(),
+                has_known_zone: argument
+                    .is_some_and(|it| is_last(it, "Utc") || is_last(it, "Local")),
+            }),
         }
-        Self(named)
-    }
-
-    /// Resolves a path as rustc does, falling back to the only item of that name.
-    pub(super) fn resolve(
-        &self,
-        modules: &mut Modules,
-        module: ModuleId,
-        path: &[String],
-    ) -> Option<ItemId> {
-        if let Some(Resolved::Item(id)) = modules.resolve(module, path) {
-            return Some(id);
-        }
-        match self.0.get(path.last()?).map(Vec::as_slice) {
-            Some([only]) => Some(*only),
-            _ => None,
-        }
-    }
-
-    /// Returns the most similar known name.
-    pub(super) fn closest(&self, name: &str) -> Option<&str> {
-        closest(name, KNOWN.iter().copied().chain(self.0.keys().map(|name| &**name)))
     }
 }
 
-/// Maps a Rust type to a column type, resolving its names in `module`.
-pub(super) fn read(modules: &mut Modules, named: &Named, module: ModuleId, ty: &Type) -> RustType {
-    read_within(modules, named, module, ty, 0)
+/// Maps an `Option` of `inner`.
+pub(super) fn optional(inner: RustType, place: SourceSpan) -> RustType {
+    match inner.nullable {
+        true => {
+            refused(place, "an `Option` in an `Option` can't be a column", "write one `Option`")
+        }
+        false => RustType { nullable: true, ..inner },
+    }
 }
 
-/// Maximum nesting depth of types and aliases.
-const DEEPEST: usize = 32;
-
-/// Maps a nested type. `depth` stops cyclic aliases.
-fn read_within(
-    modules: &mut Modules,
-    named: &Named,
-    module: ModuleId,
-    ty: &Type,
-    depth: usize,
-) -> RustType {
-    let path = match ty {
-        Type::Paren(inner) => return read_within(modules, named, module, &inner.elem, depth),
-        Type::Group(inner) => return read_within(modules, named, module, &inner.elem, depth),
-        Type::Path(_) if depth > DEEPEST => {
-            let place = place_of(module, ty);
-            return refused(place, "this type is recursive", "name another type");
-        }
-        Type::Path(path) if path.qself.is_none() => &path.path,
-        _ => {
-            return refused(
-                place_of(module, ty),
-                "this type can't be a column",
-                "declare the column type: `#[dd(type = \"…\")]`",
-            );
-        }
-    };
-    let segments = segments_of(path);
-    let name = segments.last().map_or("", |name| &**name);
-    let argument = argument(path);
-    if let (1, Some(column), None) = (segments.len(), primitive(name), argument) {
-        return plain(column);
-    }
-    match (name, argument) {
-        ("Option", Some(inner)) => {
-            let inner = read_within(modules, named, module, inner, depth + 1);
-            if inner.nullable {
-                return refused(
-                    place_of(module, ty),
-                    "an `Option` in an `Option` can't be a column",
-                    "write one `Option`",
-                );
-            }
-            return RustType { nullable: true, ..inner };
-        }
-        ("Box", Some(inner)) if is_named(inner, "str") => return plain(ColumnType::Varchar(255)),
-        ("Box", Some(inner)) => return read_within(modules, named, module, inner, depth + 1),
-        ("Vec", Some(inner)) if is_named(inner, "u8") => return plain(BLOB),
-        _ => {}
-    }
-    let place = place_of(module, ty);
-    let resolved = modules.resolve(module, &segments);
-    if let Some(Resolved::Extern(full)) = &resolved
-        && let Some(read) = foreign(full, argument, place)
-    {
-        return read;
-    }
-    match named.resolve(modules, module, &segments) {
-        Some(id) => read_item(modules, named, id, place, depth),
-        None => unknown(named, &segments, argument.is_some(), place),
-    }
+pub(super) fn unsupported(place: SourceSpan) -> RustType {
+    refused(place, "this type can't be a column", "declare the column type: `#[dd(type = \"…\")]`")
 }
 
 /// Returns the span of a type. Plain paths take a fast path that avoids printing their tokens.
@@ -187,11 +139,15 @@ pub(super) fn place_of(module: ModuleId, ty: &Type) -> SourceSpan {
 
 const BLOB: ColumnType = ColumnType::Blob(crate::model::Size::Normal);
 
-fn plain(column: ColumnType) -> RustType {
+pub(super) fn plain(column: ColumnType) -> RustType {
     RustType { nullable: false, column: Ok(column) }
 }
 
-fn refused(place: SourceSpan, message: impl Into<String>, help: impl Into<String>) -> RustType {
+pub(super) fn refused(
+    place: SourceSpan,
+    message: impl Into<String>,
+    help: impl Into<String>,
+) -> RustType {
     RustType { nullable: false, column: Err(Box::new(Problem::error(place, message).help(help))) }
 }
 
@@ -243,8 +199,8 @@ fn integer(name: &str) -> Option<ColumnType> {
 }
 
 /// Maps a supported type of another crate by its unqualified name.
-fn foreign(full: &[String], argument: Option<&Type>, place: SourceSpan) -> Option<RustType> {
-    let name = full.last()?;
+pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
+    let (name, place) = (full.last()?, path.place);
     Some(plain(match &**name {
         "String" => ColumnType::Varchar(255),
         "Decimal" => {
@@ -253,18 +209,11 @@ fn foreign(full: &[String], argument: Option<&Type>, place: SourceSpan) -> Optio
         "NaiveDate" | "Date" => ColumnType::Date,
         "NaiveTime" | "Time" | "TimeDelta" | "Duration" | "MySqlTime" => ColumnType::Time(0),
         "NaiveDateTime" | "PrimitiveDateTime" => ColumnType::DateTime(0),
-        "OffsetDateTime" | "UtcDateTime" => ColumnType::Timestamp(0),
-        "DateTime" => match argument {
-            Some(zone) if !is_last(zone, "Utc") && !is_last(zone, "Local") => {
-                let message = "a `DateTime` of this zone can't be a column";
-                return Some(refused(
-                    place,
-                    message,
-                    "write `DateTime<Utc>`: the server doesn't store time zones",
-                ));
-            }
-            _ => ColumnType::Timestamp(0),
-        },
+        "DateTime" if path.has_argument && !path.has_known_zone => {
+            let help = "write `DateTime<Utc>`: the server doesn't store time zones";
+            return Some(refused(place, "a `DateTime` of this zone can't be a column", help));
+        }
+        "DateTime" | "OffsetDateTime" | "UtcDateTime" => ColumnType::Timestamp(0),
         "Uuid" => ColumnType::Binary(16),
         "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => ColumnType::Json,
         "BigDecimal" => {
@@ -284,49 +233,6 @@ fn is_last(ty: &Type, name: &str) -> bool {
     matches!(ty, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == name))
 }
 
-fn unknown(named: &Named, segments: &[String], has_argument: bool, place: SourceSpan) -> RustType {
-    let path = segments.join("::");
-    let name = if has_argument { format!("{path}<…>") } else { path };
-    let meant = segments.last().and_then(|last| named.closest(last).filter(|meant| meant != last));
-    let problem = Problem::error(place, format!("`{name}` has no known column type")).meant(
-        meant,
-        "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
-    );
-    RustType { nullable: false, column: Err(Box::new(problem)) }
-}
-
-/// Maps a type that the domain defines.
-fn read_item(
-    modules: &mut Modules,
-    named: &Named,
-    id: ItemId,
-    place: SourceSpan,
-    depth: usize,
-) -> RustType {
-    match &*modules.item(id) {
-        Item::Type(alias) if alias.generics.params.is_empty() => {
-            read_within(modules, named, id.0, &alias.ty, depth + 1)
-        }
-        Item::Enum(item) => RustType { nullable: false, column: read_enum(item, place) },
-        Item::Struct(item) => match transparent(item) {
-            Some(inner) => read_within(modules, named, id.0, inner, depth + 1),
-            None => {
-                let name = &item.ident;
-                let help = format!(
-                    "embed its fields with `#[dd(embed)]`, refer to it with `{}_id: u64` and `#[dd(references({name}.id))]`, or keep it as JSON with `#[sqlx(json)]`",
-                    super::names::snake_case(&ident_text(name)),
-                );
-                refused(place, format!("`{name}` is a struct: it can't be a column"), help)
-            }
-        },
-        _ => refused(
-            place,
-            "this type can't be a column",
-            "declare the column type: `#[dd(type = \"…\")]`",
-        ),
-    }
-}
-
 /// Returns the inner type of a `#[sqlx(transparent)]` struct.
 pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
     let mut fields = item.fields.iter();
@@ -334,9 +240,11 @@ pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
     sqlx::container(&item.attrs).transparent.then_some(&only.ty)
 }
 
-pub(super) fn read_enum(item: &ItemEnum, place: SourceSpan) -> Result<ColumnType, Box<Problem>> {
-    let refuse =
-        |message: String, help: &str| Err(Box::new(Problem::error(place, message).help(help)));
+/// The column type of an enum, or an error message and its help.
+pub(super) type EnumType = Result<ColumnType, (String, &'static str)>;
+
+pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
+    let refuse = |message, help| Err((message, help));
     let name = &item.ident;
     if let Some(repr) = representation(item) {
         let help = "write one of `i8` to `i64`, or `u8` to `u64`";

@@ -13,7 +13,7 @@ pub(crate) use types::{Conversion, Storage, ValueType};
 use super::field::Member;
 use super::problem::{Problem, SourceSpan, locate_all};
 use super::reader::Reader;
-use super::registry::Target;
+use super::registry::{Target, attribute_items};
 use super::{Diagnostics, ParseError, check, files, snake_case, sqlx, table};
 use crate::model::{ColumnType, Table, same_name};
 
@@ -79,7 +79,7 @@ pub(crate) enum Source {
 
 /// Reads a domain as [`parse`](super::parse) does, with the details that code generation needs.
 pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
-    let mut reader = Reader::new(files::read(domain)?, files::derive_crates(domain));
+    let mut reader = Reader::new(domain, files::Syntax::Keep)?;
     let structs = reader.tables();
     let drafts = table::assemble(&mut reader, &structs, "");
     check::check(&drafts, &mut reader.problems);
@@ -187,7 +187,8 @@ impl Binder {
         for field in item.fields.iter().filter(|field| hold(&field.attrs)) {
             let ident = field.ident.as_ref()?;
             self.require_visible(id.0, field);
-            let items = self.reader.items(id.0, &field.attrs, Target::Field);
+            let items =
+                attribute_items(id.0, &field.attrs, Target::Field, &mut self.reader.problems);
             let item = |name: &str| items.iter().find(|item| item.name == name);
             let skipped = item("skip").is_some() || sqlx::child(&field.attrs).skip;
             let source = match if skipped { None } else { members.next() } {

@@ -142,7 +142,7 @@ impl Binder {
             Item::Enum(item) => {
                 let variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
                 let variants = variants.map(|variant| variant.ident.to_string());
-                match types::read_enum(item, SourceSpan::new(module, item.ident.span())).ok()? {
+                match types::read_enum(item).ok()? {
                     ColumnType::Enum(members) => {
                         Some(Storage::Text(variants.zip(members).collect()))
                     }

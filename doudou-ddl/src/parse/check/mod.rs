@@ -12,16 +12,19 @@ pub(crate) use foreign_keys::is_compatible;
 
 use super::problem::Problem;
 use super::table::Draft;
+use crate::parallel;
 
 /// Checks each table and the relations between tables.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
     names::across(drafts, problems);
-    for draft in drafts {
-        names::within(draft, problems);
-        columns::check(draft, problems);
-        defaults::check(draft, problems);
-        indexes::check(draft, problems);
-        sizes::check(draft, problems);
-    }
+    let found = parallel::map(drafts, |draft| {
+        let mut problems = Vec::new();
+        for check in [names::within, columns::check, defaults::check, indexes::check, sizes::check]
+        {
+            check(draft, &mut problems);
+        }
+        problems
+    });
+    problems.extend(found.into_iter().flatten());
     foreign_keys::check(drafts, problems);
 }

@@ -84,7 +84,7 @@ pub(super) fn within(draft: &Draft, problems: &mut Vec<Problem>) {
 }
 
 fn columns(draft: &Draft, problems: &mut Vec<Problem>) {
-    let mut seen: HashMap<String, SourceSpan> = HashMap::new();
+    let mut seen = HashMap::with_capacity(draft.columns.len());
     let mut renamed: HashMap<String, SourceSpan> = HashMap::new();
     for (column, places) in draft.table.columns.iter().zip(&draft.columns) {
         legal("column", &column.name, places.name, problems);

@@ -97,22 +97,25 @@ impl Types<'_> {
 
     /// Returns, for each error enum, whether its module implements `From<Violations>` for it.
     pub(super) fn takes_violations(&mut self) -> Vec<bool> {
-        let modules = &mut self.modules;
-        let takes = |error: &ItemId| {
-            let items = modules.items(error.0).to_vec();
-            let mut resolve = |ty: &syn::Type| match ty {
-                syn::Type::Path(ty) => modules.resolve(error.0, &segments_of(&ty.path)),
-                _ => None,
-            };
-            items.iter().any(|item| {
-                let Item::Impl(item) = &**item else { return false };
+        let mut takers = BTreeSet::new();
+        for module in self.error_items.iter().map(|error| error.0).collect::<BTreeSet<_>>() {
+            for at in 0..self.modules.items(module).len() {
+                let Item::Impl(item) = &*self.modules.item((module, at)) else { continue };
+                let mut resolve = |ty: &syn::Type| match ty {
+                    syn::Type::Path(ty) => self.modules.resolve(module, &segments_of(&ty.path)),
+                    _ => None,
+                };
                 let from = item.trait_.as_ref().filter(|(path, _)| last_name(path) == "From");
                 let source = from.and_then(|(path, _)| resolve(types_of(path).first()?));
-                matches!(source, Some(Resolved::Extern(it)) if it == ["doudou_rt", "Violations"])
-                    && matches!(resolve(&item.self_ty), Some(Resolved::Item(id)) if id == *error)
-            })
-        };
-        self.error_items.iter().map(takes).collect()
+                if matches!(source, Some(Resolved::Extern(it)) if it == ["doudou_rt", "Violations"])
+                    && let Some(Resolved::Item(id)) = resolve(&item.self_ty)
+                    && id.0 == module
+                {
+                    takers.insert(id);
+                }
+            }
+        }
+        self.error_items.iter().map(|error| takers.contains(error)).collect()
     }
 
     /// Rejects a type whose wire format does not follow from serde's own derives.

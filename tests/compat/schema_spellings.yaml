@@ -94,6 +94,12 @@ cases:
   patterns:
     same: [{type: string, pattern: '^(\d\-.)+[\w-]$'}, {type: string, pattern: '^(?:[0-9]-[^\n]){1,}[\-_a-zA-Z0-9]$'}]
     other: [{type: string, pattern: '^(\d\-\.)+[\w-]$'}, {type: string, pattern: '^(\D\-.)+[\w-]$'}]
+  rules that older documents state in words:
+    same:
+      - {type: string, pattern: '^[\p{L}\p{N}]*$'}
+      - {type: string, description: Must contain only letters and digits.}
+      - {type: string, description: It has letters and digits only.}
+    other: [*str]
   maps:
     same: [type: object, {type: object, propertyNames: *str}, properties: {unit: {type: "null"}}]
     other: [{type: object, propertyNames: {maxLength: 3}}]

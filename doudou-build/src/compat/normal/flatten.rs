@@ -12,7 +12,7 @@ use super::union::Union;
 use super::wrappers::{adds_null, exact, is_null_variant};
 use super::{formats, pattern};
 use crate::compat::document::{Document, Node, is_empty};
-use crate::model::formats::{ALPHANUMERIC, ALPHANUMERIC_TEXT};
+use crate::model::formats::ALPHANUMERIC;
 
 /// Returns the constraints that all variants of the intersection of schemas share.
 pub(in crate::compat) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Shape<'a> {
@@ -117,9 +117,7 @@ impl<'a> Flattening<'a> {
                 "enum" if !listed.is_empty() => forbids_null |= self.add_values(listed),
                 "pattern" => shape.patterns.extend(value.as_str().map(|it| (pattern::key(it), it))),
                 // Older documents state this rule only in words.
-                "description"
-                    if value.as_str().is_some_and(|it| it.contains(ALPHANUMERIC_TEXT)) =>
-                {
+                "description" if value.as_str().is_some_and(formats::describes_alphanumeric) => {
                     shape.patterns.extend([(pattern::key(ALPHANUMERIC), ALPHANUMERIC)]);
                 }
                 "multipleOf" => shape.steps = Number::of(value).or(shape.steps),

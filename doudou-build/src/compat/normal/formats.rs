@@ -1,6 +1,7 @@
 //! The formats of strings and numbers.
 
 use crate::compat::document::Node;
+use crate::model::formats::ALPHANUMERIC_TEXT;
 
 /// The formats whose syntax is defined. Others, such as `password`, may exclude no value at all.
 const STANDARD: &str = "base64url binary byte date date-time date-time-local decimal duration \
@@ -29,4 +30,9 @@ pub(super) fn of<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> + use<'a>
         "partial-time" => "time-local",
         other => other,
     })
+}
+
+/// Whether a description states garde's `alphanumeric`, in the words of any doudou version.
+pub(super) fn describes_alphanumeric(description: &str) -> bool {
+    [ALPHANUMERIC_TEXT, "It has letters and digits only."].iter().any(|it| description.contains(it))
 }

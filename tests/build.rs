@@ -23,7 +23,20 @@ fn main() -> std::io::Result<()> {
             options::builder(&cases, &name).compile(format!("{name}/svc.rs"));
         }
     }
+    typescript();
     limits()
+}
+
+/// Generates the services that only the TypeScript client calls.
+fn typescript() {
+    for name in ["probe", "wrapped"] {
+        doudou_build::configure()
+            .root("tests/browser/typescript/services")
+            .module(format!("crate::typescript::services::{name}"))
+            .name(format!("typescript_{name}"))
+            .client(false)
+            .compile(format!("{name}.rs"));
+    }
 }
 
 /// Generates the services of the test program `limits`.

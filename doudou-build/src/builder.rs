@@ -14,7 +14,7 @@ use crate::parse::modules::escape;
 #[derive(Debug, Clone, Default)]
 #[must_use = "nothing is generated before `compile` is called"]
 pub struct Builder {
-    settings: Settings,
+    pub(crate) settings: Settings,
 }
 
 impl Builder {
@@ -27,6 +27,16 @@ impl Builder {
     /// Generates the client. Default: `true`. It needs the runtime's default feature `client`.
     pub fn client(mut self, yes: bool) -> Self {
         self.settings.products.client = yes;
+        self
+    }
+
+    /// Writes a TypeScript client: one file without dependencies. The path is relative to the
+    /// package, and missing directories are created. Default: no TypeScript client.
+    ///
+    /// The file is left unchanged while the service has errors, and in a published package. It is
+    /// an error if the file exists and was not generated.
+    pub fn typescript(mut self, path: impl Into<PathBuf>) -> Self {
+        self.settings.typescript = Some(path.into());
         self
     }
 

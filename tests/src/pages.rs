@@ -14,3 +14,5 @@ mod limits {}
 mod middleware {}
 #[doc = include_str!("../../docs/operations.md")]
 mod operations {}
+#[doc = include_str!("../../docs/typescript.md")]
+mod typescript {}

@@ -130,6 +130,7 @@ pub(crate) struct Run {
 #[command(after_help = "Examples:
   doudou generate
   doudou generate --doc openapi.json -c client
+  doudou generate -c web/src/api.ts
   doudou generate --doc openapi.json --check     for CI")]
 pub(crate) struct Generate {
     #[command(flatten)]
@@ -143,8 +144,8 @@ pub(crate) struct Generate {
     /// Write the OpenAPI document, as YAML if FILE ends in .yaml [default: `NAME_openapi3.json`]
     #[arg(long, value_name = "FILE")]
     pub(crate) doc: Option<Option<PathBuf>>,
-    /// Write a client crate that doesn't depend on the service
-    #[arg(short, long, value_name = "DIR")]
+    /// Write a client: a Rust crate in DIR, or TypeScript for `ts` or a file that ends in .ts
+    #[arg(short, long, value_name = "DIR|ts|FILE.ts")]
     pub(crate) client: Option<PathBuf>,
     /// Write nothing; exit with 1 if something is out of date
     #[arg(long)]
@@ -277,7 +278,7 @@ pub(crate) enum Svc {
 pub(crate) struct Http {
     #[command(subcommand)]
     pub(crate) command: Option<HttpCommand>,
-    /// Write a client crate; `go` means the folder `client`
+    /// Write a client, as `generate -c` does; `go` means the folder `client`
     #[arg(short, long, value_name = "DIR")]
     pub(crate) client: Option<PathBuf>,
     /// Write `NAME_openapi3.json`
@@ -302,9 +303,25 @@ pub(crate) struct Http {
 
 #[derive(Subcommand)]
 pub(crate) enum HttpCommand {
-    /// Not supported: explains the alternatives
-    Client {
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
-        _arguments: Vec<OsString>,
-    },
+    /// Write a client of the service in this package
+    Client(HttpClient),
+}
+
+#[derive(Args)]
+pub(crate) struct HttpClient {
+    /// Language of the client; `go` means Rust
+    #[arg(short, long, default_value = "ts", value_parser = ["ts", "typescript", "rust", "go"])]
+    pub(crate) lang: String,
+    /// Folder of the client [default: `client` for Rust, as `generate -c ts` for TypeScript]
+    #[arg(short, long, value_name = "DIR")]
+    pub(crate) pkg: Option<PathBuf>,
+    /// Replaced by `doudou import`
+    #[arg(short, long)]
+    pub(crate) file: Option<OsString>,
+    /// Replaced by an option of the client
+    #[arg(short, long)]
+    pub(crate) env: Option<String>,
+    /// Replaced by `doudou name -o`
+    #[arg(short, long)]
+    pub(crate) omit: bool,
 }

@@ -2,13 +2,14 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::arguments::{Command, Generate, Http, New, Run, Strategy, Svc};
+use crate::arguments::{Command, Generate, Http, HttpClient, HttpCommand, New, Run, Strategy, Svc};
+use crate::generate::typescript;
 use crate::outcome::{Result, failure};
 
 /// The boolean flags of `svc` and `name`.
-const SWITCHES: &[&str] = &["--doc", "--handler", "--omitempty", "-o", "--watch", "-w"];
+const SWITCHES: &[&str] = &["--doc", "--handler", "--omit", "--omitempty", "-o", "--watch", "-w"];
 
 /// Returns the command line, with Go's `--flag=true` as `--flag` and without `--flag=false`.
 pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
@@ -42,12 +43,27 @@ pub(crate) fn translate(command: Svc) -> Result<Command> {
     })
 }
 
-fn generate(http: Http) -> Result<Generate> {
-    if http.command.is_some() {
-        return Err(failure!("doudou can't write a client from an OpenAPI document").help(
-            "for a doudou service, run `doudou generate -c client` in its project; for another \
-             service, use a generator such as progenitor or openapi-generator",
-        ));
+/// Returns the value of `generate --client` for `svc http client`.
+fn client_target(client: &HttpClient) -> Result<PathBuf> {
+    if client.file.is_some() {
+        return Err(failure!("doudou writes clients from svc.rs, not from an OpenAPI document")
+            .help(
+                "turn the document into a service with `doudou import`, then run this command \
+             without -f in its project",
+            ));
+    }
+    Ok(match (&*client.lang, &client.pkg) {
+        ("rust" | "go", folder) => folder.clone().unwrap_or_else(|| "client".into()),
+        (_, Some(folder)) => folder.join(typescript::DEFAULT_FILE),
+        (_, None) => "ts".into(),
+    })
+}
+
+fn generate(mut http: Http) -> Result<Generate> {
+    if let Some(HttpCommand::Client(client)) = http.command {
+        http.client = Some(client_target(&client)?);
+        http.omitempty |= client.omit;
+        http.env = client.env.or(http.env);
     }
     let in_build_script = |flag: &str, call: &str| {
         format!("{flag}: set it in build.rs: `doudou_build::configure().{call}`")
@@ -60,6 +76,9 @@ fn generate(http: Http) -> Result<Generate> {
         (http.route_pattern == Some(1))
             .then(|| in_build_script("-r", "route_style(RouteStyle::Method)")),
         http.env.map(|name| {
+            if http.client.as_deref().is_some_and(typescript::is_target) {
+                return format!("-e: create the client with `baseUrl: process.env[{name:?}]`");
+            }
             format!(
                 "-e: create the client with `doudou_rt::client::Client::from_env({name:?})?.into()`"
             )

@@ -13,6 +13,7 @@ mod request;
 mod rules;
 mod server;
 mod shapes;
+pub(crate) mod typescript;
 mod wire_names;
 mod wrap;
 

@@ -385,6 +385,7 @@ impl<'a> Server<'a> {
                 method.context.is_some()
                     || decode::needs_parts(method)
                     || is_download(self.service, method)
+                    || method.may_send(self.service, BodyFormat::Events)
                     || answers_json(self.service, method)
             });
         lines!(
@@ -431,6 +432,12 @@ impl<'a> Server<'a> {
         if method.context.is_some() {
             locals.extend(["caller", "context", "headers", "operation"]);
         }
+        let has_events = method.may_send(self.service, BodyFormat::Events);
+        if has_events {
+            locals.push("subscriber");
+            lines!(code, "let Some(subscriber) = {CODEC}::Subscriber::of(&parts.headers) else {{");
+            lines!(code, "return Ok({CODEC}::Subscriber::finished());\n}};");
+        }
         let mut values = decode::push_bindings(self.service, method, &locals, code);
         if method.context.is_some() {
             let principal = match knows_caller(method) {
@@ -459,12 +466,13 @@ impl<'a> Server<'a> {
             Some(Type::Download) => {
                 lines!(code, "{CODEC}::download(&parts.method, {headers}, {status}, {output})");
             }
-            Some(Type::Events(_)) => lines!(code, "{CODEC}::events({status}, {output})"),
+            Some(Type::Events(_)) => lines!(code, "subscriber.events({status}, {output})"),
             Some(_) if method.reply(self.service).is_some() => {
                 let mut arguments = vec![output];
                 if is_download(self.service, method) {
                     arguments.extend(["&parts.method", headers]);
                 }
+                arguments.extend(has_events.then_some("subscriber"));
                 lines!(code, "{encode}({})", arguments.join(", "));
             }
             Some(_) => lines!(code, "{CODEC}::answer({status}, result, &mut parts.headers)"),

@@ -4,6 +4,7 @@ mod output;
 mod paths;
 mod settings;
 mod shared;
+pub(crate) mod typescript;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -93,11 +94,13 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     };
     let compared = run.compare(service.as_ref(), &mut modules);
     let code = service.as_ref().zip(module).map(|(it, module)| run.code(it, &mut modules, module));
+    let typescript = run.write_typescript(service.as_ref(), &mut modules);
     let broken = modules.broken;
     let diagnostics = finish(modules, &paths);
-    let files = run.write(service.as_ref().zip(code), broken, &diagnostics)?;
+    let mut files = run.write(service.as_ref().zip(code), broken, &diagnostics)?;
     // Reported only now, because the message may refer to the document that was just written.
     compared?;
+    files.extend(typescript?);
     if diagnostics.for_build().next().is_some() {
         return Err(Error::Service(Box::new(diagnostics)));
     }

@@ -23,6 +23,7 @@ pub(crate) struct Settings {
     pub(crate) products: Products,
     pub(crate) options: Options,
     pub(crate) out_dir: Option<PathBuf>,
+    pub(crate) typescript: Option<PathBuf>,
     pub(crate) root: Option<PathBuf>,
     pub(crate) module: Option<String>,
     pub(crate) name: Option<String>,

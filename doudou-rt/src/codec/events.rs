@@ -1,11 +1,14 @@
 //! Responses with server-sent events.
+//!
+//! An `EventSource` reconnects after every response except a 204 (WHATWG HTML §9.2.3). A finished
+//! stream therefore ends with a reserved id, and a request that presents this id gets a 204.
 
 use super::Rejection;
 use super::reply::with_status;
 use crate::{Body, BoxError, EventStream, Problem, Response, StreamError};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue};
+use http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue};
 use http_body::Frame;
 use pin_project_lite::pin_project;
 use serde::Serialize;
@@ -16,6 +19,56 @@ use tokio::time::{Instant, Sleep, sleep};
 
 /// Idle time after which a keep-alive comment is sent.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
+
+const EVENT_STREAM: &str = "text/event-stream";
+
+/// The id of the last event of a finished stream.
+const END_ID: &str = "doudou-end";
+
+/// The client that requests an event stream.
+#[derive(Debug, Clone, Copy)]
+pub struct Subscriber {
+    is_event_source: bool,
+}
+
+impl Subscriber {
+    /// Reads the request's headers. Returns `None` if the client has received the whole stream.
+    pub fn of(headers: &HeaderMap) -> Option<Self> {
+        let has = |name: &str, value: &str| headers.get(name).is_some_and(|found| found == value);
+        let is_event_source =
+            has(ACCEPT.as_str(), EVENT_STREAM) && has(CACHE_CONTROL.as_str(), "no-cache");
+        (!has("last-event-id", END_ID)).then_some(Self { is_event_source })
+    }
+
+    /// Builds the response that closes an `EventSource`.
+    pub fn finished() -> Response {
+        let mut response = Response::new(Body::empty());
+        *response.status_mut() = http::StatusCode::NO_CONTENT;
+        // A cache would otherwise give the 204 to new subscribers.
+        response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        response
+    }
+
+    /// Like [`events`], and marks the end of the stream.
+    ///
+    /// # Errors
+    ///
+    /// 500 for an invalid status code.
+    pub fn events<T: Serialize + 'static>(
+        self,
+        status: u16,
+        events: EventStream<T>,
+    ) -> Result<Response, Rejection> {
+        respond(status, events, Some(self))
+    }
+
+    /// Returns the `end` event. An `EventSource` dispatches only events with data, while other
+    /// clients may decode every `data` line as a value.
+    fn end(self) -> String {
+        let data = if self.is_event_source { "data:\n" } else { "" };
+        format!("event: end\n{data}id: {END_ID}\n\n")
+    }
+}
 
 /// Builds a response that sends each value as a server-sent event with JSON data.
 ///
@@ -28,16 +81,37 @@ pub fn events<T: Serialize + 'static>(
     status: u16,
     events: EventStream<T>,
 ) -> Result<Response, Rejection> {
-    let texts = events.map(|value| {
-        let text = value.and_then(|value| Ok(serde_json::to_string(&value)?));
+    respond(status, events, None)
+}
+
+fn respond<T: Serialize + 'static>(
+    status: u16,
+    mut events: EventStream<T>,
+    subscriber: Option<Subscriber>,
+) -> Result<Response, Rejection> {
+    let mut id_of = events.id_of.take();
+    let texts = events.map(move |value| {
+        let text = value.and_then(|value| {
+            message(&serde_json::to_string(&value)?, id_of.as_mut().map(|id_of| id_of(&value)))
+        });
         text.map_err(StreamError::into_problem)
     });
-    let body = Events { texts, ended: false, keep_alive: None };
+    let body = Events { texts, subscriber, ended: false, keep_alive: None };
     let mut response = with_status(status, Body::stream(body))?;
     let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(EVENT_STREAM));
     disable_buffering(headers);
     Ok(response)
+}
+
+/// Formats the event of a value.
+fn message(json: &str, id: Option<String>) -> Result<String, StreamError> {
+    let Some(id) = id else { return Ok(format!("data: {json}\n\n")) };
+    if id.is_empty() || id.contains(char::is_control) || id.trim_ascii() != id || id == END_ID {
+        let reason = format!("{id:?} can't be an event id; see `EventStream::with_ids`");
+        return Err(StreamError::Broken(reason.into()));
+    }
+    Ok(format!("data: {json}\nid: {id}\n\n"))
 }
 
 /// Asks proxies to pass each event on at once. nginx buffers by default, and others buffer in order
@@ -51,6 +125,7 @@ pin_project! {
     struct Events<S> {
         #[pin]
         texts: S,
+        subscriber: Option<Subscriber>,
         ended: bool,
         // Keep-alive timer, created when the stream is first pending.
         keep_alive: Option<Pin<Box<Sleep>>>,
@@ -70,14 +145,19 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
             return Poll::Ready(None);
         }
         let text = match this.texts.poll_next(context) {
-            Poll::Ready(Some(Ok(json))) => format!("data: {json}\n\n"),
+            Poll::Ready(Some(Ok(text))) => text,
             Poll::Ready(Some(Err(problem))) => {
                 *this.ended = true;
                 // A problem always serialises.
                 let json = serde_json::to_string(&problem).unwrap_or_default();
-                format!("event: error\ndata: {json}\n\n")
+                let id = this.subscriber.map(|_| format!("id: {END_ID}\n")).unwrap_or_default();
+                format!("event: error\ndata: {json}\n{id}\n")
             }
-            Poll::Ready(None) => return Poll::Ready(None),
+            Poll::Ready(None) => {
+                *this.ended = true;
+                let Some(subscriber) = this.subscriber else { return Poll::Ready(None) };
+                subscriber.end()
+            }
             Poll::Pending => {
                 let keep_alive = this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE)));
                 ready!(keep_alive.as_mut().poll(context));

@@ -53,7 +53,7 @@ pub use declared::{raw, set_content_type, status_in};
 pub use download::download;
 pub(crate) use events::disable_buffering;
 #[doc(hidden)]
-pub use events::events;
+pub use events::{Subscriber, events};
 #[doc(hidden)]
 pub use header_out::header_out;
 #[doc(hidden)]

@@ -474,9 +474,12 @@ where
             )
         }
         operation::WATCH => {
+            let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
+                return Ok(::doudou_rt::codec::Subscriber::finished());
+            };
             let count = decode_watch(parts)?;
             let result = service.watch(count).await;
-            ::doudou_rt::codec::events(200, result.map_err(::doudou_rt::codec::failed)?)
+            subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?)
         }
         operation::POST_PAYMENT => {
             let payment = ::doudou_rt::codec::from_json(&bytes)?;

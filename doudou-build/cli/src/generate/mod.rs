@@ -1,10 +1,11 @@
-//! `doudou generate`: missing methods, the OpenAPI document, and a client crate.
+//! `doudou generate`: missing methods, the OpenAPI document, and clients.
 
 mod client;
 mod methods;
 mod paths;
 mod signature;
 mod tree;
+pub(crate) mod typescript;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -31,7 +32,9 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         products.push((path, if is_yaml { service.yaml()? } else { service.document.clone() }));
     }
     let mut joining = None;
-    if let Some(folder) = &arguments.client {
+    if let Some(target) = arguments.client.as_deref().filter(|it| typescript::is_target(it)) {
+        products.extend(typescript::files(package, &services, target)?);
+    } else if let Some(folder) = &arguments.client {
         let folder = files::absolute(folder)?;
         products.extend(client::files(package, Declared::only(&services)?, &folder)?);
         joining = membership::find(&folder)?;

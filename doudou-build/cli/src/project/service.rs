@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::env;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_build::model::Service;
@@ -21,6 +21,8 @@ pub(crate) struct Declared {
     pub(crate) diagnostics: Diagnostics,
     /// The OpenAPI document as JSON.
     pub(crate) document: String,
+    /// The path of the TypeScript client in build.rs.
+    pub(crate) typescript: Option<PathBuf>,
     builder: Builder,
     file: String,
 }
@@ -38,10 +40,12 @@ impl Declared {
         let script = folder.join(files::relative(&script.src_path, package.folder()));
         let mut services = Vec::new();
         for (builder, file) in build_script::read(&script, &generator.identifier())? {
-            let builder = builder.root(folder).server(false).client(false);
+            let mut builder = builder.root(folder).server(false).client(false);
+            let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
             let (output, document) = compile(builder.clone(), &file, "json")?;
             let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
-            services.push(Self { model, diagnostics: output.diagnostics, document, builder, file });
+            let diagnostics = output.diagnostics;
+            services.push(Self { model, diagnostics, document, typescript, builder, file });
         }
         if let Some(name) = name {
             let help = Self::choice(&services);

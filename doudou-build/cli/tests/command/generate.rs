@@ -135,8 +135,30 @@ fn a_client_replaces_only_generated_files() {
     folder.run(0, "doudou generate -c client");
     assert_eq!(folder.read("client/Cargo.toml"), "# mine");
     folder.expect(2, "doudou generate -c .", &["contains another crate"]);
-    folder.expect(2, "doudou generate -c api.ts", &["a Rust crate"]);
-    folder.expect(2, "doudou svc http client -f api.json -o", &["can't write a client"]);
+    folder.expect(2, "doudou generate -c api.js", &["a Rust crate"]);
+    folder.expect(2, "doudou svc http client -f api.json -o", &["`doudou import`"]);
+}
+
+#[test]
+fn a_typescript_client_is_written_where_the_command_or_the_build_script_says() {
+    let folder = Folder::project("shop");
+    for (command, file) in [
+        ("generate --client ts", "api.ts"),
+        ("generate -c web/src/shop.ts", "web/src/shop.ts"),
+        ("svc http client -p web -e URL", "web/api.ts"),
+        ("svc http client -l go", "client/src/lib.rs"),
+    ] {
+        folder.run(0, &format!("doudou {command}"));
+        assert_has(&folder.read(file), &["ShopClient {"]);
+    }
+    let call = r#"doudou_build::configure().typescript("ui/a.ts").compile("svc.rs")"#;
+    folder.write("build.rs", &format!("fn main() {{ {call}; }}"));
+    folder.expect(1, "doudou generate -c ts --check", &["ui/a.ts is out of date"]);
+    assert!(!folder.has("ui"));
+    folder.run(0, "cd src && doudou svc http client");
+    assert_eq!(folder.read("ui/a.ts"), folder.read("api.ts"));
+    folder.write("ui/a.ts", "// mine");
+    folder.expect(2, "doudou svc http -c typescript", &["ui/a.ts exists and was not generated"]);
 }
 
 #[test]
@@ -209,7 +231,7 @@ fn the_document_replaces_no_other_file() {
     for file in ["src/svc.rs", "svc.rs", "Cargo.toml", "shop.yaml", "-"] {
         folder.expect(2, &format!("doudou generate --doc {file}"), &["takes the file to write"]);
     }
-    folder.expect(2, "doudou svc http -c typescript", &["only Rust clients"]);
+    folder.expect(2, "doudou svc http -c python", &["an OpenAPI generator"]);
     let output = folder.run(0, "doudou svc http --doc=true --handler=false");
     assert_eq!(output, "Wrote shop_openapi3.json\n");
 }

@@ -25,6 +25,9 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
     if method.may_send(service, BodyFormat::Download) {
         params += ", method: &::doudou_rt::http::Method, request: &::doudou_rt::http::HeaderMap";
     }
+    if method.may_send(service, BodyFormat::Events) {
+        params += ", subscriber: ::doudou_rt::codec::Subscriber";
+    }
     lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
     push_deprecation(service, method, code);
     lines!(
@@ -87,7 +90,7 @@ pub(in crate::emit) fn push_reply(reply: &Reply, status: &str, access: Access, c
         BodyFormat::None => format!("{CODEC}::empty({status})"),
         BodyFormat::Json => format!("{CODEC}::reply({status}, {borrow}{body})"),
         BodyFormat::Text | BodyFormat::Bytes => format!("{CODEC}::raw({status}, {body}{clone})"),
-        BodyFormat::Events => format!("{CODEC}::events({status}, {body})"),
+        BodyFormat::Events => format!("subscriber.events({status}, {body})"),
         BodyFormat::Download => {
             let default = content_type.take().map(|it| format!(".or_content_type({it:?})"));
             format!(

@@ -18,6 +18,9 @@ use std::task::{Context, Poll};
 /// is dropped when the next event or keep-alive comment (every 15 seconds) can't be sent. A server
 /// that shuts down ends the stream without an error.
 ///
+/// After the last value or an error, a browser's `EventSource` closes. If the connection breaks or
+/// the server shuts down, it reconnects; see [`with_ids`](Self::with_ids).
+///
 /// A client reads it as a [`Stream`] of results that ends at the first error. Dropping it closes
 /// the connection.
 ///
@@ -40,7 +43,10 @@ use std::task::{Context, Poll};
 pub struct EventStream<T> {
     /// The remaining events; `None` after an error.
     items: Option<Items<T>>,
+    pub(crate) id_of: Option<IdOf<T>>,
 }
+
+type IdOf<T> = Box<dyn FnMut(&T) -> String + Send>;
 
 type Items<T> = Pin<Box<dyn Stream<Item = Result<T, StreamError>> + Send>>;
 
@@ -76,8 +82,32 @@ impl<T> EventStream<T> {
         Self::of(stream.map(|item| item.map_err(|error| StreamError::Problem(error.to_problem()))))
     }
 
+    /// Sends each event with the id that `id_of` returns for it. Default: no ids.
+    ///
+    /// A client that reconnects sends the last id that it received as `Last-Event-ID`. Give the
+    /// method the parameter `#[header] last_event_id: Option<_>`, and continue after that event.
+    ///
+    /// An id must be usable as a header. One that is empty, has control characters or surrounding
+    /// spaces, or is the reserved `doudou-end`, is logged and ends the stream with a 500.
+    ///
+    /// ```
+    /// use doudou_rt::EventStream;
+    ///
+    /// fn count(last_event_id: Option<u32>) -> EventStream<u32> {
+    ///     let unseen = (1..=10).filter(|number| Some(*number) > last_event_id);
+    ///     EventStream::from_iter(unseen).with_ids(|number| *number)
+    /// }
+    /// ```
+    #[must_use]
+    pub fn with_ids<I: fmt::Display>(
+        self,
+        mut id_of: impl FnMut(&T) -> I + Send + 'static,
+    ) -> Self {
+        Self { id_of: Some(Box::new(move |event| id_of(event).to_string())), ..self }
+    }
+
     fn of(items: impl Stream<Item = Result<T, StreamError>> + Send + 'static) -> Self {
-        Self { items: Some(Box::pin(items)) }
+        Self { items: Some(Box::pin(items)), id_of: None }
     }
 }
 

@@ -119,3 +119,33 @@ fn the_head_says_that_events_follow() {
     assert_eq!(response.headers()["cache-control"], "no-cache, no-transform");
     assert_eq!(response.headers()["x-accel-buffering"], "no");
 }
+
+fn subscriber(headers: &[(&str, &str)]) -> Option<codec::Subscriber> {
+    let pairs = headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
+    codec::Subscriber::of(&pairs.collect())
+}
+
+#[tokio::test]
+async fn the_end_is_marked_and_is_not_a_value() {
+    let event_source = [("accept", "text/event-stream"), ("cache-control", "no-cache")];
+    for (headers, data) in [(&event_source[..], "data:\n"), (&event_source[..1], "")] {
+        let events = EventStream::from_iter([1]).with_ids(|number| number + 6);
+        let response = subscriber(headers).unwrap().events(200, events).unwrap();
+        let text = response.into_body().collect().await.unwrap().to_bytes();
+        assert_eq!(text, format!("data: 1\nid: 7\n\nevent: end\n{data}id: doudou-end\n\n"));
+        assert!(matches!(read::<u8>(&text, 5).await[..], [Ok(1)]));
+    }
+    assert!(subscriber(&[("last-event-id", "7")]).is_some());
+    assert!(subscriber(&[("last-event-id", "doudou-end")]).is_none());
+    let finished = codec::Subscriber::finished();
+    assert!(finished.status() == 204 && finished.headers()["cache-control"] == "no-store");
+}
+
+#[tokio::test]
+async fn an_id_that_a_client_cannot_send_back_is_a_500() {
+    for id in ["", "a\ndata: 2", "a\r", "\0", " a", "doudou-end"] {
+        let text = sent(EventStream::from_iter([1]).with_ids(move |_| id)).await;
+        let items = read::<u8>(&text, 100).await;
+        assert!(matches!(&*items, [Err(StreamError::Problem(it))] if it.status == 500), "{id:?}");
+    }
+}

@@ -24,11 +24,12 @@ pub(super) fn files(
     service: &Declared,
     folder: &Path,
 ) -> Result<Vec<(PathBuf, String)>> {
-    let is_language =
-        ["ts", "typescript", "js", "java", "python"].iter().any(|it| folder.ends_with(it));
-    if is_language || files::has_extension(folder, &["ts", "js", "go", "py", "rs"]) {
+    let is_language = ["ts", "typescript", "js", "javascript", "java", "python"]
+        .iter()
+        .any(|it| folder.ends_with(it));
+    if is_language || files::has_extension(folder, &["tsx", "js", "mjs", "go", "py", "rs"]) {
         return Err(failure!(
-            "doudou writes only Rust clients: -c takes the folder of a Rust crate"
+            "-c takes the folder of a Rust crate, `ts`, or a file that ends in .ts"
         )
         .help("for another language, give the file of --doc to an OpenAPI generator"));
     }

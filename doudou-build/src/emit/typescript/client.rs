@@ -1,0 +1,65 @@
+//! The client class.
+
+use super::Emitter;
+use super::names::Properties;
+use super::request::Arguments;
+use super::syntax::{Docs, indent, key, lines, string, strings};
+use crate::model::{BodyFormat, Method, Scheme, Type, Verb};
+
+/// Maximum length of a signature on one line.
+const SIGNATURE: usize = 96;
+
+impl Emitter<'_> {
+    pub(super) fn client(&self) -> String {
+        // A `#private` field would fail behind a proxy, such as Vue's `reactive`.
+        let mut members = vec![
+            "protected readonly _options: ClientOptions;".to_owned(),
+            "constructor(options: ClientOptions = {}) {\n  this._options = options;\n}".to_owned(),
+        ];
+        let (mut names, schemes) = (Properties::default(), self.schemes());
+        for method in &self.service.methods {
+            members.push(self.method(&key(&names.add(&method.name)), method, &schemes));
+        }
+        let (name, body) = (&self.names.client, indent(&members.join("\n\n")));
+        Docs::of(&self.service.docs).on(&format!("export class {name} {{\n{body}\n}}"))
+    }
+
+    fn method(&self, name: &str, method: &Method, schemes: &[(&Scheme, String)]) -> String {
+        let arguments = Arguments::of(self, method);
+        let error = self.error_of(method);
+        let mut operation = vec![format!("method: {}", string(method.verb.as_str()))];
+        operation.extend(arguments.properties());
+        if !method.security.is_empty() {
+            let option = |scheme| schemes.iter().find(|it| it.0 == scheme).map(|it| &it.1);
+            let options = strings(method.security.iter().filter_map(option));
+            operation.push(format!("security: [{options}]"));
+        }
+        operation.extend(method.timeout().map(|millis| format!("timeout: {millis}")));
+        operation.extend(error.map(|error| format!("errors: casesOf{error}")));
+        let is_idempotent = !matches!(method.verb, Verb::Post | Verb::Patch);
+        if method.may_send(self.service, BodyFormat::Events) {
+            operation.push(format!("idempotent: {}", method.idempotent().unwrap_or(is_idempotent)));
+        }
+
+        let (mut function, mut result) = ("subscribe", self.result_type(method));
+        if !method.output.as_ref().is_some_and(|output| matches!(output.ty, Type::Events(_))) {
+            operation.extend(self.result_properties(method));
+            let error = error.map(|error| format!(", {error}")).unwrap_or_default();
+            (function, result) = ("send", format!("ApiCall<{result}{error}>"));
+        }
+
+        let mut parameters = Vec::from_iter(arguments.parameter());
+        parameters.push("options?: CallOptions".to_owned());
+        let mut signature = format!("{name}({}): {result}", parameters.join(", "));
+        if signature.len() > SIGNATURE || signature.contains('\n') {
+            signature = format!("{name}({}): {result}", lines(&parameters, ","));
+        }
+        let (function, operation) = (self.import(function), lines(&operation, ","));
+        let body = format!("return {function}(this._options, options, () => ({{{operation}}}));");
+        Docs::of(method.summary.as_deref().unwrap_or_default())
+            .text(&method.docs)
+            .text(&format!("`{} {}`", method.verb.as_str(), method.path))
+            .deprecated(method.deprecated)
+            .on(&format!("{signature} {{\n{}\n}}", indent(&body)))
+    }
+}

@@ -1,0 +1,140 @@
+//! The unions of errors, and the tables with which the runtime recognizes their members.
+
+use std::collections::BTreeSet;
+
+use super::Emitter;
+use super::results::status;
+use super::syntax::{self, Docs, key, lines, literal, object, object_type, string, strings};
+use crate::model::{BodyFormat, Direction, ErrorVariant, Method, Reply, Tagging, Type, TypeKind};
+
+const UNDECLARED: &str = "UndeclaredError";
+
+impl Emitter<'_> {
+    /// Returns the name of a method's error union, if it has an error enum.
+    pub(super) fn error_of(&self, method: &Method) -> Option<&str> {
+        method.error.map(|error| &*self.names.errors[error])
+    }
+
+    /// Returns the variants that a client can recognize. An envelope replaces the others.
+    fn variants(&self, error: usize) -> Vec<&ErrorVariant> {
+        let all = self.service.errors[error].variants.iter();
+        all.filter(|variant| !variant.is_problem || self.service.envelope.is_none()).collect()
+    }
+
+    pub(super) fn error_types(&self) -> Vec<String> {
+        let plain = |name: &str| (Docs::default(), name.to_owned());
+        let mut blocks = Vec::new();
+        for (index, name) in self.names.errors.iter().enumerate() {
+            let variants = self.variants(index).into_iter();
+            let variants = variants.map(|it| (Docs::of(&it.docs), self.error_type(it)));
+            let union = syntax::union(name, &Vec::from_iter(variants.chain([plain(UNDECLARED)])));
+            blocks.push(Docs::of(&self.service.errors[index].docs).on(&union));
+        }
+        let body = self.service.envelope.as_ref().map_or("Problem".to_owned(), |envelope| {
+            let reply = self.service.reply_of(envelope).map(|reply| self.body_type(reply));
+            reply.unwrap_or_else(|| self.type_of(&envelope.ty, Direction::Response))
+                + " | undefined"
+        });
+        blocks.push(
+            Docs::of("Any other error response, such as a 400 for an invalid request.")
+                .on(&format!("export type {UNDECLARED} = ApiErrorOf<undefined, {body}>;")),
+        );
+        let all = self.names.errors.iter().map(String::as_str).chain([UNDECLARED]).map(plain);
+        let union = syntax::union("ApiError", &Vec::from_iter(all));
+        blocks.push(Docs::of("An error response of any method.").on(&union));
+        blocks
+    }
+
+    fn error_type(&self, variant: &ErrorVariant) -> String {
+        // Problem details have every field, whatever its serde attributes are.
+        let fields = variant.fields.iter().filter(|field| !field.write_only);
+        let fields = Vec::from_iter(fields.map(|it| self.field(it, true, Direction::Response)));
+        let body = match &fields[..] {
+            _ if !variant.is_problem => self.body_type(&variant.reply),
+            [] => "Problem".to_owned(),
+            fields => format!("Problem & {}", object_type(fields)),
+        };
+        let mut arguments = vec![string(&variant.code), body];
+        let headers = &self.members(&variant.reply, "")[..variant.reply.headers.len()];
+        arguments.extend((!headers.is_empty()).then(|| object_type(headers)));
+        format!("ApiErrorOf<{}>", arguments.join(", "))
+    }
+
+    pub(super) fn error_tables(&self) -> Vec<String> {
+        let used = BTreeSet::from_iter(self.service.methods.iter().filter_map(|it| it.error));
+        let tables = used.into_iter().map(|index| {
+            let mut variants = self.variants(index);
+            variants.sort_by_key(|it| (!it.is_problem, it.statuses, it.reply.format));
+            let cases = Vec::from_iter(variants.iter().map(|it| self.case(it, &variants)));
+            let (name, cases) = (&self.names.errors[index], lines(&cases, ","));
+            format!("const casesOf{name}: ApiErrorCase[] = [{cases}];")
+        });
+        let envelope = self.service.envelope.as_ref().map_or("undefined".to_owned(), |envelope| {
+            let mut case = vec!["status: \"default\"".to_owned()];
+            case.extend(match self.service.reply_of(envelope) {
+                Some(reply) => self.body_case(reply, false),
+                None => self.json_case(&envelope.ty, false),
+            });
+            object(&case)
+        });
+        tables.chain([format!("const envelope: ApiErrorCase | undefined = {envelope};")]).collect()
+    }
+
+    fn case(&self, variant: &ErrorVariant, all: &[&ErrorVariant]) -> String {
+        let mut case = vec![format!("code: {}", string(&variant.code))];
+        if !variant.is_problem {
+            let alike = all.iter().filter(|it| !it.is_problem && it.statuses == variant.statuses);
+            case.push(format!("status: {}", status(variant.statuses)));
+            case.extend(self.body_case(&variant.reply, alike.count() > 1));
+        }
+        let headers = self.read_headers(&variant.reply, "");
+        if !headers.is_empty() {
+            case.push(format!("headers: (response) => ({})", object(&headers)));
+        }
+        object(&case)
+    }
+
+    fn body_case(&self, reply: &Reply, is_ambiguous: bool) -> Vec<String> {
+        let Some(body) = &reply.body else { return Vec::new() };
+        let mut case = match reply.format {
+            BodyFormat::Json => self.json_case(&body.ty.ty, is_ambiguous),
+            BodyFormat::Text => vec!["body: \"text\"".to_owned()],
+            _ => vec!["body: \"bytes\"".to_owned()],
+        };
+        case.push(format!("types: [{}]", strings(reply.media_types())));
+        case
+    }
+
+    fn json_case(&self, ty: &Type, is_ambiguous: bool) -> Vec<String> {
+        let shape = self.shape(ty, is_ambiguous, if is_ambiguous { 3 } else { 1 });
+        vec!["body: \"json\"".to_owned(), format!("shape: {shape}")]
+    }
+
+    /// Describes the first `depth` levels of a body. The values of enums count only if the status
+    /// is ambiguous, so that a service can add to them.
+    fn shape(&self, ty: &Type, is_ambiguous: bool, depth: u8) -> String {
+        match self.kind_of(ty).filter(|_| depth > 0) {
+            Some(TypeKind::Struct(fields)) => {
+                let fields = fields.fields.iter().filter(|it| it.required && it.always_written);
+                let shapes = fields.map(|it| (it, self.shape(&it.ty.ty, is_ambiguous, depth - 1)));
+                object(&Vec::from_iter(
+                    shapes.map(|(it, shape)| format!("{}: {shape}", key(&it.wire))),
+                ))
+            }
+            Some(TypeKind::Enum(item)) if item.is_text() || item.has_tag() => {
+                let values = item.variants.iter().map(|variant| literal(&item.value(variant)));
+                let values = match is_ambiguous {
+                    true => format!("[{}]", Vec::from_iter(values).join(", ")),
+                    false => string(self.json_type(ty)),
+                };
+                match &item.tagging {
+                    Tagging::Internal { tag } | Tagging::Adjacent { tag, .. } => {
+                        object(&[format!("{}: {values}", key(tag))])
+                    }
+                    _ => values,
+                }
+            }
+            _ => string(self.json_type(ty)),
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The names of types and properties.
+//!
+//! Every type starts with a character that is not lower case. It therefore differs from all
+//! keywords and from the functions of the runtime.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::model::names::unique;
+use crate::model::types::reachable;
+use crate::model::{Direction, Field, Service, TypeDef, TypeId, TypeKind, lower_camel, pascal};
+
+/// The client's own types, and the globals that it uses.
+const RESERVED: &str = "AbortController AbortSignal ApiBody ApiCall ApiError ApiErrorCase \
+    ApiErrorOf ApiOperation ApiParser ApiShape ApiSource Array ArrayBuffer ArrayBufferView \
+    AsyncGenerator AuthOptions AuthSource BigInt Blob CallOptions ClientOptions DOMException \
+    Download Error EventStream FormData Headers Int64 JSON Math Number Object Omit Partial Problem \
+    Promise Record RegExp RequestInit Response ReturnType String Symbol SyntaxError TextDecoder \
+    TextEncoder TypeError URL URLSearchParams Uint8Array UndeclaredError";
+
+/// Properties that every object has, and `then`, which `await` would call.
+const INHERITED: &str = "constructor hasOwnProperty isPrototypeOf propertyIsEnumerable then \
+    toLocaleString toString valueOf";
+
+pub(super) struct Names {
+    pub(super) client: String,
+    /// The error unions, in the order of [`Service::errors`].
+    pub(super) errors: Vec<String>,
+    types: Vec<String>,
+    /// The request forms of the types that are declared once for each direction.
+    inputs: BTreeMap<TypeId, String>,
+    in_responses: BTreeSet<TypeId>,
+}
+
+impl Names {
+    pub(super) fn of(service: &Service) -> Self {
+        let prefix = capitalized(&service.name);
+        let client = format!("{prefix}Client");
+        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain([&*client]));
+        let wanted = service.types.iter().map(|it| &*it.name);
+        let wanted = Vec::from_iter(wanted.chain(service.errors.iter().map(|it| &*it.name)));
+        // A changed name must not displace a name that can stay.
+        let mut taken = reserved.iter().chain(&wanted).map(|it| (*it).to_owned()).collect();
+        let mut kept = BTreeSet::new();
+        let mut types = Vec::from_iter(wanted.iter().map(|name| match capitalized(name) {
+            upper if reserved.contains(&*upper) => unique(&format!("{prefix}{upper}"), &mut taken),
+            upper if upper == *name && kept.insert(name) => upper,
+            upper => unique(&upper, &mut taken),
+        }));
+        let errors = types.split_off(service.types.len());
+
+        let params = service.methods.iter().flat_map(|method| &method.params);
+        let in_requests = reachable(params.map(|param| &param.ty.ty), &service.types);
+        let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
+        let variants = service.errors.iter().flat_map(|error| &error.variants);
+        let members = variants.flat_map(|variant| variant.all_fields().map(|field| &field.ty));
+        let roots = outputs.chain(members).chain(&service.envelope);
+        let in_responses = reachable(roots.map(|root| &root.ty), &service.types);
+        let inputs = asymmetric(&service.types)
+            .into_iter()
+            .filter(|id| in_requests.contains(id) && in_responses.contains(id))
+            .map(|id| (id, unique(&format!("{}Input", types[id.0]), &mut taken)))
+            .collect();
+        Self { client, errors, types, inputs, in_responses }
+    }
+
+    pub(super) fn of_type(&self, id: TypeId, direction: Direction) -> &str {
+        let input = self.inputs.get(&id).filter(|_| direction == Direction::Request);
+        input.unwrap_or(&self.types[id.0])
+    }
+
+    /// Returns the directions for which a type is declared.
+    pub(super) fn directions(&self, id: TypeId) -> &'static [Direction] {
+        match (self.in_responses.contains(&id), self.inputs.contains_key(&id)) {
+            (true, true) => &[Direction::Response, Direction::Request],
+            (true, false) => &[Direction::Response],
+            (false, _) => &[Direction::Request],
+        }
+    }
+}
+
+fn capitalized(name: &str) -> String {
+    if name.starts_with(char::is_lowercase) { pascal(name) } else { name.to_owned() }
+}
+
+/// Returns whether a field is always present, or `None` if it isn't sent in this direction.
+pub(super) fn presence(field: &Field, direction: Direction) -> Option<bool> {
+    match direction {
+        Direction::Request => (!field.read_only).then_some(field.required || field.flatten),
+        Direction::Response => (!field.write_only).then_some(field.always_written || field.flatten),
+    }
+}
+
+/// Returns the types whose requests and responses differ, and the types that contain them.
+fn asymmetric(defs: &[TypeDef]) -> BTreeSet<TypeId> {
+    let differs = |field: &&Field| {
+        presence(field, Direction::Request) != presence(field, Direction::Response)
+            || field.rules.is_required()
+    };
+    let (mut users, mut pending) = (vec![Vec::new(); defs.len()], Vec::new());
+    for (index, def) in defs.iter().enumerate() {
+        for part in def.kind.parts() {
+            part.ty.each_named(&mut |used| users[used.0].push(TypeId(index)));
+        }
+        let has_tag = matches!(&def.kind, TypeKind::Struct(fields) if fields.tag.is_some());
+        if has_tag || def.kind.fields().iter().any(differs) {
+            pending.push(TypeId(index));
+        }
+    }
+    let mut found = BTreeSet::new();
+    while let Some(id) = pending.pop() {
+        if found.insert(id) {
+            pending.append(&mut users[id.0]);
+        }
+    }
+    found
+}
+
+/// Assigns the names of the properties of one object.
+#[derive(Debug, Default)]
+pub(super) struct Properties(BTreeSet<String>);
+
+impl Properties {
+    /// Starts with these space-separated names in use.
+    pub(super) fn beside(taken: &str) -> Self {
+        Self(taken.split(' ').map(str::to_owned).collect())
+    }
+
+    /// Returns an unused name in lower camel case for a Rust name.
+    pub(super) fn add(&mut self, rust: &str) -> String {
+        let mut name = lower_camel(rust);
+        if name.is_empty() || INHERITED.split(' ').any(|inherited| inherited == name) {
+            name.push('_');
+        }
+        unique(&name, &mut self.0)
+    }
+}

@@ -1,0 +1,263 @@
+//! The types and decoders of successful responses.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Emitter;
+use super::names::Properties;
+use super::syntax::{self, Docs, key, lines, member, object, object_type, string, strings};
+use crate::model::{
+    BodyFormat, Direction, Field, Method, Reply, ReplyVariant, Statuses, Type, TypeKind, ident_text,
+};
+
+/// The `kind` of a redirect in a browser, after `Response.type`.
+const OPAQUE: &str = "kind: \"opaqueredirect\"";
+
+/// The properties of a result variant beside its fields.
+const VARIANT: &str = "kind status";
+
+/// Returns a status as the runtime's `hasStatus` takes it.
+pub(super) fn status(statuses: Statuses) -> String {
+    match statuses {
+        Statuses::Exact(status) => status.to_string(),
+        class => string(&class.to_string()),
+    }
+}
+
+/// Whether a browser may hide a response with one of these statuses from scripts.
+fn is_hidden(statuses: Statuses) -> bool {
+    [301, 302, 303, 307, 308].iter().any(|status| statuses.range().contains(status))
+}
+
+/// Returns the headers and then the body, each with the name of its property.
+fn named_fields<'a>(reply: &'a Reply, beside: &str) -> Vec<(&'a Field, String)> {
+    let mut names = Properties::beside(beside);
+    let headers = reply.headers.iter().map(|it| (it, it.wire.to_lowercase().replace('-', "_")));
+    let all = headers.chain(reply.body.iter().map(|body| (body, "body".to_owned())));
+    let named = all.map(|(field, fallback)| {
+        let is_positional = field.ident.starts_with(|c: char| c.is_ascii_digit());
+        (field, names.add(if is_positional { &fallback } else { &field.name }))
+    });
+    named.collect()
+}
+
+/// Whether a header may be missing. A browser hides `set-cookie`.
+fn is_optional(header: &Field) -> bool {
+    matches!(header.ty.ty, Type::Option(_)) || header.wire.eq_ignore_ascii_case("set-cookie")
+}
+
+impl Emitter<'_> {
+    pub(super) fn result_type(&self, method: &Method) -> String {
+        let Some(output) = &method.output else { return "void".to_owned() };
+        let ty = self.type_of(&output.ty, Direction::Response);
+        if self.may_be_hidden(method) { ty + " | undefined" } else { ty }
+    }
+
+    /// Whether the only response of a method is a redirect with a value.
+    fn may_be_hidden(&self, method: &Method) -> bool {
+        method.output.is_some()
+            && method.reply(self.service).is_none_or(|reply| reply.variants.is_empty())
+            && is_hidden(Statuses::Exact(method.status))
+    }
+
+    /// Returns the properties of an operation that describe its result.
+    pub(super) fn result_properties(&self, method: &Method) -> Vec<String> {
+        let (responses, mut properties) = (method.responses(self.service), Vec::new());
+        if responses.iter().any(|it| !it.reply.declared_types.is_empty()) {
+            let mut types = Vec::from_iter(responses.iter().flat_map(|it| it.reply.media_types()));
+            types.dedup();
+            properties.push(format!("accept: {}", string(&types.join(", "))));
+        }
+        let mut statuses = BTreeSet::from_iter(responses.iter().map(|it| it.statuses));
+        statuses.extend(responses.is_empty().then_some(Statuses::Exact(method.status)));
+        let redirects = statuses.into_iter().filter(|it| it.first() >= 300).map(status);
+        let redirects = Vec::from_iter(redirects).join(", ");
+        properties.extend((!redirects.is_empty()).then(|| format!("redirects: [{redirects}]")));
+
+        let read = match method.output.as_ref().map(|output| &output.ty) {
+            None => self.import("readNothing").to_owned(),
+            Some(Type::Download) => self.import("readDownload").to_owned(),
+            Some(ty) => match self.type_of(ty, Direction::Response) {
+                ty if responses.is_empty() => format!("{}<{ty}>", self.import("readJson")),
+                name => format!("as{name}"),
+            },
+        };
+        properties.push(match self.may_be_hidden(method) {
+            true => format!("read: {}({read})", self.import("unlessHidden")),
+            false => format!("read: {read}"),
+        });
+        properties
+    }
+
+    /// Declares a result struct or enum. A struct without headers is just its body.
+    pub(super) fn result_declaration(&self, name: &str, reply: &Reply) -> String {
+        if reply.variants.is_empty() {
+            return match reply.headers.is_empty() {
+                true => format!("export type {name} = {};", self.body_type(reply)),
+                false => syntax::interface(name, &self.members(reply, "")),
+            };
+        }
+        let mut alternatives = Vec::from_iter(reply.variants.iter().map(|variant| {
+            let status = match variant.statuses {
+                _ if takes_ranges(variant) => "200 | 206".to_owned(),
+                Statuses::Exact(status) => status.to_string(),
+                _ => "number".to_owned(),
+            };
+            let mut members = vec![kind(variant), format!("status: {status}")];
+            members.extend(self.members(&variant.reply, VARIANT));
+            (Docs::of(&variant.docs), object_type(&members))
+        }));
+        if reply.variants.iter().any(|variant| is_hidden(variant.statuses)) {
+            let docs = Docs::of("A redirect in a browser, which hides its status and headers.");
+            alternatives.push((docs, format!("{{ {OPAQUE}; status: 0 }}")));
+        }
+        syntax::union(name, &alternatives)
+    }
+
+    /// Returns the type members for the headers and then the body.
+    pub(super) fn members(&self, reply: &Reply, beside: &str) -> Vec<String> {
+        let members = named_fields(reply, beside).into_iter().enumerate();
+        let members = members.map(|(index, (field, name))| {
+            let value = || self.type_of(field.ty.ty.without_option(), Direction::Response);
+            let ty = match field.ty.ty.without_option() {
+                _ if index == reply.headers.len() => self.body_type(reply),
+                Type::List(..) => value(),
+                _ if is_optional(field) => value() + " | undefined",
+                _ => value(),
+            };
+            member(&Docs::of(&field.docs).deprecated(field.deprecated), &name, true, &ty)
+        });
+        members.collect()
+    }
+
+    pub(super) fn body_type(&self, reply: &Reply) -> String {
+        match &reply.body {
+            None => "undefined".to_owned(),
+            Some(_) if reply.format == BodyFormat::Bytes => "Blob".to_owned(),
+            Some(body) => self.type_of(&body.ty.ty, Direction::Response),
+        }
+    }
+
+    /// Returns a function for each result struct or enum.
+    pub(super) fn result_decoders(&self) -> Vec<String> {
+        let results = self.service.methods.iter().filter_map(|method| {
+            let name = self.type_of(&method.output.as_ref()?.ty, Direction::Response);
+            Some((name, (method, method.reply(self.service)?)))
+        });
+        let decoders = BTreeMap::from_iter(results).into_iter().map(|(name, (method, reply))| {
+            let statements = match (&reply.variants[..], &reply.headers[..]) {
+                ([], []) => vec![format!("return {};", self.read_body(reply))],
+                ([], _) => self.read_reply(reply, Vec::new(), ""),
+                (variants, _) => self.read_variants(variants),
+            };
+            let has_events = method.may_send(self.service, BodyFormat::Events);
+            let source = if has_events { ", source: ApiSource" } else { "" };
+            let body = lines(&statements, "");
+            format!(
+                "async function as{name}(response: Response{source}): Promise<{name}> {{{body}}}"
+            )
+        });
+        decoders.collect()
+    }
+
+    /// Returns statements that choose a variant by its status, then by its media type.
+    fn read_variants(&self, variants: &[ReplyVariant]) -> Vec<String> {
+        let wildcards = |it: &ReplyVariant| it.reply.media_types().concat().matches('*').count();
+        let mut sorted = Vec::from_iter(variants);
+        sorted.sort_by_key(|it| (it.statuses, it.reply.body.is_none(), wildcards(it)));
+        let has_partial = variants.iter().any(|it| it.statuses.range().contains(&206));
+        let mut statements = vec!["const { status } = response;".to_owned()];
+        for (index, variant) in sorted.iter().enumerate() {
+            let mut test = match variant.statuses {
+                _ if takes_ranges(variant) && !has_partial => {
+                    "(status === 200 || status === 206)".to_owned()
+                }
+                Statuses::Exact(status) => format!("status === {status}"),
+                class => format!("{}(response, {})", self.import("hasStatus"), status(class)),
+            };
+            if sorted.get(index + 1).is_some_and(|next| next.statuses == variant.statuses) {
+                let types = strings(variant.reply.media_types());
+                test += &format!(" && {}(response, {types})", self.import("hasType"));
+            }
+            let head = vec![kind(variant), "status".to_owned()];
+            let body = lines(&self.read_reply(&variant.reply, head, VARIANT), "");
+            statements.push(format!("if ({test}) {{{body}}}"));
+        }
+        if variants.iter().any(|variant| is_hidden(variant.statuses)) {
+            statements.push(format!("if (status === 0) return {{ {OPAQUE}, status }};"));
+        }
+        let unexpected = self.import("unexpected");
+        statements.push(format!("throw {unexpected}(response, \"a declared status\");"));
+        statements
+    }
+
+    /// Returns statements that return `properties` with the headers and the body.
+    fn read_reply(&self, reply: &Reply, mut properties: Vec<String>, beside: &str) -> Vec<String> {
+        properties.extend(self.read_headers(reply, beside));
+        let mut statements = Vec::new();
+        match named_fields(reply, beside).get(reply.headers.len()) {
+            Some((_, name)) => properties.push(format!("{}: {}", key(name), self.read_body(reply))),
+            None => statements.push(self.read_body(reply) + ";"),
+        }
+        statements.push(format!("return {};", object(&properties)));
+        statements
+    }
+
+    fn read_body(&self, reply: &Reply) -> String {
+        let read = |function| format!("await {}(response)", self.import(function));
+        match reply.format {
+            BodyFormat::Json => read("readJson"),
+            BodyFormat::Text => "await response.text()".to_owned(),
+            BodyFormat::Bytes => "await response.blob()".to_owned(),
+            BodyFormat::Download => read("readDownload"),
+            BodyFormat::Events => {
+                format!("{}(...source, {})", self.import("subscribe"), read("openEvents"))
+            }
+            BodyFormat::None => read("readNothing"),
+        }
+    }
+
+    /// Returns the properties that decode the headers.
+    pub(super) fn read_headers(&self, reply: &Reply, beside: &str) -> Vec<String> {
+        let headers = named_fields(reply, beside).into_iter().take(reply.headers.len());
+        let properties = headers.map(|(header, name)| {
+            let (function, item) = match header.ty.ty.without_option() {
+                Type::List(item, _) => ("headerList", &**item),
+                ty if is_optional(header) => ("optionalHeader", ty),
+                ty => ("requiredHeader", ty),
+            };
+            let parse = match self.json_type(item) {
+                "number" => self.import("parseNumber"),
+                "boolean" => "parseJson",
+                _ => "String",
+            };
+            let (function, wire) = (self.import(function), string(&header.wire.to_lowercase()));
+            format!("{}: {function}(response, {wire}, {parse})", key(&name))
+        });
+        properties.collect()
+    }
+
+    /// Returns the JSON type that all values of a type have, or `any`.
+    pub(super) fn json_type(&self, ty: &Type) -> &'static str {
+        match (self.unwrapped(ty), self.kind_of(ty)) {
+            (Type::Bool, _) => "boolean",
+            (Type::Integer(_) | Type::Float(_), _) => "number",
+            (Type::Char | Type::String, _) => "string",
+            (Type::List(..), _) => "array",
+            (Type::Map(..), _) | (_, Some(TypeKind::Struct(_))) => "object",
+            (Type::Extern(ty), _) if ty.kind == Some("integer") => "number",
+            (Type::Extern(ty), _) => ty.kind.unwrap_or("any"),
+            (_, Some(TypeKind::Enum(item))) if item.repr.is_some() => "number",
+            (_, Some(TypeKind::Enum(item))) if item.is_text() => "string",
+            _ => "any",
+        }
+    }
+}
+
+fn kind(variant: &ReplyVariant) -> String {
+    format!("kind: {}", string(&ident_text(&variant.ident)))
+}
+
+/// Whether a variant is sent with status 206 for a range request.
+fn takes_ranges(variant: &ReplyVariant) -> bool {
+    variant.statuses == Statuses::Exact(200) && variant.reply.format == BodyFormat::Download
+}

@@ -1,0 +1,138 @@
+/** A credential, or a function that returns it before each request. */
+export type AuthSource<T> =
+  | T
+  | null
+  | undefined
+  | (() => T | null | undefined | Promise<T | null | undefined>);
+
+type ApiBody = { content: string | Blob | FormData | ArrayBuffer | ArrayBufferView; type?: string };
+
+/** Returns the arguments for `fetch`. */
+async function prepare(
+  client: ClientOptions,
+  call: CallOptions,
+  operation: ApiOperation<unknown>,
+): Promise<[string, RequestInit]> {
+  const { method, path, body, redirects } = operation;
+  // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
+  if (/\/\.\.?(\/|$)/.test(path)) throw new TypeError('a path parameter can\'t be "." or ".."');
+  const auth = await authenticate(client, call, operation.security ?? []);
+
+  const headers = new Headers(client.headers);
+  if (operation.accept) headers.set("accept", operation.accept);
+  if (body?.type) headers.set("content-type", body.type);
+  for (const [name, value] of entries(auth.header, operation.headers)) {
+    const text = Array.isArray(value) ? joined(value, ",") : String(value);
+    if (text !== undefined) headers.set(name, utf8Bytes(text));
+  }
+  new Headers(call.headers).forEach((value, name) => headers.set(name, value));
+  if (body?.content instanceof FormData) headers.delete("content-type");
+  for (const [name, value] of entries(auth.cookie, operation.cookies)) {
+    const others = headers.has("cookie") ? `${headers.get("cookie")}; ` : "";
+    headers.set("cookie", `${others}${name}=${encodeURIComponent(String(value))}`);
+  }
+
+  const query = urlencoded({ ...operation.query, ...auth.query });
+  const url = String(client.baseUrl ?? "").replace(/\/+$/, "") + path + (query && `?${query}`);
+  const redirect = redirects?.some((status) => status !== 304) ? "manual" : "follow";
+  const init = Object.fromEntries(entries({ redirect }, client, call));
+  return [url, { ...init, method, headers, body: body?.content ?? null } as RequestInit];
+}
+
+/** Returns the parameters for the first of the accepted schemes that has a credential. */
+async function authenticate(
+  client: AuthOptions,
+  call: AuthOptions,
+  accepted: string[],
+): Promise<{ header?: object; query?: object; cookie?: object }> {
+  const options = accepted.some((scheme) => scheme in call) ? call : client;
+  for (const scheme of accepted) {
+    const source = (options as Record<string, AuthSource<string | object>>)[scheme];
+    const credential = typeof source === "function" ? await source() : source;
+    const place = authSchemes[scheme];
+    if (!credential || !place) continue;
+    const { user, password } = credential;
+    const text = user === undefined ? credential : btoa(utf8Bytes(`${user}:${password}`));
+    return { [place.in]: { [place.name]: (place.prefix ?? "") + text } };
+  }
+  return {};
+}
+
+/** Lists the properties that are neither `undefined` nor `null`. */
+function entries(...objects: (object | undefined)[]): [string, unknown][] {
+  return objects.flatMap((it) => Object.entries(it ?? {})).filter(([, value]) => value != null);
+}
+
+/** Encodes text as UTF-8, with one character per byte. */
+function utf8Bytes(text: string): string {
+  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
+}
+
+function urlencoded(fields: object): string {
+  const pairs = new URLSearchParams();
+  for (const [name, value] of entries(fields)) {
+    for (const item of [value].flat()) pairs.append(name, String(item));
+  }
+  // Some servers split a list at its commas before they decode it.
+  return pairs.toString().replace(/%2C/g, ",");
+}
+
+/** Joins a list into one value. An empty list is not sent. */
+function joined(items: unknown[] | null | undefined, separator: string): string | undefined {
+  if (items?.some((item) => item === "" || String(item).includes(separator))) {
+    throw new TypeError(`a list item can't be empty or contain the separator "${separator}"`);
+  }
+  return items?.length ? items.join(separator) : undefined;
+}
+
+/** Encodes a path parameter. */
+function segment(value: unknown): string {
+  if (value == null || value === "") throw new TypeError("a path parameter can't be empty");
+  return encodeURIComponent(String(value));
+}
+
+/** Encodes a path parameter that follows another one in its segment. */
+function segmentAfter(separator: string, value: unknown): string {
+  const text = segment(value);
+  // The server splits at the last separator that leaves a value.
+  const plain = decodeURIComponent(separator);
+  if (!(plain + String(value)).slice(1, -1).includes(plain)) return separator + text;
+  throw new TypeError(`a path parameter can't contain the separator "${plain}" before it`);
+}
+
+/** Encodes a path parameter that may contain slashes. */
+function segments(value: unknown): string {
+  return segment(value).replace(/%2F/g, "/");
+}
+
+function jsonBody(value: unknown, type = "application/json"): ApiBody {
+  return { content: stringifyJson(value), type };
+}
+
+function textBody(content: string, type = "text/plain; charset=utf-8"): ApiBody {
+  return { content, type };
+}
+
+/** Sends a blob with its own media type if that is accepted. */
+function bytesBody(content: ApiBody["content"], ...accepted: string[]): ApiBody {
+  const own = content instanceof Blob && isType(content.type, accepted) && content.type;
+  const type = own || accepted.find((it) => !it.includes("*")) || "application/octet-stream";
+  return { content, type };
+}
+
+function formBody(fields: object): ApiBody {
+  return { content: urlencoded(fields), type: "application/x-www-form-urlencoded" };
+}
+
+function multipartBody(parts: object): ApiBody {
+  const content = new FormData();
+  for (const [name, value] of entries(parts)) {
+    for (const item of [value].flat()) {
+      if (typeof item === "object") content.append(name, item as Blob);
+      // A form converts the line breaks of a string, but not those of a blob.
+      else if (/[\r\n]/.test(String(item))) content.append(name, new Blob([String(item)]));
+      else content.append(name, String(item));
+    }
+  }
+  return { content };
+}

@@ -1,0 +1,97 @@
+// The entry point for Node.js, and the cases that need a replacement for `fetch`.
+
+import { collect, equal, rejects } from "./check.ts";
+import { ShopClient, attempt } from "./clients/kitchen_sink.ts";
+import * as wrapped from "./clients/wrapped.ts";
+import { callExample } from "./example.ts";
+import { callProbe } from "./probe.ts";
+import { callShop } from "./shop.ts";
+
+export async function run(baseUrl: string) {
+  for (const test of [callExample, callShop, callProbe, options, proxies, streams]) {
+    await test(baseUrl);
+  }
+}
+
+/** Returns a client that receives these responses, and the list of its requests. */
+function scripted(...responses: Response[]) {
+  const requests: Request[] = [];
+  const fetch = async (url: string, init: RequestInit) => {
+    requests.push(new Request(url, init));
+    return responses.shift() ?? Promise.reject(new TypeError("offline"));
+  };
+  const options = { baseUrl: "http://127.0.0.1/root/", bearer: "t", headers: { a: "1", b: "1" } };
+  return { api: new ShopClient({ ...options, credentials: "include", fetch }), requests };
+}
+
+/** A `fetch` that ends only when it is aborted. */
+async function hang(_: string, { signal }: RequestInit): Promise<Response> {
+  signal?.throwIfAborted();
+  return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+}
+
+async function options() {
+  const { api, requests } = scripted();
+  await rejects(attempt(api.oldGoods({ headers: { B: "2" }, cache: "no-store" })), /offline/);
+  const { url, credentials, cache, headers } = requests[0]!;
+  equal([url, credentials, cache], ["http://127.0.0.1/root/v0/goods", "include", "no-store"]);
+  equal(["a", "b", "authorization"].map((name) => headers.get(name)), ["1", "2", null]);
+
+  const slow = { fetch: hang, timeout: 1 };
+  await rejects(new ShopClient(slow).getMe(), /^TimeoutError.* 1 ms/);
+  await rejects(new wrapped.WrappedClient(slow).getByte({ value: 1 }), / 5 ms/);
+  await rejects(new wrapped.WrappedClient(slow).getByte({ value: 1 }, { timeout: 2 }), / 2 ms/);
+  await rejects(new ShopClient({ ...slow, signal: AbortSignal.abort() }).getMe(), /^AbortError/);
+}
+
+function page(status: number): Response {
+  return new Response("<html>", { status, headers: { "content-type": "text/html" } });
+}
+
+async function proxies() {
+  const { api } = scripted(page(502), page(200), page(200), page(200));
+  const { error } = await attempt(api.getGood({ id: 1 }));
+  equal([error?.code, error?.body.status, error?.message], [undefined, 502, "502 Error"]);
+  await rejects(api.getMe(), /expected JSON.*text\/html/);
+  await rejects(api.removeGood({ id: 1 }), /expected no body/);
+  await rejects(collect(api.watch({ count: 1 })), /expected an event stream/);
+
+  const fetch = async () => Response.json({ code: "text" }, { status: 502 });
+  const foreign = await wrapped.attempt(new wrapped.WrappedClient({ fetch }).getByte({ value: 1 }));
+  equal([foreign.error?.status, foreign.error?.body], [502, undefined]);
+}
+
+/** Returns an event stream that arrives byte by byte. */
+function stream(text: string, cancel = () => {}): Response {
+  const bytes = Array.from(new TextEncoder().encode(text));
+  const body = new ReadableStream({
+    pull: (it) => (bytes.length ? it.enqueue(Uint8Array.from(bytes.splice(0, 1))) : it.close()),
+    cancel,
+  });
+  return new Response(body, { headers: { "content-type": "text/event-stream; charset=utf-8" } });
+}
+
+async function streams() {
+  const watch = (api: ShopClient) => collect<unknown>(api.watch({ count: 1 }, { reconnects: 2 }));
+  const text = '\ufeffdata: ["中",\ndata:1]\n\n:\n\nevent: ping\ndata: x\n\nevent: end\n\n';
+  for (const end of ["\n", "\r\n", "\r"]) {
+    equal(await watch(scripted(stream(text.replaceAll("\n", end))).api), [["中", 1]]);
+  }
+
+  const broken = () => stream("data: 1\nid: a\n\nid: b\ndata: 2");
+  const { api, requests } = scripted(broken(), page(503), stream("data: 2\n\nevent: end\n\n"));
+  equal(await watch(api), [1, 2]);
+  equal(requests.map((it) => it.headers.get("last-event-id")), [null, "a", "a"]);
+  for (const [{ api, requests }, error, count] of [
+    [scripted(stream("data: 1\n\n")), /broke off/, 1],
+    [scripted(broken(), page(401)), /401/, 2],
+    [scripted(broken()), /offline/, 3],
+  ] as const) {
+    await rejects(watch(api), error);
+    equal(requests.length, count);
+  }
+
+  let cancelled = 0;
+  for await (const _ of scripted(stream(text, () => void cancelled++)).api.watch({ count: 1 })) break;
+  equal(cancelled, 1);
+}

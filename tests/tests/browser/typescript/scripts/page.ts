@@ -1,0 +1,36 @@
+// The script of the page. Its query has the URLs of services with other origins.
+
+import { equal, rejects } from "./check.ts";
+import { ShopClient } from "./clients/kitchen_sink.ts";
+import { ProbeClient } from "./clients/probe.ts";
+import { callExample } from "./example.ts";
+import { callProbe } from "./probe.ts";
+import { callShop } from "./shop.ts";
+
+const other = (name: string) => new URLSearchParams(location.search).get(name)!;
+
+await callExample();
+await callShop();
+await callProbe();
+
+await callExample(other("users"));
+await callShop(other("shop"));
+await rejects(new ShopClient({ baseUrl: other("closed") }).oldGoods(), /Failed to fetch/);
+
+/** Lists the events of an `EventSource` until the browser closes it. */
+function listen(url: string, afterFirst?: () => void): Promise<string> {
+  const [source, seen] = [new EventSource(url), [] as string[]];
+  source.onmessage = ({ data }) => seen.push(data) === 1 && afterFirst?.();
+  source.addEventListener("end", () => seen.push("end"));
+  return new Promise((resolve) => {
+    source.onerror = (event) => {
+      if (event instanceof MessageEvent) seen.push(JSON.parse(event.data).detail);
+      if (source.readyState === source.CLOSED || seen.length > 4) resolve(seen.join());
+    };
+  });
+}
+
+const finished = ["/count?fail=false", "/count?fail=true", `${other("shop")}/events?count=1`];
+const expected = ["1,2,3,end", "1,2,3,no more", '{"type":"opened"},end'];
+equal(await Promise.all(finished.map((url) => listen(url))), expected);
+equal(await listen("/stalled", () => new ProbeClient().restart()), "1,2,3,end");

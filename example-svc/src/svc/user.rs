@@ -21,12 +21,13 @@ pub struct User {
 }
 
 /// The fields of a user that a caller sets.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Validate)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, doudou_rt::Schema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct NewUser {
     /// A unique name of 1 to 64 characters, without leading or trailing white space.
     #[garde(length(chars, min = 1, max = 64), pattern(r"^\S([\s\S]*\S)?$"))]
+    #[example("Hedy")]
     pub name: String,
     /// The email address. It is not validated.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -36,7 +36,7 @@ pub trait Chat {
 
 /// A 64-bit id, sent as a string.
 #[derive(Debug, PartialEq, Schema)]
-#[schema(type = "string", format = "snowflake", pattern = "^(0|[1-9][0-9]*)$")]
+#[schema(type = "string", pattern = "^(0|[1-9][0-9]*)$")]
 pub struct Snowflake(pub u64);
 
 impl Serialize for Snowflake {

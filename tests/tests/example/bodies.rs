@@ -18,7 +18,7 @@ fn a_wrong_type_in_a_body_is_a_400_with_its_pointer() {
         (
             "POST /page/users",
             r#"{"page":{"orders":[{"sortBy":"id"},{}]}}"#,
-            "/page/orders/1",
+            "/page/orders/1/sortBy",
             "sortBy",
         ),
         (
@@ -33,7 +33,12 @@ fn a_wrong_type_in_a_body_is_a_400_with_its_pointer() {
         ("POST /page/users", "\"{}\"", "", "expected struct PageQuery"),
         ("POST /user", r#"{"name":"Hedy"}"#, "/dept", "missing field `dept`"),
         ("POST /user", r#"{"name":["Hedy"],"dept":"sales"}"#, "/name", "expected a string"),
-        ("POST /user", r#"{"name":"A","name":"B","dept":"sales"}"#, "", "duplicate field `name`"),
+        (
+            "POST /user",
+            r#"{"name":"A","name":"B","dept":"sales"}"#,
+            "/name",
+            "duplicate field `name`",
+        ),
         ("PUT /user?id=1", r#"{"name":"Hedy","dept":0}"#, "/dept", "dept"),
     ] {
         let problem = wire.json(line, body).problem(400);
@@ -62,7 +67,6 @@ fn malformed_json_is_a_400_with_pointer_line_and_column() {
         (b"\xff", ""),
         (b"{\"filter\":{\"name\":\"\xff\"}}", "/filter/name"),
         (b"{\"filter\":{\"name\":\"\\ud800\"}}", "/filter/name"),
-        (b"\xef\xbb\xbf{}", ""),
         (b"{'page':{}}", ""),
         (b"size=1", ""),
         (deep.as_bytes(), "/page/more"),

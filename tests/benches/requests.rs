@@ -11,11 +11,14 @@ use std::thread;
 use std::time::Duration;
 
 use criterion::{Criterion, SamplingMode, Throughput};
+use doudou_bench_rig::api::UsersServer;
 use doudou_bench_rig::generated::{self, Form};
 use doudou_bench_rig::load::{self, CONNECTION, LARGE, Load, SCENARIOS, Scenario};
 use doudou_bench_rig::process::{self, Program, Server};
 use doudou_bench_rig::table::{grouped, median, table};
+use doudou_bench_rig::users::MadeUp;
 use doudou_bench_rig::{Error, by_hand, callgrind, peers, routes};
+use doudou_rt::Service;
 
 const CONNECTIONS: usize = 16;
 /// Number of rounds, each of which measures every server. Many short rounds spread machine noise
@@ -135,6 +138,7 @@ fn smoke() -> Result<(), Error> {
         &Path::new(env!("CARGO_TARGET_TMPDIR")).join("peers-smoke"),
         Path::new(env!("CARGO_TARGET_TMPDIR")),
     )?;
+    const { assert!(UsersServer::<MadeUp>::SENDS_ONLY_JSON) };
     let by_hand = process::free_address()?;
     thread::spawn(move || process::runtime()?.block_on(by_hand::serve(by_hand, false)));
     works(by_hand)?;

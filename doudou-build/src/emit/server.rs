@@ -229,7 +229,7 @@ impl<'a> Server<'a> {
             impl<{generics}> ::doudou_rt::Service for {server}<{generics}>
             {bounds}
             {{
-                const IS_GENERATED: bool = true;
+                const IS_GENERATED: bool = true;{only_json}
 
                 fn descriptions() -> impl ::core::iter::Iterator<Item = ::doudou_rt::Description> {{
                     ::std::iter::once(::doudou_rt::Description {{
@@ -288,6 +288,7 @@ impl<'a> Server<'a> {
                 }}
             }}",
             name = service.name,
+            only_json = if sends_only_json(service) { "\nconst SENDS_ONLY_JSON: bool = true;" } else { "" },
             envelope = envelope::service_function(service),
             response = envelope::applied(service, "answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)"),
             openapi = if products.openapi { "Some(OPENAPI)" } else { "None" },
@@ -487,6 +488,12 @@ fn is_multipart(method: &Method) -> bool {
 
 fn is_download(service: &Service, method: &Method) -> bool {
     method.may_send(service, BodyFormat::Download)
+}
+
+/// Whether no method sends a file, bytes or text.
+fn sends_only_json(service: &Service) -> bool {
+    let raw = [BodyFormat::Download, BodyFormat::Bytes, BodyFormat::Text];
+    !service.methods.iter().any(|method| raw.iter().any(|&format| method.may_send(service, format)))
 }
 
 /// Whether the response is JSON without custom headers.

@@ -194,11 +194,8 @@ impl http_body::Body for Body {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         match &mut self.0 {
-            Kind::Full(bytes) if bytes.is_empty() => Poll::Ready(None),
-            Kind::Full(bytes) => Poll::Ready(Some(Ok(Frame::data(std::mem::take(bytes))))),
-            Kind::Buffer(_) => {
-                let copy = self.take_buffer().map(|buffer| Bytes::copy_from_slice(&buffer.0));
-                Poll::Ready(copy.map(|bytes| Ok(Frame::data(bytes))))
+            Kind::Full(_) | Kind::Buffer(_) => {
+                Poll::Ready(self.take_bytes().map(|bytes| Ok(Frame::data(bytes))))
             }
             Kind::Incoming(body) => Pin::new(body).poll_frame(context),
             Kind::Stream(body) => body.as_mut().poll_frame(context),

@@ -43,9 +43,13 @@ impl Clock {
             .min()
             .unwrap_or(LINGER);
         let tick = (shortest / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
-        // The access log would count copied bytes as sent.
-        let copies_from = AtomicU32::new(if config.access_log { u32::MAX } else { 0 });
+        let copies_from = AtomicU32::new(u32::MAX);
         Arc::new(Self { start: Instant::now(), tick, now: AtomicU32::new(0), copies_from })
+    }
+
+    /// Lets new connections copy their responses.
+    pub(super) fn allow_copies(&self) {
+        self.copies_from.store(0, Relaxed);
     }
 
     /// How often [`advance`](Self::advance) should be called.

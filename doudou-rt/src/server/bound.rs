@@ -179,7 +179,8 @@ impl Listening {
             }
             front
         };
-        let options = PortOptions { cancel_on_disconnect, only_manage: false, cors, fallback };
+        let options =
+            PortOptions { cancel_on_disconnect, per_core, only_manage: false, cors, fallback };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {
                 // The management port stays reachable when the service is at its limit.

@@ -52,6 +52,8 @@ pub(super) struct Shared {
     pub(super) peer: bool,
     /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
+    /// Whether connections may copy responses; see [`pieces`](super::pieces).
+    pub(super) may_copy: bool,
     pub(super) cors: Option<Cors>,
     pub(super) fallback: Option<Fallback>,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
@@ -66,6 +68,7 @@ pub(super) struct Shared {
 #[derive(Default)]
 pub(super) struct PortOptions {
     pub(super) cancel_on_disconnect: bool,
+    pub(super) per_core: bool,
     /// Whether this port serves only the management pages.
     pub(super) only_manage: bool,
     pub(super) cors: Option<Cors>,
@@ -85,7 +88,10 @@ impl Shared {
         let (http1, http2) = protocols(&config, &options);
         let (draining, connection_limit) =
             (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
-        let PortOptions { only_manage, cors, fallback, .. } = options;
+        let PortOptions { only_manage, cors, fallback, per_core, .. } = options;
+        // A copy slows down files, and the access log would count copied bytes as sent.
+        let has_files = !front.router.sends_only_json || fallback.is_some();
+        let may_copy = (per_core || !has_files) && !config.access_log;
         Self {
             config,
             http1,
@@ -95,6 +101,7 @@ impl Shared {
             health,
             peer,
             only_manage,
+            may_copy,
             cors,
             fallback,
             draining,

@@ -327,7 +327,8 @@ impl<S> Server<S> {
     ///
     /// Requests then never move between threads, and waking a task takes no lock. However, a
     /// handler that computes or blocks delays all connections of its core. Spawned tasks stay on
-    /// their core and end with the server. Measure before choosing this mode.
+    /// their core and end with the server. Responses are copied into one buffer, which suits small
+    /// ones. Measure before choosing this mode.
     ///
     /// Startup, shutdown and limits are unchanged. `GDD_MAX_CONNECTIONS` applies to all cores
     /// together, and may be exceeded by one per additional core. [`on_shutdown`](Self::on_shutdown)

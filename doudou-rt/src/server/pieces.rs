@@ -49,6 +49,8 @@ mod tests {
     #[test]
     fn a_large_body_is_cut_only_on_the_connections_that_were_open_before() {
         let clock = Clock::new(&Config::default());
+        assert!(!Activity::new(clock.clone()).copies_responses());
+        clock.allow_copies();
         let cut = |pieces: &mut Pieces, length, activity: &Activity| {
             let mut data = Bytes::from(vec![0; length]);
             pieces.cut(&mut data, activity);

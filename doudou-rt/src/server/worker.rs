@@ -148,6 +148,9 @@ struct Connections {
 impl Connections {
     fn new(layers: Layers, shared: Arc<Shared>) -> Self {
         let clock = Clock::new(&shared.config);
+        if shared.may_copy {
+            clock.allow_copies();
+        }
         let limits = Limits::new(&shared.config, &clock);
         let when_full = limits.when_full();
         Self { layers, shared, clock, limits, when_full, open: Vec::new(), reap_at: REAP_SLACK }

@@ -174,6 +174,11 @@ pub trait Service: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     const IS_GENERATED: bool = false;
 
+    /// Whether all successful responses are JSON or empty. Beside the cost of encoding such a body,
+    /// that of a copy is small.
+    #[doc(hidden)]
+    const SENDS_ONLY_JSON: bool = false;
+
     /// Returns one description per contained service.
     fn descriptions() -> impl Iterator<Item = Description>;
 

@@ -41,6 +41,8 @@ fn frames(lengths: &str) -> Vec<Bytes> {
 }
 
 impl Service for Frames {
+    const SENDS_ONLY_JSON: bool = true;
+
     fn descriptions() -> impl Iterator<Item = Description> {
         std::iter::once(Description { name: "Frames", routes: ROUTES, openapi: None, peer: false })
     }

@@ -68,6 +68,8 @@ pub struct Router {
     paths: Paths,
     /// The other members, which may match paths that they don't declare.
     handwritten: Vec<usize>,
+    /// Whether [`Service::SENDS_ONLY_JSON`] holds for all members.
+    pub(crate) sends_only_json: bool,
 }
 
 impl Router {
@@ -86,11 +88,13 @@ impl Router {
             literals: TextMap::default(),
             paths: Paths::default(),
             handwritten: Vec::new(),
+            sends_only_json: true,
         }
     }
 
     /// Adds a service that is not a tuple.
     pub(super) fn add<T: Service>(&mut self, service: T) {
+        self.sends_only_json &= T::SENDS_ONLY_JSON;
         let offset = self.routes.len();
         for description in T::descriptions() {
             self.routes.extend(description.routes);
@@ -171,7 +175,8 @@ impl Router {
 
     /// Returns the `#[errors(…)]` of the service that is responsible for a request.
     pub(crate) fn envelope(&self, method: &Method, path: &str) -> Option<Envelope> {
-        self.whole.envelope(method, path)
+        let found = self.uses_matches().then(|| self.find(method, path)).flatten();
+        self.service(found).envelope(method, path)
     }
 
     /// Returns the index of a match among the routes of all services.
@@ -192,10 +197,14 @@ impl Router {
         parts: Parts,
         body: Body,
     ) -> BoxFuture<Response> {
-        // An index that can panic would make the compiler copy `parts`.
+        self.service(found).call(found.map(|found| found.route), parts, body)
+    }
+
+    #[inline]
+    fn service(&self, found: Option<Match>) -> &dyn DynService {
+        // An index that can panic would make the compiler copy the request in `call`.
         let member = found.and_then(|found| self.members.get(found.member));
-        let service = member.map_or(&self.whole, |member| &member.service);
-        service.call(found.map(|found| found.route), parts, body)
+        member.map_or(&*self.whole, |member| &*member.service)
     }
 }
 

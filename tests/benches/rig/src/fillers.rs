@@ -25,6 +25,7 @@ struct Filler<const N: usize>;
 
 impl<const N: usize> Service for Filler<N> {
     const IS_GENERATED: bool = true;
+    const SENDS_ONLY_JSON: bool = true;
 
     fn descriptions() -> impl Iterator<Item = Description> {
         std::iter::once(Description {

@@ -75,6 +75,7 @@ impl BodyKind {
 ///
 /// Dropping the future discards the bytes read so far.
 #[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
+#[inline]
 pub fn read(
     kind: BodyKind,
     headers: &HeaderMap,
@@ -116,7 +117,11 @@ pub fn read(
 ///
 /// 400, with a JSON pointer, if the body is empty or isn't a `T`.
 pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
-    strict::read(bytes).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
+    json_reader(bytes).read()
+}
+
+fn json_reader(bytes: &[u8]) -> strict::Reader<'_, Rejection> {
+    strict::Reader::new(bytes, |bytes, error, pointer| not_json(bytes, &error, &pointer))
 }
 
 /// Decodes a JSON request body after checking that its decoding cost is within the work limit.

@@ -18,7 +18,7 @@ use crate::escape::OneLine;
 /// Maximum number of unused buffer sets per thread.
 const MAX_POOLED: usize = 1024;
 
-/// Maximum size in bytes of pooled buffers, and of a body kept during a response stream.
+/// Maximum size in bytes of the pooled head buffers, and of a body kept during a response stream.
 const MAX_RETAINED: usize = 16 * 1024;
 
 /// Number of bytes kept of a body without named fields.
@@ -117,7 +117,7 @@ impl Input {
         if let Some(buffers) = &mut self.0
             && buffers.fields.iter().map(Fields::len).sum::<usize>() > MAX_RETAINED
         {
-            buffers.fields.clear();
+            buffers.fields = Vec::new();
         }
     }
 
@@ -182,17 +182,22 @@ impl Buffers {
         redactor.text(&redactor.values().hide(error, false))
     }
 
+    #[inline(never)]
+    fn clear_body(&mut self) {
+        self.raw.clear();
+        self.fields.clear();
+        self.fields.shrink_to(MAX_RAW / size_of::<Fields>());
+        self.failures.clear();
+    }
+
     #[inline]
     fn recycle(mut self: Box<Self>) {
-        let size = self.target.capacity()
-            + self.headers.capacity()
-            + self.raw.capacity()
-            + self.fields.capacity() * size_of::<Fields>();
+        if self.raw.len() + self.fields.len() + self.failures.len() > 0 {
+            self.clear_body();
+        }
+        let size = self.target.capacity() + self.headers.capacity();
         self.target.clear();
         self.headers.clear();
-        self.raw.clear();
-        self.failures.clear();
-        self.fields.clear();
         let _ = POOL.try_with(|pool| {
             let mut pool = pool.borrow_mut();
             if size <= MAX_RETAINED && pool.len() < MAX_POOLED {

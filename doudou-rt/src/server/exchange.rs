@@ -189,7 +189,7 @@ impl Dispatcher {
 impl Future for Exchange {
     type Output = Result<http::Response<Outgoing>, Infallible>;
 
-    #[inline]
+    #[inline(always)] // Saves a copy of the response.
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let Self { work, in_flight: slot, state } = self.get_mut();
         let mut in_flight = slot.take().expect("a finished future isn't polled");
@@ -216,7 +216,7 @@ impl Future for Exchange {
 
 impl State {
     /// Exchanges the request's input, and its context if it has one, with those of the thread.
-    #[inline]
+    #[inline(always)]
     fn swap(&mut self, has_context: bool) {
         self.input.swap();
         if has_context {
@@ -232,7 +232,7 @@ impl State {
     }
 
     /// Counts the response and adds the server's headers. Returns the observers of its body.
-    #[inline]
+    #[inline(always)]
     fn finish(
         &mut self,
         response: &mut Response,

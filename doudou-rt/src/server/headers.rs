@@ -40,3 +40,20 @@ impl Present {
         present
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::secrets::SecretNames;
+
+    #[test]
+    fn public_headers_are_copied_only_on_request() {
+        let names = SecretNames::new(&["host".to_owned(), "key".to_owned()], &[]).into();
+        let request = http::Request::get("/").header("host", "first").header("key", "second");
+        for (copies_all, expected) in [(false, "first ***"), (true, "*** ***")] {
+            let mut input = Input::new(&names, "/");
+            Present::scan(request.headers_ref().unwrap(), &mut input, copies_all);
+            assert_eq!(input.loggable("first second"), expected);
+        }
+    }
+}

@@ -24,6 +24,7 @@ mod headers;
 mod intercept;
 mod listen;
 mod logging;
+mod on_wake;
 mod outgoing;
 mod panic;
 mod pieces;

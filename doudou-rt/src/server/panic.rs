@@ -73,7 +73,7 @@ pub(super) async fn catch_panic<F: Future + ?Sized>(
 }
 
 /// Runs a function and returns its panic as an error.
-#[inline]
+#[inline(always)]
 pub(super) fn catch_panic_now<T>(function: impl FnOnce() -> T) -> Result<T, Panic> {
     let outer = CATCHING.replace(true);
     // The state that panicked is never used again, and lock poisoning guards shared state.

@@ -68,13 +68,13 @@ impl AsyncRead for Socket {
         if let Some(upgrade) = self.connection.upgrade.get() {
             upgrade.check_read(context)?;
         }
-        let before = buffer.filled().len();
+        let before = buffer.remaining();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
-        if buffer.filled().len() > before {
+        if buffer.remaining() < before {
             self.has_read = true;
             self.connection.activity.received();
         } else {
-            self.is_at_end = buffer.remaining() > 0;
+            self.is_at_end = before > 0;
         }
         Poll::Ready(Ok(()))
     }

@@ -17,6 +17,7 @@ use super::activity::{Activity, Clock, Limits, Verdict};
 use super::connection::{self, Connection, Shared};
 use super::handle::{Stage, reached};
 use super::handler::Layers;
+use super::on_wake::on_wake;
 use super::panic::Panic;
 use super::ticks::Ticks;
 use crate::service::allocate;
@@ -41,29 +42,30 @@ pub(super) async fn serve(
 ) -> io::Result<usize> {
     let mut listeners = listeners.into_iter().map(register).collect::<io::Result<Vec<_>>>()?;
     let mut connections = Connections::new(layers, shared.clone());
-    // Both futures live outside the loop to avoid registering them for every connection.
     let mut tick = pin!(ticks.next());
-    {
-        let mut draining = pin!(reached(&mut stage, Stage::Draining));
-        loop {
-            let accepting = async {
-                loop {
-                    shared.connection_limit.wait().await;
-                    let (stream, peer) = accept(&mut listeners).await;
-                    connections.open(stream, peer);
-                }
-            };
-            // In a flood of connections, tokio's budget interrupts the last branch.
+    loop {
+        let is_draining = on_wake(async {
             tokio::select! {
                 biased;
-                () = &mut draining => break,
-                () = &mut tick => {
-                    tick.set(ticks.next());
-                    connections.sweep();
-                }
-                () = accepting => {}
+                () = reached(&mut stage, Stage::Draining) => true,
+                () = &mut tick => false,
             }
+        });
+        let accepting = async {
+            loop {
+                shared.connection_limit.wait().await;
+                let (stream, peer) = accept(&mut listeners).await;
+                connections.open(stream, peer);
+            }
+        };
+        // In a flood of connections, tokio's budget interrupts the last branch.
+        tokio::select! {
+            biased;
+            is_draining = is_draining => if is_draining { break },
+            () = accepting => {}
         }
+        tick.set(ticks.next());
+        connections.sweep();
     }
 
     let has_capacity = || !shared.connection_limit.is_full();

@@ -44,10 +44,12 @@ impl Lookup {
         known: Option<usize>,
         request: &Parts,
     ) -> Result<usize, RouteError> {
-        known.map_or_else(
-            || self.search(&request.method, &canonical(request.uri.path()), &mut []),
-            Ok,
-        )
+        known.map_or_else(|| self.search_request(request), Ok)
+    }
+
+    #[inline(never)]
+    fn search_request(&'static self, request: &Parts) -> Result<usize, RouteError> {
+        self.search(&request.method, &canonical(request.uri.path()), &mut [])
     }
 
     /// Like [`operation`](Self::operation), and returns the path parameters as [`find`](Self::find)

@@ -26,12 +26,42 @@ use visitors::{Integer, Parts, Variants, wide_integer};
 ///
 /// Returns the error of `serde_json` and its location as a JSON pointer.
 pub(super) fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, (serde_json::Error, String)> {
-    let (json, trail) = (without_bom(json), Trail::default());
-    let mut reader = serde_json::Deserializer::from_slice(json);
-    let value = T::deserialize(Strict { inner: &mut reader, trail: &trail });
-    match value.and_then(|value| reader.end().map(|()| value)) {
-        Ok(value) => Ok(value),
-        Err(error) => Err(locate(error, trail, json)),
+    Reader::new(json, |_, error, pointer| (error, pointer)).read()
+}
+
+/// Converts an error, given the JSON text and the pointer to its location.
+type Convert<E> = fn(&[u8], serde_json::Error, String) -> E;
+
+/// Reads one JSON text. Only [`read`](Self::read) is compiled for each type, so it is kept short.
+pub(super) struct Reader<'j, E> {
+    json: &'j [u8],
+    inner: serde_json::Deserializer<serde_json::de::SliceRead<'j>>,
+    trail: Trail,
+    convert: Convert<E>,
+}
+
+impl<'j, E> Reader<'j, E> {
+    pub(super) fn new(json: &'j [u8], convert: Convert<E>) -> Self {
+        let inner = serde_json::Deserializer::from_slice(without_bom(json));
+        Self { json, inner, trail: Trail::default(), convert }
+    }
+
+    pub(super) fn read<T: DeserializeOwned>(&mut self) -> Result<T, E> {
+        let error = match T::deserialize(Strict { inner: &mut self.inner, trail: &self.trail }) {
+            Ok(value) => match self.inner.end() {
+                Ok(()) => return Ok(value),
+                Err(error) => error,
+            },
+            Err(error) => error,
+        };
+        Err(self.fail(error))
+    }
+
+    #[cold]
+    fn fail(&mut self, error: serde_json::Error) -> E {
+        let (error, pointer) =
+            locate(error, std::mem::take(&mut self.trail), without_bom(self.json));
+        (self.convert)(self.json, error, pointer)
     }
 }
 
@@ -218,7 +248,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        self.deserialize_map(visitor)
+        self.inner.deserialize_map(Parts { visitor, trail: self.trail })
     }
 
     #[inline]

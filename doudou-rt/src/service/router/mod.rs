@@ -151,6 +151,7 @@ impl Router {
         [method].into_iter().chain(&METHODS).any(|method| self.find(method, path).is_some())
     }
 
+    #[inline(never)]
     fn literal(&self, method: &Method, path: &str) -> Option<Match> {
         self.literals.get(path)?.iter().find(|(known, _)| known == method).map(|(_, found)| *found)
     }

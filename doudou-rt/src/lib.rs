@@ -27,6 +27,8 @@ pub use body::maybe::{Maybe, patch};
 pub use body::upload::Upload;
 #[cfg(feature = "garde")]
 pub use codec::valid::{Violation, Violations};
+#[cfg(feature = "garde")]
+pub use codec::unique::unique;
 pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(feature = "db")]

@@ -112,3 +112,11 @@ pub enum LengthUnit {
     /// Bytes, graphemes or UTF-16 units, which JSON Schema cannot express.
     Other(&'static str),
 }
+
+impl Rule {
+    /// Whether this is the runtime's rule for lists without duplicates.
+    pub(crate) fn is_unique(&self) -> bool {
+        let path = self.arguments.replace(' ', "");
+        self.name == "custom" && path.trim_start_matches("::") == "doudou_rt::unique"
+    }
+}

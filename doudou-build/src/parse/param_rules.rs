@@ -87,7 +87,7 @@ impl Types<'_> {
     /// Rejects a `custom` function that certainly doesn't exist.
     fn missing_function(&mut self, rule: &Rule) -> Option<Mismatch> {
         // If another crate includes the generated code, `crate::` means that crate.
-        if rule.name != "custom" || !self.options.server || self.modules.crate_name.is_some() {
+        if rule.name != "custom" || rule.is_unique() || !self.options.server || self.modules.crate_name.is_some() {
             return None;
         }
         let path = segments_of(&syn::parse_str(&rule.arguments).ok()?);
@@ -268,6 +268,7 @@ fn has_length(rule: &Rule, ty: &Type, wrappers: &[Wrapper]) -> bool {
 /// Rejects arguments that generated code, which is in another module, cannot evaluate.
 fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
     let help = match (&*rule.name, &rule.kind) {
+        _ if rule.is_unique() => return None,
         ("custom" | "pattern", _) if rule.arguments.starts_with("crate::") => return None,
         ("pattern", _) if syn::parse_str::<syn::LitStr>(&rule.arguments).is_ok() => return None,
         ("custom" | "pattern", _) => "write the full path, starting with `crate::`",

@@ -26,6 +26,8 @@ mod shorten;
 mod strict;
 pub(crate) mod text;
 mod untagged;
+#[cfg(feature = "garde")]
+pub(crate) mod unique;
 mod urlencoded;
 #[cfg(feature = "garde")]
 pub(crate) mod valid;

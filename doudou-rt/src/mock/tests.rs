@@ -94,6 +94,8 @@ fn lists_are_as_long_as_they_may_be() {
     assert!((1..=3).all(|length| free.contains(&length)) && free.iter().all(|n| *n <= 3));
     let fixed = json!({"type": "array", "items": items, "minItems": 9, "maxItems": 9});
     assert!(lengths(fixed).iter().all(|length| *length == 9));
+    let unique = json!({"type": "array", "items": items, "minItems": 2, "uniqueItems": true});
+    assert!(some(&unique).iter().all(|it| *it == json!([it[0], it[0] == false])));
     let none = json!({"type": "array", "items": items, "maxItems": 0});
     assert!(lengths(none).iter().all(|length| *length == 0));
 }

@@ -254,6 +254,13 @@ impl<'a> Maker<'a> {
             let place = Place { random: place.random.at(&i.to_string()), index: i, ..place };
             self.make(items.clone(), place)
         };
+        if schema.get("uniqueItems").is_some_and(|unique| *unique == true) {
+            let mut seen = std::collections::HashSet::new();
+            // The items may have fewer values than `length`, so the number of attempts is limited.
+            let attempts = (0..length.saturating_mul(16)).map(item);
+            let distinct = attempts.filter(|item| seen.insert(item.clone()));
+            return (0..length).zip(distinct).map(|(_, item)| item).collect();
+        }
         (0..length).map(item).collect::<Result<Vec<_>, _>>().map(Value::from)
     }
 }

@@ -81,6 +81,16 @@ pub(in crate::compat) struct Limit {
 impl Limit {
     /// Orders bounds by strictness: `Less` if `self` excludes more values.
     fn order(&self, other: &Self, upper: bool) -> Ordering {
+        // No float lies between an exclusive bound and its neighbour.
+        let is_neighbour = |open: &Self, closed: &Self| {
+            let (bound, closed) = (open.number.float(), closed.number.float());
+            open.exclusive && closed == if upper { bound.next_down() } else { bound.next_up() }
+        };
+        if self.exclusive != other.exclusive
+            && (is_neighbour(self, other) || is_neighbour(other, self))
+        {
+            return Ordering::Equal;
+        }
         let order = self.number.order(other.number);
         let order = if upper { order } else { order.reverse() };
         order.then(other.exclusive.cmp(&self.exclusive))

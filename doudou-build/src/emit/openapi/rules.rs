@@ -46,6 +46,7 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
             rules.iter().for_each(|rule| apply(rule, item, node, &mut words));
             node.add_paragraph(&words.join(" "));
         }
+        RuleKind::Other if rule.is_unique() => node.set("uniqueItems", true),
         RuleKind::Other => words.push(sentence(rule)),
     }
 }

@@ -30,6 +30,8 @@ pub(crate) enum Command {
     Run(Run),
     /// Add missing methods to the implementation; write the document or a client
     Generate(Generate),
+    /// Write a Rust client crate from an OpenAPI document
+    Client(Client),
     /// Show the changes that break callers
     Diff(Diff),
     /// Add serde names to the fields of structs
@@ -79,6 +81,7 @@ pub(crate) struct Selection {
   doudou new bookshop
   doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
   doudou new blog --database sqlite://blog.db
+  doudou new petshop --from openapi.yaml
   doudou new .          add the missing files to the current folder")]
 pub(crate) struct New {
     /// Folder to create; its name is the name of the package
@@ -90,12 +93,33 @@ pub(crate) struct New {
     /// Tables to serve, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "database")]
     pub(crate) tables: Vec<String>,
+    /// OpenAPI or Swagger document (JSON or YAML) whose API the service declares
+    #[arg(long, value_name = "FILE", conflicts_with = "database")]
+    pub(crate) from: Option<PathBuf>,
     /// Checkout or git repository of the doudou crates [default: the source of this command]
     #[arg(long, value_name = "PATH|URL")]
     pub(crate) doudou: Option<String>,
     /// Whether the folder may already contain files.
     #[arg(skip)]
     pub(crate) complete: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou client openapi.json
+  doudou client swagger.yaml --name docker --out crates/docker-client")]
+pub(crate) struct Client {
+    /// OpenAPI 3.0, OpenAPI 3.1 or Swagger 2 document, as JSON or YAML
+    pub(crate) file: PathBuf,
+    /// Name of the API; the crate is NAME-client [default: from the document's title]
+    #[arg(long)]
+    pub(crate) name: Option<String>,
+    /// Folder of the crate [default: NAME-client]
+    #[arg(short, long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    /// Checkout or git repository of the doudou crates [default: the source of this command]
+    #[arg(long, value_name = "PATH|URL")]
+    pub(crate) doudou: Option<String>,
 }
 
 #[derive(Args)]
@@ -303,21 +327,21 @@ pub(crate) struct Http {
 
 #[derive(Subcommand)]
 pub(crate) enum HttpCommand {
-    /// Write a client of the service in this package
+    /// Write a client of the service in this package, or of a document
     Client(HttpClient),
 }
 
 #[derive(Args)]
 pub(crate) struct HttpClient {
-    /// Language of the client; `go` means Rust
-    #[arg(short, long, default_value = "ts", value_parser = ["ts", "typescript", "rust", "go"])]
-    pub(crate) lang: String,
+    /// Language of the client; `go` means Rust [default: ts; with --file, rust]
+    #[arg(short, long, value_parser = ["ts", "typescript", "rust", "go"])]
+    pub(crate) lang: Option<String>,
     /// Folder of the client [default: `client` for Rust, as `generate -c ts` for TypeScript]
     #[arg(short, long, value_name = "DIR")]
     pub(crate) pkg: Option<PathBuf>,
-    /// Replaced by `doudou import`
+    /// OpenAPI document, as for `doudou client`
     #[arg(short, long)]
-    pub(crate) file: Option<OsString>,
+    pub(crate) file: Option<PathBuf>,
     /// Replaced by an option of the client
     #[arg(short, long)]
     pub(crate) env: Option<String>,

@@ -4,9 +4,12 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use crate::arguments::{Command, Generate, Http, HttpClient, HttpCommand, New, Run, Strategy, Svc};
+use crate::arguments::{
+    Client, Command, Generate, Http, HttpClient, HttpCommand, New, Run, Strategy, Svc,
+};
 use crate::generate::typescript;
 use crate::outcome::{Result, failure};
+use crate::output;
 
 /// The boolean flags of `svc` and `name`.
 const SWITCHES: &[&str] = &["--doc", "--handler", "--omit", "--omitempty", "-o", "--watch", "-w"];
@@ -29,7 +32,12 @@ pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
 pub(crate) fn translate(command: Svc) -> Result<Command> {
     Ok(match command {
         Svc::Init { dir } => Command::New(New { folder: dir, complete: true, ..New::default() }),
-        Svc::Http(http) => Command::Generate(generate(http)?),
+        Svc::Http(http) => match &http.command {
+            Some(HttpCommand::Client(client @ HttpClient { file: Some(file), .. })) => {
+                Command::Client(document_client(file.clone(), client)?)
+            }
+            _ => Command::Generate(generate(http)),
+        },
         Svc::Run(run) => Command::Run(Run { once: !run.watch, ..run }),
         Svc::Push(push) => Command::Push(push),
         Svc::Deploy(mut deploy) => {
@@ -43,25 +51,34 @@ pub(crate) fn translate(command: Svc) -> Result<Command> {
     })
 }
 
-/// Returns the value of `generate --client` for `svc http client`.
-fn client_target(client: &HttpClient) -> Result<PathBuf> {
-    if client.file.is_some() {
-        return Err(failure!("doudou writes clients from svc.rs, not from an OpenAPI document")
-            .help(
-                "turn the document into a service with `doudou import`, then run this command \
-             without -f in its project",
-            ));
+/// Translates `svc http client --file`. `--omit` needs nothing: absent fields are always omitted.
+fn document_client(file: PathBuf, client: &HttpClient) -> Result<Client> {
+    if matches!(client.lang.as_deref(), Some("ts" | "typescript")) {
+        return Err(failure!("doudou writes only Rust clients from a document").help(
+            "run `doudou new NAME --from FILE`, and then `doudou generate -c ts` in that project",
+        ));
     }
-    Ok(match (&*client.lang, &client.pkg) {
-        ("rust" | "go", folder) => folder.clone().unwrap_or_else(|| "client".into()),
-        (_, Some(folder)) => folder.join(typescript::DEFAULT_FILE),
-        (_, None) => "ts".into(),
-    })
+    client.env.iter().for_each(|name| output::note(env_note(name)));
+    let out = client.pkg.clone().unwrap_or_else(|| "client".into());
+    Ok(Client { file, name: None, out: Some(out), doudou: None })
 }
 
-fn generate(mut http: Http) -> Result<Generate> {
+fn env_note(name: &str) -> String {
+    format!("-e: create the client with `doudou_rt::client::Client::from_env({name:?})?.into()`")
+}
+
+/// Returns the value of `generate --client` for `svc http client`.
+fn client_target(client: &HttpClient) -> PathBuf {
+    match (client.lang.as_deref(), &client.pkg) {
+        (Some("rust" | "go"), folder) => folder.clone().unwrap_or_else(|| "client".into()),
+        (_, Some(folder)) => folder.join(typescript::DEFAULT_FILE),
+        (_, None) => "ts".into(),
+    }
+}
+
+fn generate(mut http: Http) -> Generate {
     if let Some(HttpCommand::Client(client)) = http.command {
-        http.client = Some(client_target(&client)?);
+        http.client = Some(client_target(&client));
         http.omitempty |= client.omit;
         http.env = client.env.or(http.env);
     }
@@ -79,15 +96,13 @@ fn generate(mut http: Http) -> Result<Generate> {
             if http.client.as_deref().is_some_and(typescript::is_target) {
                 return format!("-e: create the client with `baseUrl: process.env[{name:?}]`");
             }
-            format!(
-                "-e: create the client with `doudou_rt::client::Client::from_env({name:?})?.into()`"
-            )
+            env_note(&name)
         }),
     ];
-    Ok(Generate {
+    Generate {
         doc: http.doc.then_some(None),
         client: http.client.map(|dir| if dir == Path::new("go") { "client".into() } else { dir }),
         notes: notes.into_iter().flatten().collect(),
         ..Generate::default()
-    })
+    }
 }

@@ -10,6 +10,7 @@ mod doctor;
 mod files;
 mod generate;
 mod go_doudou;
+mod import;
 mod kubernetes;
 mod name;
 mod new;
@@ -47,6 +48,7 @@ fn execute(command: Command) -> Result<Outcome> {
         Command::New(arguments) => new::new(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Generate(arguments) => generate::generate(&arguments),
+        Command::Client(arguments) => import::client(&arguments),
         Command::Diff(arguments) => diff::diff(&arguments),
         Command::Name(arguments) => name::name(&arguments),
         Command::Push(arguments) => kubernetes::push(&arguments),

@@ -14,6 +14,7 @@ use crate::arguments::Generate;
 use crate::outcome::{Outcome, Result, failure};
 use crate::project::{Declared, Workspace, enter_build_environment, membership};
 use crate::{files, output};
+pub(crate) use client::strip;
 
 pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     let workspace = Workspace::load()?;

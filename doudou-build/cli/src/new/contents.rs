@@ -1,22 +1,24 @@
 //! The files of a new project.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::process::Command;
 
 use super::names::Names;
 use crate::origin::Origin;
+use crate::outcome::Result;
 use crate::template::{fill, quoted, template};
-use crate::{files, tools};
+use crate::{files, import, tools};
 
 /// File contents by relative path.
 pub(super) type Files = BTreeMap<String, String>;
 
-/// The part of a project that depends on its tables.
+/// The part of a project that depends on its tables or its document.
 pub(super) struct Application {
     pub(super) files: Files,
     /// Additional lines for `[dependencies]`.
     pub(super) dependencies: String,
-    /// The feature of doudou-rt that the column types need.
+    /// The feature of doudou-rt that the column types need; empty without a database.
     pub(super) feature: &'static str,
     /// Additional lines for `.env`.
     pub(super) settings: String,
@@ -62,6 +64,14 @@ pub(super) fn books(names: &Names) -> Application {
     }
 }
 
+/// Returns the application that declares the API of an OpenAPI document.
+pub(super) fn imported(document: &Path, names: &Names, origin: &Origin) -> Result<Application> {
+    names.check_for_import()?;
+    let import::Project { files, dependencies, settings } =
+        import::project(document, &names.module, origin)?;
+    Ok(Application { files, dependencies, settings, feature: "", sync: String::new() })
+}
+
 pub(super) fn sync_statement(names: &Names) -> String {
     format!("db.sync({}::dao::TABLES).await?;", names.module)
 }
@@ -92,6 +102,9 @@ pub(super) fn project(
         ("profile", if is_member { "" } else { PROFILE }),
     ];
     let mut files = fill_all(PROJECT, &values);
+    if application.feature.is_empty() {
+        files.insert("Cargo.toml".into(), fill(template!("document/Cargo.toml.in"), &values));
+    }
     files.extend(application.files);
     if !is_member {
         files.extend(docker(&names.package, origin));

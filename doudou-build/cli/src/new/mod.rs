@@ -31,16 +31,24 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     // Sample code would not compile beside the user's own.
     let has_code =
         ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|it| folder.join(it).exists());
-    let application = match &arguments.database {
-        None => contents::books(&names),
-        Some(_)
+    let application = match (&arguments.database, &arguments.from) {
+        (None, None) => contents::books(&names),
+        (None, Some(_))
+            if has_code
+                || ["src", "build.rs", ".env"].iter().any(|it| folder.join(it).exists()) =>
+        {
+            return Err(failure!("the folder already has code or settings")
+                .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
+        }
+        (None, Some(document)) => contents::imported(document, &names, &origin)?,
+        (Some(_), _)
             if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
         {
             return Err(failure!("the folder already has code or settings").help(
                 "use --database with a new folder; `doudou ddl -r` writes only the structs",
             ));
         }
-        Some(url) => database::application(url, &arguments.tables, &names)?,
+        (Some(url), _) => database::application(url, &arguments.tables, &names)?,
     };
     let mut project = contents::project(application, &names, &origin, workspace.is_some());
     if has_code {
@@ -81,10 +89,15 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     for (path, purpose) in [
         ("src/svc.rs", "the API"),
         (&implementation, "its implementation"),
+        ("src/types.rs", "its types"),
+        ("src/auth.rs", "authentication"),
         ("src/domain/", "tables"),
         (".env", "settings"),
     ] {
-        output::line(format_args!("  {path:0$}   {purpose}", implementation.len().max(11)));
+        let is_namesake = path == implementation && purpose != "its implementation";
+        if folder.join(path).exists() && !is_namesake {
+            output::line(format_args!("  {path:0$}   {purpose}", implementation.len().max(12)));
+        }
     }
     let enter =
         if is_current { String::new() } else { format!("cd {} && ", tools::shell_word(&shown)) };

@@ -5,7 +5,7 @@ use std::path::Path;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
 use crate::files::TextFile;
-use crate::outcome::{Context, Result, failure};
+use crate::outcome::{Context, Failure, Result, failure};
 
 /// Modules and dependencies of the project, and names that cargo or rustc reserves.
 #[rustfmt::skip]
@@ -48,6 +48,18 @@ impl Names {
         }
         Ok(Self { module: package.replace('-', "_"), service, package })
     }
+
+    /// Rejects the names of modules and dependencies that only an imported project has.
+    pub(super) fn check_for_import(&self) -> Result<()> {
+        let is_reserved =
+            ["auth", "garde", "regex", "serde_repr", "types", "uuid"].contains(&&*self.module);
+        if is_reserved { Err(reserved(&self.package)) } else { Ok(()) }
+    }
+}
+
+fn reserved(name: &str) -> Failure {
+    failure!("the name `{name}` is reserved by Rust or by the project's own code")
+        .help(format!("choose another, such as `{name}-service`"))
 }
 
 fn existing(manifest: &Path) -> Result<String> {
@@ -70,8 +82,7 @@ fn validate(name: &str) -> Result<String> {
     }
     let module = name.to_snake_case();
     if RESERVED.contains(&&*module) || syn::parse_str::<syn::Ident>(&module).is_err() {
-        return Err(failure!("the name `{name}` is reserved by Rust or by the project's own code")
-            .help(format!("choose another, such as `{name}-service`")));
+        return Err(reserved(name));
     }
     Ok(if name.contains(char::is_uppercase) { module } else { name.to_owned() })
 }

@@ -136,7 +136,6 @@ fn a_client_replaces_only_generated_files() {
     assert_eq!(folder.read("client/Cargo.toml"), "# mine");
     folder.expect(2, "doudou generate -c .", &["contains another crate"]);
     folder.expect(2, "doudou generate -c api.js", &["a Rust crate"]);
-    folder.expect(2, "doudou svc http client -f api.json -o", &["`doudou import`"]);
 }
 
 #[test]

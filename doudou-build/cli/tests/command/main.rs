@@ -7,6 +7,7 @@ mod built;
 mod database;
 mod dockerfile;
 mod generate;
+mod import;
 mod kubernetes;
 mod new;
 mod other;

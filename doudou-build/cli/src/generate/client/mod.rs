@@ -1,7 +1,7 @@
 //! Writes a client crate: the generated client, and a copy of the types that it needs.
 
 mod extract;
-mod strip;
+pub(crate) mod strip;
 
 use std::collections::BTreeSet;
 use std::fs;

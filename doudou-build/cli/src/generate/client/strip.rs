@@ -19,7 +19,7 @@ const ATTRIBUTES: &[&str] = &[
 ];
 
 /// Returns the client's copy of an item.
-pub(super) fn for_client(item: &Item) -> Item {
+pub(crate) fn for_client(item: &Item) -> Item {
     let mut item = item.clone();
     match &mut item {
         Item::Struct(item) => {

@@ -1,0 +1,248 @@
+//! An imported API as plain data, close to the Rust code that declares it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+pub(super) const ANY: &str = "serde_json::Value";
+pub(super) const STRING: &str = "String";
+pub(super) const UPLOAD: &str = "doudou_rt::Upload";
+pub(super) const DOWNLOAD: &str = "doudou_rt::Download";
+
+/// The purpose of the code. A client has no rules or defaults, and accepts unknown fields.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Target {
+    Service,
+    Client,
+}
+
+pub(super) struct Api {
+    pub(super) target: Target,
+    /// The name of the trait.
+    pub(super) name: String,
+    pub(super) docs: String,
+    pub(super) methods: Vec<Method>,
+    pub(super) types: Vec<Definition>,
+    /// The type that replaces problem details in the runtime's own errors.
+    pub(super) envelope: Option<usize>,
+    pub(super) notes: Notes,
+}
+
+/// The approximations and omissions, each with the parts of the document that it affects.
+#[derive(Default)]
+pub(super) struct Notes(pub(super) BTreeMap<String, BTreeSet<String>>);
+
+impl Notes {
+    pub(super) fn add(&mut self, origin: &str, text: impl Into<String>) {
+        self.0.entry(text.into()).or_default().insert(origin.to_owned());
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Method {
+    pub(super) name: String,
+    /// The route as notes show it: `GET /pets`.
+    pub(super) origin: String,
+    pub(super) docs: String,
+    /// Attributes without `#[…]`.
+    pub(super) attributes: Vec<String>,
+    /// The alternatives of `#[security(…)]`; empty for a public method.
+    pub(super) security: Vec<String>,
+    pub(super) parameters: Vec<Field>,
+    pub(super) output: Option<Type>,
+    pub(super) error: Option<usize>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Type {
+    pub(super) base: Base,
+    pub(super) nullable: bool,
+    /// The garde rules of the value itself, without those of its items.
+    pub(super) rules: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Base {
+    /// A type that isn't declared by the import.
+    Plain(&'static str),
+    List(Box<Type>),
+    Map(Box<Type>),
+    Events(Box<Type>),
+    /// An index into [`Api::types`].
+    Named(usize),
+}
+
+impl From<Base> for Type {
+    fn from(base: Base) -> Self {
+        Self { base, nullable: false, rules: Vec::new() }
+    }
+}
+
+impl Type {
+    pub(super) fn plain(name: &'static str) -> Self {
+        Base::Plain(name).into()
+    }
+
+    pub(super) fn is(&self, name: &'static str) -> bool {
+        self.base == Base::Plain(name)
+    }
+
+    pub(super) fn is_list(&self) -> bool {
+        matches!(self.base, Base::List(_))
+    }
+
+    /// Returns the declared type inside all containers, if any.
+    pub(super) fn declared(&self) -> Option<usize> {
+        match &self.base {
+            Base::Plain(_) => None,
+            Base::List(item) | Base::Map(item) | Base::Events(item) => item.declared(),
+            Base::Named(id) => Some(*id),
+        }
+    }
+
+    pub(super) fn has_rules(&self) -> bool {
+        !self.rules.is_empty() || matches!(&self.base, Base::List(item) if item.has_rules())
+    }
+
+    pub(super) fn remove_rules(&mut self) {
+        self.rules.clear();
+        if let Base::List(item) = &mut self.base {
+            item.remove_rules();
+        }
+    }
+}
+
+/// A field of a struct or variant, or a parameter.
+#[derive(Clone, Debug)]
+pub(super) struct Field {
+    /// The Rust name; empty in a tuple.
+    pub(super) name: String,
+    pub(super) wire: String,
+    pub(super) docs: String,
+    pub(super) place: Place,
+    pub(super) ty: Type,
+    pub(super) required: bool,
+    pub(super) default: Option<Value>,
+    pub(super) example: Option<Value>,
+    pub(super) boxed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Place {
+    /// A member of a JSON object, or the value of a tuple.
+    Json,
+    /// All members of a JSON object that have no field.
+    Flattened,
+    /// A field of a struct of query parameters.
+    QueryField,
+    /// A named value: `path`, `query`, `header`, `cookie` or `form`, and the separator of a list.
+    Text(&'static str, Option<char>),
+    /// A value with this attribute, such as `body(text)`.
+    Whole(String),
+}
+
+impl Field {
+    /// Creates a required field. Its name becomes an identifier later.
+    pub(super) fn new(wire: &str, place: Place, ty: Type) -> Self {
+        Self {
+            name: wire.to_owned(),
+            wire: wire.to_owned(),
+            docs: String::new(),
+            place,
+            ty,
+            required: true,
+            default: None,
+            example: None,
+            boxed: false,
+        }
+    }
+
+    pub(super) fn is_body(&self) -> bool {
+        matches!(&self.place, Place::Whole(attribute) if attribute.starts_with("body"))
+    }
+}
+
+/// A struct, enum or alias.
+#[derive(Default)]
+pub(super) struct Definition {
+    pub(super) name: String,
+    /// The name to use if another type has the first one.
+    pub(super) second_name: Option<String>,
+    /// Of two types with one name, the one with the higher priority keeps it.
+    pub(super) priority: u8,
+    /// The schema or route as notes show it.
+    pub(super) origin: String,
+    pub(super) docs: String,
+    pub(super) kind: Kind,
+    /// The variants of an enum. A struct has one variant, without a name.
+    pub(super) variants: Vec<Variant>,
+}
+
+#[derive(Clone, Default, PartialEq)]
+pub(super) enum Kind {
+    /// An alias of any JSON value.
+    #[default]
+    Any,
+    /// A struct. A closed one rejects unknown fields.
+    Struct {
+        closed: bool,
+    },
+    Newtype,
+    Strings,
+    Numbers,
+    /// An enum whose variant is named by this property.
+    Tagged(String),
+    Untagged,
+    /// A struct of response headers and a body.
+    Reply,
+    /// An enum of successful responses.
+    Replies,
+    Errors,
+}
+
+impl Kind {
+    /// Whether the type is a whole response instead of a serialized value.
+    pub(super) fn is_response(&self) -> bool {
+        matches!(self, Self::Reply | Self::Replies | Self::Errors)
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Variant {
+    pub(super) name: String,
+    /// The string, number, tag or status.
+    pub(super) wire: String,
+    pub(super) docs: String,
+    pub(super) fields: Vec<Field>,
+}
+
+impl Definition {
+    pub(super) fn set_fields(&mut self, kind: Kind, fields: Vec<Field>) {
+        (self.kind, self.variants) = (kind, vec![Variant { fields, ..Variant::default() }]);
+    }
+
+    pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
+        self.variants.iter().flat_map(|variant| &variant.fields)
+    }
+}
+
+/// Returns the roots and all nodes that can be reached from them.
+pub(super) fn reachable<T: Ord + Copy, I: IntoIterator<Item = T>>(
+    roots: impl IntoIterator<Item = T>,
+    successors: impl Fn(T) -> I,
+) -> BTreeSet<T> {
+    let (mut found, mut pending) = (BTreeSet::new(), Vec::from_iter(roots));
+    while let Some(node) = pending.pop() {
+        if found.insert(node) {
+            pending.extend(successors(node));
+        }
+    }
+    found
+}
+
+/// Returns the most frequent item and its count.
+pub(super) fn most_frequent<T: Ord>(items: impl Iterator<Item = T>) -> Option<(T, usize)> {
+    let mut counts = BTreeMap::new();
+    items.for_each(|item| *counts.entry(item).or_default() += 1);
+    counts.into_iter().rev().max_by_key(|(_, count)| *count)
+}

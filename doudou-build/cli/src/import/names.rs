@@ -1,0 +1,145 @@
+//! Turns the names of a document into distinct Rust identifiers.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap};
+
+use heck::{ToSnakeCase, ToUpperCamelCase};
+
+use super::model::{Api, Field, Kind};
+
+/// Names of the prelude and of the items that the written code imports or declares.
+#[rustfmt::skip]
+const TYPES: &[&str] = &[
+    "App", "Auth", "BTreeMap", "Box", "Clone", "Context", "Copy", "Debug", "Default", "Deserialize",
+    "Err", "From", "Into", "Maybe", "None", "Ok", "Option", "Principal", "Problem", "Result",
+    "Self", "Send", "Serialize", "Sized", "Some", "String", "Sync", "Vec",
+];
+
+/// Functions that a generated client already has.
+const METHODS: &[&str] = &["clone", "discover", "from", "from_env", "into", "new", "try_into"];
+
+#[rustfmt::skip]
+const SYMBOLS: &[(char, &str)] = &[
+    ('+', "plus"), ('-', "minus"), ('*', "star"), ('<', "less"), ('>', "greater"), ('=', "equal"),
+    ('!', "not"), ('~', "tilde"), ('/', "slash"), ('.', "dot"), (',', "comma"), ('%', "percent"),
+];
+
+/// Returns the words of a name. Signs and comparisons are spelled out, so that `+1` and `-1` differ.
+fn words(name: &str) -> String {
+    let is_word = name.contains(char::is_alphanumeric);
+    let is_valid = |c: char| c.is_ascii() || syn::parse_str::<syn::Ident>(&c.to_string()).is_ok();
+    let spell = |(index, c): (usize, char)| match SYMBOLS.iter().find(|it| it.0 == c) {
+        Some((_, word)) if !is_word || index == 0 && "+-!<>".contains(c) => format!(" {word} "),
+        _ if c.is_alphanumeric() && is_valid(c) => c.to_string(),
+        _ => " ".to_owned(),
+    };
+    // Plurals of acronyms are one word.
+    let name = name.replace("IDs", "Ids").replace("URLs", "Urls").replace("IPs", "Ips");
+    let words: String = name.chars().enumerate().map(spell).collect();
+    if words.trim().is_empty() { "empty".to_owned() } else { words }
+}
+
+/// Returns a name in `PascalCase`. It may start with a digit.
+pub(super) fn pascal(name: &str) -> String {
+    words(name).to_upper_camel_case()
+}
+
+pub(super) fn snake(name: &str) -> String {
+    with_letter(words(name).to_snake_case(), "n")
+}
+
+fn with_letter(name: String, prefix: &str) -> String {
+    if name.starts_with(|c: char| c.is_ascii_digit()) { format!("{prefix}{name}") } else { name }
+}
+
+/// Returns a name for a trait that collides with no other item.
+pub(super) fn service(name: &str) -> String {
+    let name = with_letter(pascal(name), "Api");
+    if TYPES.contains(&&*name) { name + "Service" } else { name }
+}
+
+/// The names in use, each with the last number that was appended to it.
+#[derive(Default)]
+struct Scope(HashMap<String, usize>);
+
+impl Scope {
+    fn with(reserved: &[&str]) -> Self {
+        Self(reserved.iter().map(|name| ((*name).to_owned(), 1)).collect())
+    }
+
+    /// Takes `name`, or else `second`, or else `name` with a number.
+    fn take(&mut self, name: &str, second: Option<String>) -> String {
+        let mut free = second.filter(|_| self.0.contains_key(name)).unwrap_or_else(|| name.into());
+        while self.0.contains_key(&free) {
+            let count = self.0.entry(name.to_owned()).or_default();
+            *count += 1;
+            free = format!("{name}{count}");
+        }
+        self.0.insert(free.clone(), 1);
+        free
+    }
+
+    /// Takes a name for a field, parameter or method. A keyword becomes a raw identifier.
+    fn take_snake(&mut self, name: &str) -> String {
+        let mut name = snake(name);
+        if ["self", "super", "crate"].contains(&&*name) {
+            name.push('_');
+        }
+        let name = self.take(&name, Some(format!("{}_", name.trim_end_matches('_'))));
+        let is_keyword = name == "gen" || syn::parse_str::<syn::Ident>(&name).is_err();
+        if is_keyword { format!("r#{name}") } else { name }
+    }
+}
+
+fn name_fields(fields: &mut [Field], reserved: &[&str]) {
+    let mut scope = Scope::with(reserved);
+    let mut fields: Vec<_> = fields.iter_mut().filter(|it| !it.name.is_empty()).collect();
+    // `id` keeps its name beside `@id`.
+    fields.sort_by_cached_key(|field| snake(&field.name) != field.name);
+    for field in fields {
+        field.name = scope.take_snake(&field.name);
+    }
+}
+
+/// Gives the methods and the `used` types, with all their members, their final names.
+pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>) {
+    let mut scope = Scope::with(METHODS);
+    for method in &mut api.methods {
+        // The client's setters start with `with_`.
+        let prefix = if method.name.starts_with("with_") { "call_" } else { "" };
+        method.name = scope.take_snake(&format!("{prefix}{}", method.name));
+        name_fields(&mut method.parameters, &["context"]);
+    }
+
+    let mut scope = Scope::with(TYPES);
+    for suffix in ["", "Client", "Server", "Mock", "ErrorResponse"] {
+        scope.take(&format!("{}{suffix}", api.name), None);
+    }
+    let reserved: BTreeSet<String> = scope.0.keys().cloned().collect();
+    let mut order = Vec::from_iter(used.iter().copied());
+    order.sort_by_key(|id| Reverse(api.types[*id].priority));
+    for id in order {
+        let ty = &mut api.types[id];
+        let name = with_letter(ty.name.clone(), "Type");
+        let second = ty.second_name.take().map(|it| with_letter(it, "Type"));
+        ty.name = scope.take(&name, second.or(reserved.get(&name).map(|it| format!("{it}Model"))));
+    }
+    for id in used {
+        let ty = &mut api.types[*id];
+        // In garde's derive, `Self::Context` would be ambiguous.
+        let mut own = Scope::with(&["Self", "Context"]);
+        for variant in &mut ty.variants {
+            let name = with_letter(pascal(&variant.name), "V");
+            variant.name = own.take(&name, Some(format!("{name}Value")));
+            // The document has a schema for each such variant, named after the enum and the variant.
+            if matches!(ty.kind, Kind::Tagged(_) | Kind::Errors) {
+                while scope.0.insert(format!("{}{}", ty.name, variant.name), 1).is_some() {
+                    variant.name = own.take(&format!("{name}Variant"), None);
+                }
+            }
+            // thiserror gives these fields a meaning.
+            let special: &[&str] = if ty.kind == Kind::Errors { &["source"] } else { &[] };
+            name_fields(&mut variant.fields, special);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! The files of a service that is made from a document.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use doudou_build::{OpenApiVersion, compat};
+
+use super::document::{self, text};
+use super::model::Target;
+use super::report::{REPORT, report};
+use super::write::Writer;
+use crate::origin::Origin;
+use crate::outcome::Result;
+use crate::template::{fill, template};
+
+const TEMPLATES: &[(&str, &str)] = &[
+    ("AGENTS.md", template!("document/AGENTS.md.in")),
+    ("build.rs", template!("document/build.rs.in")),
+    ("src/lib.rs", template!("document/lib.rs.in")),
+    ("src/main.rs", template!("document/main.rs.in")),
+];
+
+/// The part of a project that depends on the document.
+pub(crate) struct Project {
+    /// File contents by relative path.
+    pub(crate) files: BTreeMap<String, String>,
+    /// The lines of `[dependencies]`, followed by `[build-dependencies]`.
+    pub(crate) dependencies: String,
+    /// Additional lines for `.env`.
+    pub(crate) settings: String,
+}
+
+/// Imports a document and prints a summary. `module` is the name of the library.
+pub(crate) fn project(path: &Path, module: &str, origin: &Origin) -> Result<Project> {
+    let document = document::load(path)?;
+    let is_3_1 = text(&document["openapi"]).starts_with("3.1");
+    let version = if is_3_1 { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 };
+    let builder = doudou_build::configure().openapi_version(version);
+    let (mut api, code) = super::import(&document, module, Target::Service, builder)?;
+    if let Some(id) = api.envelope {
+        let note =
+            "also the body of the runtime's own errors: review `From<Problem>` in src/svc.rs";
+        api.notes.add(&api.types[id].origin, note);
+    }
+    let original = format!("{document:#}\n");
+    let differences = match compat(&original, &code.product) {
+        Ok(changes) => changes.into_iter().map(|change| change.message).collect(),
+        Err(error) => vec![format!("the documents can't be compared: {error}")],
+    };
+
+    let is_secured = api.methods.iter().any(|it| !it.security.is_empty());
+    let only_if = |condition: bool, text| if condition { text } else { "" };
+    let authenticator = format!(", {module}::auth::Auth");
+    let values = [
+        ("module", module),
+        ("Service", &api.name),
+        ("doudou", &origin.location()),
+        ("version", &format!("{version:?}")),
+        (
+            "disabled",
+            only_if(
+                !differences.is_empty(),
+                "// Enable it once `doudou diff src/original.json` finds none.\n        // ",
+            ),
+        ),
+        ("auth", only_if(is_secured, "pub mod auth;\n")),
+        ("authenticator", only_if(is_secured, &authenticator)),
+    ];
+    let mut files: BTreeMap<_, _> =
+        TEMPLATES.iter().map(|(path, text)| ((*path).to_owned(), fill(text, &values))).collect();
+    files.extend(
+        is_secured.then(|| ("src/auth.rs".into(), template!("document/auth.rs.in").into())),
+    );
+    let runtime = format!("doudou-rt = {{ {} }}", origin.dependency("doudou-rt"));
+    let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
+    let mut dependencies = super::dependencies(&code, vec![runtime, tokio.to_owned()]);
+    let generator = origin.dependency("doudou-build");
+    dependencies += &format!("\n\n[build-dependencies]\ndoudou-build = {{ {generator} }}");
+    if dependencies.contains(super::REGEX) {
+        dependencies += &format!("\n{} # gives garde's derive the Unicode classes", super::REGEX);
+    }
+    files.extend([
+        (REPORT.to_owned(), report(&api, Some(&differences))),
+        (format!("src/{module}.rs"), Writer::new(&api).stubs()),
+        // In `src/`, so that the Docker build has it.
+        ("src/original.json".to_owned(), original),
+        ("src/svc.rs".to_owned(), code.service),
+        ("src/types.rs".to_owned(), code.types),
+    ]);
+    Ok(Project { files, dependencies, settings: root_setting(&document::server_url(&document)) })
+}
+
+/// Returns the lines of `.env` that serve the routes below the path of a server URL.
+fn root_setting(url: &str) -> String {
+    let rest = url.split_once("//").map_or(url, |it| it.1);
+    let is_plain =
+        |path: &&str| path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
+    let path = rest.find('/').map(|at| &rest[at..]).filter(is_plain);
+    let lines = |path| {
+        format!(
+            "# The path of the document's server URL. It also precedes /go-doudou/.\nGDD_ROUTE_ROOT_PATH={path}\n"
+        )
+    };
+    path.map(lines).unwrap_or_default()
+}

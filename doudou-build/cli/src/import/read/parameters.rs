@@ -1,0 +1,203 @@
+//! Translates the values that are sent as text: parameters, form fields and headers.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::objects::property_names;
+use super::operations::Operation;
+use super::shape::Shape;
+use super::{Reader, Site, paragraphs};
+use crate::import::document::{items, text};
+use crate::import::model::{Base, Field, Kind, Method, Place};
+
+/// Number of query parameters from which a method takes them as one struct.
+const GROUP_FROM: usize = 4;
+
+/// Maximum nesting of the objects and unions in a parameter.
+const MAX_DEPTH: usize = 4;
+
+/// Returns the value of `in`.
+pub(super) fn location(parameter: &Value) -> Option<&'static str> {
+    ["path", "query", "header", "cookie"].into_iter().find(|it| parameter["in"] == *it)
+}
+
+/// A value to send as text.
+#[derive(Clone, Copy)]
+pub(super) struct Parameter<'p> {
+    pub(super) name: &'p str,
+    pub(super) place: &'static str,
+    pub(super) schema: &'p Value,
+    pub(super) required: bool,
+    /// The object that has `style`, `explode` and `description`.
+    pub(super) options: &'p Value,
+}
+
+impl<'p> Parameter<'p> {
+    pub(super) fn new(name: &'p str, place: &'static str, options: &'p Value) -> Self {
+        let required = place == "path" || options["required"] == true;
+        Self { name, place, schema: &options["schema"], required, options }
+    }
+
+    fn separator(&self) -> Option<char> {
+        let explode = self.options["explode"].as_bool();
+        match text(&self.options["style"]) {
+            _ if !["query", "form"].contains(&self.place) || explode == Some(true) => None,
+            "spaceDelimited" => Some(' '),
+            "pipeDelimited" => Some('|'),
+            _ => explode.map(|_| ','),
+        }
+    }
+}
+
+impl<'a> Reader<'a> {
+    /// Adds the parameters of an operation, and returns its path for the route attribute.
+    pub(super) fn parameters(&mut self, operation: &Operation<'a>, method: &mut Method) -> String {
+        let (site, mut seen) = (&operation.site, BTreeSet::new());
+        let listed = [operation.node, operation.item].map(|it| items(&it["parameters"]));
+        let mut all: Vec<_> =
+            listed.into_iter().flatten().filter_map(|it| self.resolve(it, site)).collect();
+        all.retain(|it| match (location(it), text(&it["name"])) {
+            (place @ Some("header"), name) => seen.insert((place, name.to_lowercase())),
+            (place, name) => seen.insert((place, name.to_owned())),
+        });
+
+        // A fragment only makes the document's key unique.
+        let template = operation.path.split('#').next().unwrap_or_default();
+        let mut path = format!("/{}", template.trim_start_matches('/'));
+        for written in template.split('{').skip(1).filter_map(|it| Some(it.split_once('}')?.0)) {
+            // Some frameworks write `{+name}`, `{name*}` or `{name:regex}`.
+            let name =
+                written.split([':', '=']).next().unwrap_or_default().trim_matches(['+', '*']);
+            let is_it =
+                |it: &&Value| it["in"] == "path" && [name, written].contains(&text(&it["name"]));
+            let node = all.iter().position(is_it).map_or(&Value::Null, |index| all.remove(index));
+            let is_rest = node["x-multi-segment"] == true
+                || written.trim_matches(['+', '*']) != written && !written.contains(':');
+            let name = name.replace(|c: char| !c.is_alphanumeric() && c != '-', "_");
+            let star = if is_rest { "*" } else { "" };
+            path = path.replace(&format!("{{{written}}}"), &format!("{{{star}{name}}}"));
+            method.parameters.extend(self.text_fields(Parameter::new(&name, "path", node), site));
+        }
+        all.sort_by_key(|it| it["required"] != true);
+        for node in all {
+            let name = text(&node["name"]);
+            match location(node).filter(|it| *it != "path") {
+                Some(place) => method
+                    .parameters
+                    .extend(self.text_fields(Parameter::new(name, place, node), site)),
+                None => self
+                    .note(&site.member(name), "parameter left out: it has no place in the request"),
+            }
+        }
+        self.group_query(method, site);
+        path
+    }
+
+    /// Returns the field for a parameter, or one field for each property of an object.
+    pub(super) fn text_fields(&mut self, parameter: Parameter<'_>, site: &Site) -> Vec<Field> {
+        let Parameter { name, place, required, options, .. } = parameter;
+        let (mut shape, site) = (self.shapes.of(parameter.schema), &site.member(name));
+        let docs =
+            options["description"].as_str().unwrap_or(text(&shape["description"])).to_owned();
+        if shape.kind() == "union" && !self.is_scalar(&shape, 0) {
+            let mut variants = self.alternatives(&shape).into_iter().map(|it| it.shape);
+            if let Some(variant) = variants.find(|it| it.kind() == "array" || it.has("properties"))
+            {
+                self.note(site, "a parameter with several types takes only its list or object");
+                shape = variant;
+            }
+        }
+        let is_deep = options["style"] == "deepObject";
+        if shape.kind() == "object" && (is_deep || place == "query" && options["explode"] != false)
+        {
+            return self.property_fields(parameter, &shape, site);
+        }
+        let item = self.shapes.of(&shape["items"]);
+        let is_list = shape.kind() == "array" && !["path", "cookie"].contains(&place);
+        let value = if is_list { &item } else { &shape };
+        let is_styled = ["label", "matrix"].contains(&text(&options["style"]));
+        if is_styled || !self.is_scalar(value, 0) {
+            if is_styled || value.kind() != "any" || options["content"].is_object() {
+                self.note(site, "unparsed text instead of a structured parameter");
+            }
+            self.note_unchecked(value, site);
+            let string = json!({"type": "string"});
+            shape = self.shapes.of(&if is_list { json!({ "items": string }) } else { string });
+        }
+        if is_list {
+            // An absent list is read as empty, so a minimum makes the parameter required.
+            let minimum = shape["minItems"].as_u64().unwrap_or_default();
+            if !required && minimum > 1 {
+                self.unchecked(site, "`minItems` of an optional parameter");
+            }
+            shape.edit().insert("minItems".into(), (minimum * u64::from(required)).into());
+            shape.reference = None;
+        }
+        let wire = if is_list && is_deep { format!("{name}[]") } else { name.to_owned() };
+        let place = Place::Text(place, parameter.separator().filter(|_| is_list));
+        let mut field = self.field(&wire, place, &shape, site);
+        let deprecation = if options["deprecated"] == true { "Deprecated." } else { "" };
+        field.docs = paragraphs([&docs, deprecation, &field.docs]);
+        (field.required, field.ty.nullable) = (required, false);
+        if let Base::List(item) = &mut field.ty.base {
+            item.nullable = false;
+        }
+        vec![field]
+    }
+
+    fn property_fields(&mut self, object: Parameter<'_>, shape: &Shape, site: &Site) -> Vec<Field> {
+        let mut fields = Vec::new();
+        if !shape.has("properties") || site.depth > MAX_DEPTH {
+            self.note(site, "parameter left out: its keys aren't fixed");
+            return fields;
+        }
+        let options = &json!({ "style": object.options["style"] });
+        let site = Site { depth: site.depth, ..Site::new(site.name.clone(), &site.origin, true) };
+        for key in property_names(shape) {
+            let name = &if options["style"] == "deepObject" {
+                format!("{}[{key}]", object.name)
+            } else {
+                key.to_owned()
+            };
+            let (schema, required) =
+                (&shape["properties"][key], object.required && shape.requires(key));
+            fields.extend(
+                self.text_fields(Parameter { name, schema, required, options, ..object }, &site),
+            );
+        }
+        fields
+    }
+
+    pub(super) fn is_scalar(&mut self, shape: &Shape, depth: usize) -> bool {
+        match shape.kind() {
+            "union" if depth < MAX_DEPTH => {
+                self.alternatives(shape).iter().all(|it| self.is_scalar(&it.shape, depth + 1))
+            }
+            kind => ["boolean", "integer", "number", "string"].contains(&kind),
+        }
+    }
+
+    /// Replaces a long list of query parameters by a struct.
+    fn group_query(&mut self, method: &mut Method, site: &Site) {
+        self.define_pending();
+        let fits = |field: &Field| {
+            let is_union =
+                field.ty.declared().is_some_and(|id| self.api.types[id].kind == Kind::Untagged);
+            field.place == Place::Text("query", None) && !is_union
+        };
+        if method.parameters.iter().filter(|it| fits(it)).count() < GROUP_FROM {
+            return;
+        }
+        let grouped = method.parameters.extract_if(.., |it| fits(it));
+        let fields = grouped.map(|field| Field { place: Place::QueryField, ..field }).collect();
+        let (id, _) = self.declare(site.origin.clone(), &site.part("Query"));
+        self.api.types[id].set_fields(Kind::Struct { closed: false }, fields);
+        self.api.types[id].docs = format!("The query parameters of `{}`.", site.origin);
+        method.parameters.push(Field::new(
+            "query",
+            Place::Whole("query".into()),
+            Base::Named(id).into(),
+        ));
+    }
+}

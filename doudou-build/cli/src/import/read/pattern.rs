@@ -1,0 +1,63 @@
+//! Translates patterns from ECMA-262, which JSON Schema uses, to the syntax of the `regex` crate.
+
+/// Returns a Rust string literal with the same meaning, or `None` for look-around, back references
+/// and invalid patterns.
+pub(super) fn literal(pattern: &str) -> Option<String> {
+    let pattern = translate(pattern)?;
+    regex::Regex::new(&pattern).ok()?;
+    let can_be_raw = pattern.chars().all(|c| c == ' ' || c.is_ascii_graphic() && c != '"');
+    Some(if can_be_raw && pattern.contains('\\') {
+        format!("r\"{pattern}\"")
+    } else {
+        format!("{pattern:?}")
+    })
+}
+
+fn translate(pattern: &str) -> Option<String> {
+    let (mut out, mut chars, mut in_class) = (String::new(), pattern.chars(), false);
+    while let Some(c) = chars.next() {
+        match c {
+            '\\' => match chars.next()? {
+                // These classes are ASCII in ECMA-262 and Unicode in Rust.
+                class @ ('d' | 'w' | 'D' | 'W') => {
+                    let set = if class.eq_ignore_ascii_case(&'d') { "0-9" } else { "0-9A-Za-z_" };
+                    match (class.is_uppercase(), in_class) {
+                        (true, _) => out.extend(["[^", set, "]"]),
+                        (false, false) => out.extend(["[", set, "]"]),
+                        (false, true) => out.push_str(set),
+                    }
+                    // A hyphen after a class doesn't form a range.
+                    if in_class
+                        && chars.as_str().starts_with('-')
+                        && !chars.as_str().starts_with("-]")
+                    {
+                        out.push('\\');
+                    }
+                }
+                code @ ('u' | 'x') => {
+                    let digits: String =
+                        chars.by_ref().take(if code == 'u' { 4 } else { 2 }).collect();
+                    let c = char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?;
+                    out.push_str(&regex::escape(&c.to_string()));
+                }
+                // With a backslash, Rust reads these as word boundaries.
+                c @ ('<' | '>') => out.push(c),
+                c => out.extend(['\\', c]),
+            },
+            '[' if in_class => out.push_str("\\["),
+            '[' | ']' => {
+                in_class = c == '[';
+                out.push(c);
+            }
+            '{' if !in_class
+                && !chars.as_str().starts_with(|c: char| c.is_ascii_digit())
+                && !out.ends_with("\\p")
+                && !out.ends_with("\\P") =>
+            {
+                out.push_str("\\{");
+            }
+            c => out.push(c),
+        }
+    }
+    Some(out)
+}

@@ -1,0 +1,234 @@
+//! Translates the responses of an operation to its result and error types.
+
+use doudou_rt::http::StatusCode;
+use serde_json::Value;
+
+use super::bodies::{Encoding, JSON};
+use super::operations::Operation;
+use super::parameters::Parameter;
+use super::{Reader, Site};
+use crate::import::document::{members, text};
+use crate::import::model::{
+    Base, DOWNLOAD, Field, Kind, Method, Place, STRING, Type, Variant, most_frequent,
+};
+use crate::import::names::pascal;
+
+/// The responses that describe errors of the runtime too, such as an invalid parameter.
+const RUNTIME_STATUSES: [&str; 6] = ["400", "401", "500", "4XX", "5XX", "default"];
+
+/// Returns the name of the variant for a status, or `None` if a service can't return it.
+fn status_name(status: &str) -> Option<String> {
+    Some(match status {
+        "2XX" => "Success".to_owned(),
+        "3XX" => "Redirection".to_owned(),
+        "4XX" => "Client".to_owned(),
+        "5XX" => "Server".to_owned(),
+        "default" => "Other".to_owned(),
+        _ => {
+            let code =
+                status.parse::<StatusCode>().ok().filter(|it| (200..600).contains(&it.as_u16()))?;
+            code.canonical_reason().map_or_else(|| format!("Status{status}"), pascal)
+        }
+    })
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn responses(&mut self, operation: &Operation<'a>, method: &mut Method) {
+        let (site, all) = (&operation.site, &operation.node["responses"]);
+        let (mut successes, mut errors) = (Vec::new(), Vec::new());
+        for (status, node) in members(all).filter(|it| !it.0.starts_with("x-")) {
+            let status = status.replace('x', "X");
+            match status_name(&status) {
+                None => self.note(site, format!("response left out: the status `{status}`")),
+                Some(_) if status.starts_with(['2', '3']) => successes.push((status, node)),
+                Some(_) => errors.push((status, node)),
+            }
+        }
+        if successes.is_empty() {
+            let is_free_form = all["default"]["content"].get("*/*").is_some();
+            let status = if is_free_form { "2XX" } else { "200" };
+            self.note(
+                site,
+                format!("no success status is declared: {status} has the `default` response"),
+            );
+            successes.push((status.to_owned(), &all["default"]));
+        }
+        let mut variants: Vec<Variant> = Vec::new();
+        for (status, node) in &successes {
+            // A download answers range and conditional requests by itself.
+            let has_download =
+                variants.iter().flat_map(|it| &it.fields).any(|it| it.ty.is(DOWNLOAD));
+            if !(has_download && ["206", "304"].contains(&&**status)) {
+                variants.push(self.response(status, node, operation, variants.is_empty()));
+            }
+        }
+        self.result(variants, method, &site.part("Reply"));
+        if !errors.is_empty() {
+            let variants: Vec<_> =
+                errors.iter().map(|it| self.response(&it.0, it.1, operation, false)).collect();
+            let (id, _) = self.declare(format!("{variants:?}"), &site.part("Error"));
+            (self.api.types[id].kind, self.api.types[id].variants) = (Kind::Errors, variants);
+            method.error = Some(id);
+        }
+    }
+
+    fn result(&mut self, variants: Vec<Variant>, method: &mut Method, site: &Site) {
+        let mut kind = Kind::Replies;
+        if let [Variant { wire, fields, .. }] = &variants[..]
+            && !wire.ends_with('X')
+        {
+            let is_default = if fields.is_empty() {
+                wire == "204"
+            } else {
+                wire == "200" && fields.iter().any(Field::is_body)
+            };
+            method.attributes.extend((!is_default).then(|| format!("status({wire})")));
+            if fields.iter().all(|it| it.place == Place::Whole("body".into())) {
+                method.output = fields.first().map(|it| it.ty.clone());
+                return;
+            }
+            kind = Kind::Reply;
+        }
+        let (id, _) = self.declare(format!("result of {}", site.origin), site);
+        let ty = &mut self.api.types[id];
+        (ty.kind, ty.variants, ty.docs) =
+            (kind, variants, format!("The response of `{}`.", site.origin));
+        method.output = Some(Base::Named(id).into());
+    }
+
+    fn response(
+        &mut self,
+        status: &str,
+        node: &'a Value,
+        operation: &Operation<'a>,
+        is_main: bool,
+    ) -> Variant {
+        let name = status_name(status).unwrap_or_default();
+        let mut site = operation.site.part(if is_main { "" } else { &name }).body(node, "Response");
+        let is_error = !status.starts_with(['2', '3']);
+        if is_error {
+            // Many documents repeat one error schema inline.
+            site.last = "error".to_owned();
+        }
+        let node = self.resolve(node, &site).unwrap_or(&Value::Null);
+        let mut fields = Vec::new();
+        if status.parse::<u16>().is_err() {
+            fields.push(Field::new("status", Place::Whole("status".into()), Type::plain("u16")));
+        }
+        for (name, header) in members(&node["headers"]) {
+            let is_automatic = name.eq_ignore_ascii_case("content-type")
+                || name.eq_ignore_ascii_case("content-length") && operation.verb != "head";
+            let Some(header) = self.resolve(header, &site).filter(|_| !is_automatic) else {
+                continue;
+            };
+            for field in self.text_fields(Parameter::new(name, "header", header), &site) {
+                let mut ty = field.ty;
+                if ty.is_list() {
+                    ty.remove_rules();
+                }
+                let ty = self.without_rules(ty, &site.member(name));
+                fields.push(Field { ty, default: None, example: None, ..field });
+            }
+        }
+        let is_redirect = ["301", "302", "303", "307", "308"].contains(&status);
+        if is_redirect && !fields.iter().any(|it| it.wire.eq_ignore_ascii_case("location")) {
+            let location = Field::new("location", Place::Text("header", None), Type::plain(STRING));
+            fields.push(Field { required: false, ..location });
+        }
+        if operation.verb != "head" && !["204", "205", "304"].contains(&status) {
+            self.response_body(node, is_error, &mut fields, &site);
+        }
+        if let [only] = &mut fields[..]
+            && only.is_body()
+        {
+            only.name.clear();
+        }
+        Variant {
+            name,
+            wire: status.to_owned(),
+            docs: text(&node["description"]).to_owned(),
+            fields,
+        }
+    }
+
+    fn response_body(
+        &mut self,
+        node: &'a Value,
+        is_error: bool,
+        fields: &mut Vec<Field>,
+        site: &Site,
+    ) {
+        let Some(mut content) = self.content(node, site) else { return };
+        // Swagger 2 gives errors the media types of the download that failed.
+        let is_json = |name: &String| {
+            !["xml", "yaml", "html", "cbor", "proto", "msgpack"].iter().any(|it| name.contains(it))
+        };
+        if is_error
+            && content.encoding != Encoding::Json
+            && content.shape.has("properties")
+            && content.media_types.iter().all(is_json)
+        {
+            self.note(
+                site,
+                format!("an error object is JSON instead of `{}`", content.media_types[0]),
+            );
+            (content.encoding, content.media_types) = (Encoding::Json, vec![JSON.to_owned()]);
+        }
+        if content.media_types.len() > 1 {
+            (content.encoding, content.media_types) = (Encoding::Bytes, vec!["*/*".to_owned()]);
+        }
+        // Some documents describe the framing of an event, others only its data.
+        let is_event = content.media_types == ["text/event-stream"]
+            && ["object", "union"].contains(&content.shape.kind())
+            && content.shape["properties"]["data"].is_null();
+        let (place, ty) = if content.encoding == Encoding::Json || is_event && !is_error {
+            let ty = self.shape_type(&content.shape, site);
+            let ty = self.without_rules(ty, site);
+            match is_event {
+                true => (content.place("", "text/event-stream"), Base::Events(ty.into()).into()),
+                false => (content.place("", JSON), ty),
+            }
+        } else {
+            self.note_unparsed(&content, site);
+            // Images and text need neither streaming nor the range responses of a download.
+            let name = &content.media_types[0];
+            let is_small = name.starts_with("image/")
+                || name.starts_with("text/") && name != "text/event-stream";
+            let (kind, default, ty) = match content.encoding {
+                Encoding::Text => ("text", "text/plain", STRING),
+                _ if is_error || is_small => ("bytes", "application/octet-stream", "Vec<u8>"),
+                _ => ("", "*/*", DOWNLOAD),
+            };
+            fields.extend(content.header(fields).filter(|_| ty != DOWNLOAD));
+            (content.place(kind, default), Type::plain(ty))
+        };
+        fields.push(Field::new("body", place, ty));
+    }
+
+    /// Names the most common error enum `ApiError`, and chooses the body for the runtime's errors.
+    pub(super) fn share_errors(&mut self) {
+        let errors = Vec::from_iter(self.api.methods.iter().filter_map(|it| it.error));
+        if let Some((id, 2..)) = most_frequent(errors.iter()) {
+            let ty = &mut self.api.types[*id];
+            (ty.name, ty.second_name) = ("ApiError".into(), Some("CommonError".into()));
+        }
+        let variants = errors.iter().flat_map(|id| &self.api.types[*id].variants);
+        let fields =
+            variants.filter(|it| RUNTIME_STATUSES.contains(&&*it.wire)).flat_map(|it| &it.fields);
+        let bodies = fields.filter_map(|field| match (&field.place, &field.ty.base) {
+            (Place::Whole(attribute), Base::Named(id)) => Some((*id, attribute.clone())),
+            _ => None,
+        });
+        let Some(((mut id, attribute), _)) = most_frequent(bodies).filter(|_| self.is_service())
+        else {
+            return;
+        };
+        if attribute != "body" {
+            let body = Field::new("", Place::Whole(attribute), Base::Named(id).into());
+            let site = Site::new("ErrorReply".into(), &self.api.types[id].origin, false);
+            (id, _) = self.declare("envelope".into(), &site);
+            self.api.types[id].set_fields(Kind::Reply, vec![body]);
+        }
+        self.api.envelope = Some(id);
+    }
+}

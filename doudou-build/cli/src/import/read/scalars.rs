@@ -1,0 +1,148 @@
+//! The types and rules of strings, numbers and booleans.
+
+use serde_json::Value;
+
+use super::shape::Shape;
+use super::{Reader, Site, pattern};
+use crate::import::document::text;
+use crate::import::model::{ANY, STRING, Type};
+
+const STRING_FORMATS: &[(&str, &str)] = &[
+    ("byte", "doudou_rt::Base64"),
+    ("date", "chrono::NaiveDate"),
+    ("date-time", "chrono::DateTime<chrono::Utc>"),
+    ("date-time-local", "chrono::NaiveDateTime"),
+    ("partial-date-time", "chrono::NaiveDateTime"),
+    ("ipv4", "std::net::Ipv4Addr"),
+    ("ipv6", "std::net::Ipv6Addr"),
+    ("time-local", "chrono::NaiveTime"),
+    ("uuid", "uuid::Uuid"),
+    ("uuid4", "uuid::Uuid"),
+];
+
+/// Formats of JSON Schema that have neither a type nor a rule.
+#[rustfmt::skip]
+const UNCHECKED_FORMATS: &[&str] = &[
+    "duration", "hostname", "idn-email", "idn-hostname", "iri", "iri-reference", "json-pointer",
+    "regex", "time", "uri-reference", "uri-template",
+];
+
+/// Integer formats with their types and ranges.
+const INTEGERS: &[(&str, &str, i128, i128)] = &[
+    ("int64", "i64", i64::MIN as i128, i64::MAX as i128),
+    ("uint64", "u64", 0, u64::MAX as i128),
+    ("int32", "i32", i32::MIN as i128, i32::MAX as i128),
+    ("uint32", "u32", 0, u32::MAX as i128),
+    ("int16", "i16", i16::MIN as i128, i16::MAX as i128),
+    ("uint16", "u16", 0, u16::MAX as i128),
+    ("int8", "i8", i8::MIN as i128, i8::MAX as i128),
+    ("uint8", "u8", 0, u8::MAX as i128),
+];
+
+impl Reader<'_> {
+    pub(super) fn scalar(&mut self, shape: &Shape, site: &Site) -> Type {
+        match shape.kind() {
+            "boolean" => Type::plain("bool"),
+            "integer" => integer(shape),
+            "number" => float(shape),
+            "string" => self.string(shape, site),
+            "any" => Type::plain(ANY),
+            other => {
+                self.note(site, format!("any JSON value instead of the type `{other}`"));
+                Type::plain(ANY)
+            }
+        }
+    }
+
+    fn string(&mut self, shape: &Shape, site: &Site) -> Type {
+        let mut rules = Vec::from_iter(length(shape, "Length"));
+        if let Some(name) = formatted(shape) {
+            if !rules.is_empty() || shape.has("pattern") {
+                self.unchecked(site, "the length and the pattern of a formatted string");
+            }
+            return Type::plain(name);
+        }
+        match text(&shape["format"]) {
+            "email" => rules.push("email".to_owned()),
+            "uri" => rules.push("url".to_owned()),
+            format if UNCHECKED_FORMATS.contains(&format) => {
+                self.unchecked(site, &format!("the format `{format}`"));
+            }
+            _ => {}
+        }
+        match shape["pattern"].as_str().filter(|_| self.is_service()).map(pattern::literal) {
+            Some(Some(literal)) => rules.push(format!("pattern({literal})")),
+            Some(None) => self.unchecked(site, "a pattern that the `regex` crate doesn't support"),
+            None => {}
+        }
+        Type { rules, ..Type::plain(STRING) }
+    }
+}
+
+fn float(shape: &Shape) -> Type {
+    let (name, limit) =
+        if shape["format"] == "float" { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
+    let ends = [("Minimum", 1.0), ("Maximum", -1.0)].map(|(end, sign)| {
+        // garde's ranges are inclusive, so an exclusive bound becomes the next float.
+        let inclusive =
+            |(bound, exclusive): (&Value, bool)| match bound.as_f64().unwrap_or_default() * sign {
+                bound if !exclusive => bound,
+                bound if name == "f32" => (bound as f32).next_up().into(),
+                bound => bound.next_up(),
+            };
+        let tightest = bounds(shape, end).into_iter().map(inclusive).reduce(f64::max);
+        tightest.map(|it| it * sign).filter(|it| it.abs() < limit)
+    });
+    Type { rules: Vec::from_iter(rule("range(", ends)), ..Type::plain(name) }
+}
+
+/// Returns the type of a string whose format has one.
+pub(super) fn formatted(shape: &Shape) -> Option<&'static str> {
+    let format = if shape["contentEncoding"] == "base64" { "byte" } else { text(&shape["format"]) };
+    let bare = |format: &str| format.replace(['-', '_'], "").to_lowercase();
+    STRING_FORMATS.iter().find(|it| bare(it.0) == bare(format)).map(|it| it.1)
+}
+
+/// Lists the bounds at one end, `Minimum` or `Maximum`, and whether each is exclusive.
+fn bounds<'a>(shape: &'a Shape, end: &str) -> Vec<(&'a Value, bool)> {
+    // `exclusiveMinimum` is a flag in OpenAPI 3.0 and a number in 3.1.
+    let exclusive = &shape[&format!("exclusive{end}")];
+    let both = [(&shape[&end.to_lowercase()], *exclusive == true), (exclusive, true)];
+    both.into_iter().filter(|(bound, _)| bound.is_number()).collect()
+}
+
+fn integer(shape: &Shape) -> Type {
+    // With `sign` -1, an upper bound is handled as the lower bound of the negated number.
+    let tightest = |end, sign: i8| {
+        let inclusive = |(bound, exclusive): (&Value, bool)| {
+            let float = bound.as_f64().unwrap_or_default().clamp(-1e30, 1e30) * f64::from(sign);
+            let exact = bound.as_number().and_then(|it| Some(it.as_i128()? * i128::from(sign)));
+            exact.unwrap_or(float.ceil() as i128) + i128::from(exclusive && float.fract() == 0.0)
+        };
+        bounds(shape, end).into_iter().map(inclusive).max().map(|it| it * i128::from(sign))
+    };
+    let (min, max) = (tightest("Minimum", 1), tightest("Maximum", -1));
+    let format = if shape["x-go-type"] == "uint64" { "uint64" } else { text(&shape["format"]) };
+    let format = format.replace('-', "");
+    let by_range = INTEGERS.iter().find(|it| (Some(it.2), Some(it.3)) == (min, max));
+    let found = by_range.or_else(|| INTEGERS.iter().find(|it| it.0 == format));
+    let (_, name, least, most) = *found.unwrap_or(&INTEGERS[usize::from(min >= Some(0))]);
+    let min = min.filter(|min| (least + 1..=most).contains(min));
+    let max = max.filter(|max| (least..most).contains(max));
+    Type { rules: Vec::from_iter(rule("range(", [min, max])), ..Type::plain(name) }
+}
+
+/// Returns the rule for the keywords that end in `Length`, `Items` or `Properties`.
+pub(super) fn length(shape: &Shape, counted: &str) -> Option<String> {
+    let [min, max] =
+        ["min", "max"].map(|end| Some(shape[&format!("{end}{counted}")].as_f64()? as u64));
+    let start = if counted == "Length" { "length(chars, " } else { "length(" };
+    rule(start, [min.filter(|min| *min > 0), max])
+}
+
+fn rule(start: &str, ends: [Option<impl std::fmt::Debug>; 2]) -> Option<String> {
+    let ends = ["min", "max"].into_iter().zip(ends);
+    let ends: Vec<_> =
+        ends.filter_map(|(name, end)| Some(format!("{name} = {:?}", end?))).collect();
+    (!ends.is_empty()).then(|| format!("{start}{})", ends.join(", ")))
+}

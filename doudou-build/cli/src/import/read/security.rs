@@ -1,0 +1,81 @@
+//! Translates security requirements. An operation that needs credentials never becomes public.
+
+use serde_json::Value;
+
+use super::operations::Operation;
+use super::parameters::location;
+use super::{Reader, Site, paragraphs};
+use crate::import::document::{items, members, resolve, text};
+use crate::import::model::{Field, Method, Place, STRING, Type};
+use crate::import::names::pascal;
+use crate::output;
+
+impl Reader<'_> {
+    pub(super) fn security(&mut self, operation: &Operation<'_>, method: &mut Method) {
+        let (document, site) = (self.document, &operation.site);
+        let alternatives = items(operation.node.get("security").unwrap_or(&document["security"]));
+        for requirement in alternatives {
+            let declared =
+                |name: &String| resolve(document, &document["components"]["securitySchemes"][name]);
+            let mut schemes: Vec<_> =
+                members(requirement).map(|it| declared(it.0).unwrap_or(&Value::Null)).collect();
+            schemes.sort_by_key(|it| it["type"] == "apiKey");
+            let first = schemes.first().map_or("none".to_owned(), |it| self.scheme(it, site));
+            if !method.security.contains(&first) {
+                method.security.push(first);
+            }
+            for scheme in schemes.iter().skip(1) {
+                self.note(site, "of several required credentials, one is authenticated; other API keys are parameters");
+                let Some(place) = location(scheme) else { continue };
+                let key = Field::new(
+                    text(&scheme["name"]),
+                    Place::Text(place, None),
+                    Type::plain(STRING),
+                );
+                if !method.parameters.iter().any(|it| it.wire.eq_ignore_ascii_case(&key.wire)) {
+                    method.parameters.push(Field { required: alternatives.len() == 1, ..key });
+                }
+            }
+            let scopes = members(requirement).flat_map(|it| items(it.1));
+            let scopes = output::list(scopes.map(|it| format!("`{}`", text(it))));
+            if !scopes.is_empty() {
+                self.unchecked(site, "OAuth scopes");
+                method.docs = paragraphs([&*method.docs, &format!("Scopes: {scopes}.")]);
+            }
+        }
+        method.security.sort_by_key(|it| it != "none");
+        if method.security == ["none"] {
+            method.security.clear();
+        }
+        let roles = output::list(
+            items(&operation.node["x-roles"])
+                .iter()
+                .filter_map(Value::as_str)
+                .map(|it| format!("{it:?}")),
+        );
+        if !roles.is_empty() && method.security.first().is_some_and(|it| it != "none") {
+            method.attributes.push(format!("roles({roles})"));
+        }
+    }
+
+    fn scheme(&mut self, scheme: &Value, site: &Site) -> String {
+        let prefixed = |prefix: &str| format!("bearer(prefix = {prefix:?})");
+        match (text(&scheme["type"]), &*text(&scheme["scheme"]).to_lowercase(), location(scheme)) {
+            ("apiKey", ..) if scheme["x-prefix"].is_string() => prefixed(text(&scheme["x-prefix"])),
+            ("apiKey", _, Some(place)) => format!("api_key({place} = {:?})", text(&scheme["name"])),
+            ("http", "basic", _) => "basic".to_owned(),
+            ("http", "bearer", _) | ("oauth2" | "openIdConnect", ..) => "bearer".to_owned(),
+            ("http", other, _) => {
+                self.note(
+                    site,
+                    format!("the credentials of the scheme `{other}` are an unparsed token"),
+                );
+                prefixed(&pascal(other))
+            }
+            _ => {
+                self.note(site, "a bearer token instead of an undeclared or unsupported scheme");
+                "bearer".to_owned()
+            }
+        }
+    }
+}

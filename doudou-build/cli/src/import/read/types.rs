@@ -1,0 +1,202 @@
+//! Chooses the Rust type of a schema.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::shape::{LABELS, PROBLEMS, Shape, UNCHECKED};
+use super::{Reader, Site, paragraphs};
+use crate::import::document::{items, members, reference_name, spelled, text};
+use crate::import::model::{ANY, Base, Field, Kind, Place, Type, Variant};
+use crate::import::names::pascal;
+
+/// Maximum nesting of inline schemas. It also ends lists that contain themselves.
+const MAX_DEPTH: usize = 20;
+
+/// Maximum number of types. Recursive intersections can produce new schemas without end.
+const MAX_TYPES: usize = 50_000;
+
+/// Returns the last `count` parts of a qualified name such as `io.k8s.meta.v1.Status`.
+fn unqualified(name: &str, count: usize) -> String {
+    let parts: Vec<_> = name.split('.').collect();
+    let is_type = |last: &&str| last.starts_with(char::is_uppercase) && !last.ends_with(['>', ']']);
+    let start =
+        if parts.last().is_some_and(is_type) { parts.len().saturating_sub(count) } else { 0 };
+    pascal(&parts[start..].join(" "))
+}
+
+pub(super) fn type_name(reference: &str) -> String {
+    unqualified(&reference_name(reference), 1)
+}
+
+impl Site {
+    /// Returns the site at which a shape is declared: its component, or else this site.
+    pub(super) fn of(&self, shape: &Shape) -> Self {
+        let Some(reference) = &shape.reference else { return self.clone() };
+        let site = Self::new(type_name(reference), &reference_name(reference), self.in_request);
+        Self { depth: self.depth, ..site }
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn schema_type(&mut self, schema: &Value, site: &Site) -> Type {
+        let shape = self.shapes.of(schema);
+        self.shape_type(&shape, site)
+    }
+
+    pub(super) fn shape_type(&mut self, shape: &Shape, site: &Site) -> Type {
+        let site = &site.of(shape);
+        if site.depth > MAX_DEPTH || self.api.types.len() > MAX_TYPES {
+            self.note(site, "any JSON value, because the schema is nested too deeply");
+            return Type::plain(ANY);
+        }
+        let shape = self.simplified(shape, site);
+        let shape = &self.with_listed_keys(shape);
+        self.note_unchecked(shape, site);
+        let values = items(&shape["enum"]);
+        let mut ty = match shape.kind() {
+            "union" | "null" => self.named(shape, site, ""),
+            "object" if is_struct(shape) => self.named(shape, site, ""),
+            "string" if !values.is_empty() => self.named(shape, site, ""),
+            "integer" | "number" if !values.is_empty() && values.iter().all(Value::is_i64) => {
+                self.named(shape, site, "")
+            }
+            kind => {
+                if !values.is_empty() && (kind, values.len()) != ("boolean", 2) {
+                    self.unchecked(site, "an `enum` of values other than strings and integers");
+                }
+                match kind {
+                    "array" => self.list(shape, site),
+                    "object" => self.map(shape, site),
+                    _ => self.scalar(shape, site),
+                }
+            }
+        };
+        if !self.is_service() {
+            ty.remove_rules();
+        }
+        if shape.reference.is_some() {
+            ty = self.without_rules(ty, site);
+        }
+        Type { nullable: shape.null == Some(true) && !ty.is(ANY), ..ty }
+    }
+
+    pub(super) fn note_unchecked(&mut self, shape: &Shape, site: &Site) {
+        items(&shape[PROBLEMS]).iter().for_each(|problem| self.note(site, text(problem)));
+        for keyword in UNCHECKED.iter().filter(|it| shape.has(it)) {
+            self.unchecked(site, &format!("`{keyword}`"));
+        }
+    }
+
+    /// Moves a type's rules into a newtype, for places that can't have rules.
+    pub(super) fn without_rules(&mut self, ty: Type, site: &Site) -> Type {
+        if ty.has_rules() {
+            Type { nullable: ty.nullable, ..self.newtype(Type { nullable: false, ..ty }, site) }
+        } else {
+            ty
+        }
+    }
+
+    pub(super) fn newtype(&mut self, ty: Type, site: &Site) -> Type {
+        let (id, _) = self.declare(format!("{} {ty:?}", site.last), site);
+        self.api.types[id].set_fields(Kind::Newtype, vec![Field::new("", Place::Json, ty)]);
+        Base::Named(id).into()
+    }
+
+    fn list(&mut self, shape: &Shape, site: &Site) -> Type {
+        let mut tuple = [items(&shape["prefixItems"]), items(&shape["items"])].concat();
+        let (mut bounds, mut schema) = (shape.clone(), shape["items"].clone());
+        if schema == false {
+            bounds.edit().entry("maxItems").or_insert(tuple.len().into());
+        }
+        if !tuple.is_empty() {
+            tuple.extend(schema.is_object().then_some(schema));
+            tuple.dedup();
+            if tuple.len() > 1 {
+                self.note(site, "a list instead of a tuple");
+            }
+            schema = json!({ "anyOf": tuple });
+        }
+        let inner = site.part("Item");
+        let mut item = self.schema_type(&schema, &inner);
+        // garde can't combine `inner` with `dive`.
+        if item.declared().is_some() {
+            item = self.without_rules(item, &inner);
+        }
+        let mut rules = Vec::from_iter(super::scalars::length(&bounds, "Items"));
+        rules
+            .extend((shape["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()));
+        Type { rules, ..Base::List(item.into()).into() }
+    }
+
+    /// Returns the map for the members of an object that aren't among its properties.
+    pub(super) fn map(&mut self, shape: &Shape, site: &Site) -> Type {
+        let rest = Some(&shape["additionalProperties"]).filter(|it| it.is_object() || **it == true);
+        let schemas: Vec<_> =
+            members(&shape["patternProperties"]).map(|it| it.1).chain(rest).collect();
+        let site = site.part("Value");
+        let value = self.schema_type(&json!({ "anyOf": schemas }), &site);
+        let rules = Vec::from_iter(super::scalars::length(shape, "Properties"));
+        Type { rules, ..Base::Map(self.without_rules(value, &site).into()).into() }
+    }
+
+    /// Declares a struct or enum. `tag` is the property that was removed from the shape, if any.
+    pub(super) fn named(&mut self, shape: &Shape, site: &Site, tag: &str) -> Type {
+        let schema =
+            shape.reference.as_ref().map_or_else(|| shape.schema(), |it| json!({ "$ref": it }));
+        let is_input = site.in_request && self.one_way.applies_to(&schema);
+        let (id, is_new) = self.declare(format!("{} {is_input} {tag} {schema}", site.last), site);
+        if is_new {
+            let (ty, mut site) = (&mut self.api.types[id], site.clone());
+            if let Some(reference) = &shape.reference {
+                let declared = self.shapes.of(&schema);
+                // go-swagger and grpc-gateway put the first sentence into the title.
+                let title = Some(text(&declared["title"])).filter(|it| pascal(it) != ty.name);
+                ty.docs = paragraphs(title.into_iter().chain([text(&declared["description"])]));
+                ty.priority = 1 + u8::from(!is_input) + 2 * u8::from(tag.is_empty());
+                let longer = unqualified(&reference_name(reference), 2);
+                ty.second_name = Some(longer).filter(|it| *it != ty.name);
+                site.depth = 0;
+            }
+            if is_input || !tag.is_empty() {
+                let suffix = if is_input { "Input" } else { "Fields" };
+                ty.second_name = Some(format!("{}{suffix}", ty.name));
+            }
+            self.pending.push_back((id, shape.clone(), site));
+        }
+        Base::Named(id).into()
+    }
+
+    /// Reads the fields and variants of all types that are only declared.
+    pub(super) fn define_pending(&mut self) {
+        while let Some((id, shape, site)) = self.pending.pop_front() {
+            let (kind, variants) = match shape.kind() {
+                "union" => self.union(&shape, &site),
+                "object" => self.object(&shape, &site),
+                "null" => {
+                    (Kind::Untagged, vec![Variant { name: "Null".into(), ..Variant::default() }])
+                }
+                "string" => (Kind::Strings, values(&shape)),
+                _ => (Kind::Numbers, values(&shape)),
+            };
+            (self.api.types[id].kind, self.api.types[id].variants) = (kind, variants);
+        }
+    }
+}
+
+pub(super) fn is_struct(shape: &Shape) -> bool {
+    shape.has("properties")
+        || shape.has("required")
+        || shape["additionalProperties"] == false && !shape.has("patternProperties")
+}
+
+fn values(shape: &Shape) -> Vec<Variant> {
+    let mut seen = BTreeSet::new();
+    let distinct = items(&shape["enum"]).iter().map(spelled).filter(|it| seen.insert(it.clone()));
+    let variant = |wire: String| {
+        let label = &shape[LABELS][&wire];
+        let name = label["title"].as_str().unwrap_or(&wire).to_owned();
+        Variant { name, docs: text(&label["description"]).to_owned(), wire, fields: Vec::new() }
+    };
+    distinct.map(variant).collect()
+}

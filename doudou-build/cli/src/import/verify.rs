@@ -1,0 +1,144 @@
+//! Runs the generator on the written code, and simplifies each part that it refuses.
+//!
+//! The reader therefore needn't repeat the generator's rules, and the result always passes them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use doudou_build::{Builder, Case, Error, Severity};
+
+use super::model::{ANY, Api, Field, Kind, Notes, Place, STRING, Type};
+use super::write::{Part, Writer};
+use crate::files::{self, TextFile};
+use crate::outcome::{Result, failure};
+
+/// Code that the generator accepts, and the file that it generates.
+pub(super) struct Verified {
+    pub(super) service: String,
+    pub(super) types: String,
+    pub(super) product: String,
+}
+
+/// Changes `api` until the generator accepts it. `product` is the name of the file to return.
+pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<Verified> {
+    let scratch = files::temporary()?;
+    let root = scratch.path();
+    let library = "pub mod svc; pub mod types; pub mod auth { pub struct Principal; }";
+    files::write(&root.join("src/lib.rs"), library)?;
+    let builder = builder.case(Case::Snake).root(root).out_dir(root);
+    loop {
+        let is_convertible = Writer::new(api).envelope().is_some();
+        if let Some(id) = api.envelope.take_if(|_| !is_convertible) {
+            api.notes.add(
+                &api.types[id].origin,
+                "the runtime's own errors are problem details; `#[errors(…)]` changes that",
+            );
+        }
+        let writer = Writer::new(api);
+        let (service, types) = (writer.service(), writer.types());
+        files::write(&root.join("src/svc.rs"), &service.text)?;
+        files::write(&root.join("src/types.rs"), &types.text)?;
+        let diagnostics = match builder.try_compile(Path::new("src/svc.rs")) {
+            Ok(output) => output.diagnostics,
+            Err(Error::Service(diagnostics)) => *diagnostics,
+            Err(error) => return Err(failure!("{error}")),
+        };
+        let mut refused = BTreeMap::new();
+        for found in diagnostics.iter() {
+            let span = found.primary.0;
+            let source =
+                if diagnostics.locate(span).contains("types.rs:") { &types } else { &service };
+            // A warning never costs more than the rules, such as a pattern that isn't portable.
+            let start = span.range().start;
+            let is_pattern = source.text.get(..start).is_some_and(|it| it.ends_with("pattern("));
+            let part =
+                source.part_at(start).filter(|_| found.severity == Severity::Error || is_pattern);
+            refused.extend(part.map(|part| (part, &*found.message)));
+        }
+        // Backwards, so that a removal doesn't shift the remaining indices.
+        let changes =
+            refused.into_iter().rev().filter(|(part, reason)| simplify(api, *part, reason));
+        if changes.count() > 0 {
+            continue;
+        }
+        if diagnostics.has_errors() {
+            return Err(failure!("the imported code is invalid:\n{diagnostics}")
+                .help("this is a bug in doudou; please report it with the document"));
+        }
+        let product = TextFile::read(&root.join(product))?.text;
+        return Ok(Verified { service: service.text, types: types.text, product });
+    }
+}
+
+/// Makes a part simpler by one step, or removes it. Returns whether that was possible.
+fn simplify(api: &mut Api, part: Part, reason: &str) -> bool {
+    let Api { methods, types, notes, .. } = api;
+    match part {
+        Part::Envelope => return api.envelope.take().is_some(),
+        Part::Method(index) => {
+            notes.add(&methods.remove(index).origin, format!("operation left out: {reason}"));
+        }
+        Part::Parameter(index, position) => {
+            let method = &mut methods[index];
+            return simplify_field(&mut method.parameters, position, &method.origin, reason, notes);
+        }
+        Part::Field(id, variant, position) => {
+            let ty = &mut types[id];
+            return simplify_field(
+                &mut ty.variants[variant].fields,
+                position,
+                &ty.origin,
+                reason,
+                notes,
+            );
+        }
+        Part::Variant(id, index) if types[id].kind.is_response() => {
+            let status = types[id].variants.remove(index).wire;
+            notes.add(&types[id].origin, format!("response {status} left out: {reason}"));
+        }
+        Part::Type(id) | Part::Variant(id, _) => {
+            methods.iter_mut().for_each(|it| _ = it.error.take_if(|error| *error == id));
+            notes.add(&types[id].origin, format!("any JSON value: {reason}"));
+            types[id].variants.clear();
+            return std::mem::take(&mut types[id].kind) != Kind::Any;
+        }
+    }
+    true
+}
+
+fn simplify_field(
+    fields: &mut Vec<Field>,
+    position: usize,
+    owner: &str,
+    reason: &str,
+    notes: &mut Notes,
+) -> bool {
+    let field = &mut fields[position];
+    let origin =
+        if field.wire.is_empty() { owner.to_owned() } else { format!("{owner} > {}", field.wire) };
+    let is_json = field.place == Place::Json || field.place == Place::Whole("body".into());
+    let is_text = matches!(field.place, Place::Text(..) | Place::QueryField);
+    let change = if field.example.take().is_some() {
+        return true;
+    } else if field.default.take().is_some() {
+        "default left out"
+    } else if field.ty.has_rules() {
+        field.ty.remove_rules();
+        "rules left out"
+    } else if is_json && !field.ty.is(ANY) {
+        (field.ty, field.boxed) = (Type::plain(ANY), false);
+        "any JSON value"
+    } else if is_text && !field.ty.is(STRING) {
+        field.ty = Type::plain(STRING);
+        "unparsed text"
+    } else if field.place == Place::Json && field.name.is_empty() {
+        return false;
+    } else {
+        fields.remove(position);
+        // The earlier steps didn't help.
+        notes.0.retain(|_, origins| !(origins.remove(&origin) && origins.is_empty()));
+        "left out"
+    };
+    notes.add(&origin, format!("{change}: {reason}"));
+    true
+}

@@ -1,0 +1,80 @@
+//! Writes the model as Rust source.
+
+mod docs;
+mod envelope;
+mod fields;
+mod service;
+mod types;
+
+use super::model::{Api, Target};
+use super::usage::Usage;
+
+/// An element of the model, by its indices.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    Envelope,
+    Method(usize),
+    Type(usize),
+    Variant(usize, usize),
+    Parameter(usize, usize),
+    Field(usize, usize, usize),
+}
+
+/// The text of a file, with the offset at which each part starts.
+#[derive(Default)]
+pub(super) struct Source {
+    pub(super) text: String,
+    parts: Vec<(usize, Part)>,
+}
+
+impl Source {
+    pub(super) fn part_at(&self, offset: usize) -> Option<Part> {
+        self.parts[..self.parts.partition_point(|it| it.0 <= offset)].last().map(|it| it.1)
+    }
+
+    fn start(&mut self, part: Part) {
+        self.parts.push((self.text.len(), part));
+    }
+
+    fn line(&mut self, depth: usize, line: impl AsRef<str>) {
+        self.text.extend([&"    ".repeat(depth), line.as_ref(), "\n"]);
+    }
+
+    /// Writes a doc comment and attributes.
+    fn head(&mut self, depth: usize, docs: &str, attributes: &[String]) {
+        docs::lines(docs).iter().for_each(|it| self.line(depth, format!("/// {it}").trim_end()));
+        attributes.iter().for_each(|it| self.line(depth, format!("#[{it}]")));
+    }
+
+    /// Puts a title and imports before the code. An import is written if the code has its pattern.
+    fn finish(mut self, title: &str, imports: &[(&str, &str)]) -> Self {
+        let used = imports.iter().filter(|(pattern, _)| mentions(&self.text, pattern));
+        let imports: String = used.flat_map(|(_, path)| ["use ", path, ";\n"]).collect();
+        let header = format!("//! {title}\n\n{imports}");
+        self.parts.iter_mut().for_each(|part| part.0 += header.len());
+        self.text.insert_str(0, &header);
+        self
+    }
+}
+
+/// Whether a word in the code, outside of comments, starts with `pattern`.
+pub(super) fn mentions(code: &str, pattern: &str) -> bool {
+    code.lines().filter(|line| !line.trim_start().starts_with("//")).any(|line| {
+        line.match_indices(pattern).any(|(at, _)| !line[..at].ends_with(char::is_alphanumeric))
+    })
+}
+
+pub(super) struct Writer<'a> {
+    api: &'a Api,
+    usage: Usage,
+}
+
+impl<'a> Writer<'a> {
+    pub(super) fn new(api: &'a Api) -> Self {
+        Self { api, usage: Usage::of(api) }
+    }
+
+    fn is_service(&self) -> bool {
+        self.api.target == Target::Service
+    }
+}

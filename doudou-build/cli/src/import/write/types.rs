@@ -1,0 +1,210 @@
+//! Writes `types.rs`.
+
+use heck::ToSnakeCase;
+
+use super::fields::{Written, attribute, renamed};
+use super::{Part, Source, Writer};
+use crate::import::model::{Base, Definition, Field, Kind, Variant};
+
+const IMPORTS: &[(&str, &str)] = &[
+    ("BTreeMap<", "std::collections::BTreeMap"),
+    ("Maybe<", "doudou_rt::Maybe"),
+    ("Serialize, Deserialize", "serde::{Deserialize, Serialize}"),
+    ("Serialize_repr", "serde_repr::{Deserialize_repr, Serialize_repr}"),
+];
+
+impl Writer<'_> {
+    pub(in crate::import) fn types(&self) -> Source {
+        let (mut source, mut ids) = (Source::default(), Vec::from_iter(&self.usage.used));
+        ids.sort_by_key(|id| &self.api.types[**id].name);
+        ids.into_iter().for_each(|id| self.definition(*id, &mut source));
+        source.finish("The types of the API's requests, responses and errors.", IMPORTS)
+    }
+
+    fn definition(&self, id: usize, source: &mut Source) {
+        let ty @ Definition { name, kind, variants, .. } = &self.api.types[id];
+        source.start(Part::Type(id));
+        source.line(0, "");
+        if *kind == Kind::Any {
+            source.head(0, &ty.docs, &[]);
+            return source.line(0, format!("pub type {name} = serde_json::Value;"));
+        }
+        let is_struct = matches!(kind, Kind::Struct { .. } | Kind::Newtype | Kind::Reply);
+        let rule = rename_rule(ty);
+        let write = |variant: &Variant| {
+            let (name, rule) = if is_struct { ("", rule) } else { (&*variant.name, "") };
+            Vec::from_iter(variant.fields.iter().map(|it| self.field(it, Some(id), name, rule)))
+        };
+        let written: Vec<_> = variants.iter().map(write).collect();
+        source.head(0, &ty.docs, &self.attributes(id, rule, &written));
+        if is_struct {
+            self.members((id, 0), &format!("pub struct {name}"), 0, &written[0], source);
+        } else {
+            source.line(0, format!("pub enum {name} {{"));
+            for (index, variant) in variants.iter().enumerate() {
+                source.start(Part::Variant(id, index));
+                source.head(1, &variant.docs, &variant_attributes(kind, variant, rule));
+                match kind {
+                    Kind::Numbers => {
+                        source.line(1, format!("{} = {},", variant.name, variant.wire));
+                    }
+                    _ if variant.fields.is_empty() => source.line(1, format!("{},", variant.name)),
+                    _ => self.members((id, index), &variant.name, 1, &written[index], source),
+                }
+            }
+            if *kind == Kind::Errors && self.is_service() {
+                source.head(
+                    1,
+                    "Any other failure. It is logged and becomes a 500.",
+                    &["error(transparent)".into()],
+                );
+                source.line(1, "Internal(#[from] doudou_rt::BoxError),");
+            }
+            source.line(0, "}");
+        }
+        written.iter().flatten().flat_map(|it| &it.function).for_each(|it| source.line(0, it));
+    }
+
+    /// Writes the fields of a struct at depth 0, or of a variant at depth 1.
+    fn members(
+        &self,
+        (id, variant): (usize, usize),
+        head: &str,
+        depth: usize,
+        written: &[Written],
+        source: &mut Source,
+    ) {
+        let fields = &self.api.types[id].variants[variant].fields;
+        let (visibility, after_tuple, after_braces) =
+            if depth == 0 { ("pub ", ";", "") } else { ("", ",", ",") };
+        if let [Written { ty, attributes, .. }] = written
+            && fields[0].name.is_empty()
+        {
+            let attributes: String = attributes.iter().flat_map(|it| ["#[", it, "] "]).collect();
+            source.start(Part::Field(id, variant, 0));
+            return source
+                .line(depth, format!("{head}({attributes}{visibility}{ty}){after_tuple}"));
+        }
+        source.line(depth, format!("{head} {{"));
+        for (index, (field, written)) in fields.iter().zip(written).enumerate() {
+            source.start(Part::Field(id, variant, index));
+            source.head(depth + 1, &written.docs, &written.attributes);
+            source.line(depth + 1, format!("{visibility}{}: {},", field.name, written.ty));
+        }
+        source.line(depth, format!("}}{after_braces}"));
+    }
+
+    fn attributes(&self, id: usize, rule: &str, written: &[Vec<Written>]) -> Vec<String> {
+        let (ty, written) = (&self.api.types[id], written.iter().flatten());
+        let has_default = ty.fields().zip(written.clone()).all(|(field, written)| {
+            let is_plain =
+                !matches!(field.ty.base, Base::Named(_)) && !written.ty.contains("::net::");
+            written.function.is_none() && (is_plain || !self.wrapper(field, Some(id)).is_empty())
+        });
+        let mut derives = vec![match ty.kind {
+            Kind::Errors => "Debug, thiserror::Error, doudou_rt::Problem",
+            Kind::Reply | Kind::Replies => "Debug, doudou_rt::Schema",
+            Kind::Numbers => {
+                "Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize_repr, Deserialize_repr"
+            }
+            Kind::Strings => "Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize",
+            Kind::Struct { .. } if has_default => {
+                "Debug, Clone, Default, PartialEq, Serialize, Deserialize"
+            }
+            _ => "Debug, Clone, PartialEq, Serialize, Deserialize",
+        }];
+        let mut own = written.flat_map(|it| &it.attributes);
+        derives.extend(
+            own.any(|it| it.starts_with("schema") || it.starts_with("example"))
+                .then_some("doudou_rt::Schema"),
+        );
+        let mut serde =
+            Vec::from_iter((!rule.is_empty()).then(|| format!("rename_all = {rule:?}")));
+        let mut others = Vec::new();
+        match &ty.kind {
+            // A client accepts new fields, unless they decide between the variants of a union.
+            Kind::Struct { closed: true }
+                if self.is_service() || self.usage.untagged.contains(&id) =>
+            {
+                serde.push("deny_unknown_fields".into());
+            }
+            Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),
+            Kind::Untagged => serde.push("untagged".into()),
+            Kind::Numbers => {
+                let is_small = ty.variants.iter().all(|it| it.wire.parse::<i32>().is_ok());
+                others.push(if is_small { "repr(i32)" } else { "repr(i64)" });
+            }
+            _ => {}
+        }
+        if self.usage.with_rules.contains(&id) {
+            derives.push("garde::Validate");
+            others.push(if ty.kind == Kind::Newtype {
+                "garde(transparent)"
+            } else {
+                "garde(allow_unvalidated)"
+            });
+        }
+        let derive = format!("derive({})", derives.join(", "));
+        [derive]
+            .into_iter()
+            .chain(attribute("serde", &serde))
+            .chain(others.into_iter().map(str::to_owned))
+            .collect()
+    }
+}
+
+/// Returns the `rename_all` that leaves the fewest single renames, or an empty text.
+fn rename_rule(ty: &Definition) -> &'static str {
+    let best = match ty.kind {
+        // serde's rules change only ASCII letters, and `camelCase` panics on others.
+        Kind::Struct { .. } if ty.fields().all(|it| it.name.is_ascii()) => {
+            ["", "camelCase", "PascalCase"]
+                .into_iter()
+                .min_by_key(|rule| ty.fields().filter(|it| renamed(it, rule) != it.wire).count())
+        }
+        Kind::Strings | Kind::Tagged(_) => ["", "snake_case", "SCREAMING_SNAKE_CASE"]
+            .into_iter()
+            .min_by_key(|rule| ty.variants.iter().filter(|it| needs_rename(it, rule)).count()),
+        _ => None,
+    };
+    best.unwrap_or_default()
+}
+
+fn needs_rename(variant: &Variant, rule: &str) -> bool {
+    let mut separated = String::new();
+    for (index, c) in variant.name.char_indices() {
+        separated.extend((index > 0 && c.is_uppercase()).then_some('_').into_iter().chain([c]));
+    }
+    match rule {
+        "" => variant.wire != variant.name,
+        "snake_case" => variant.wire != separated.to_ascii_lowercase(),
+        _ => variant.wire != separated.to_ascii_uppercase(),
+    }
+}
+
+fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String> {
+    let wire = &variant.wire;
+    let is_exact = wire.parse::<u16>().is_ok();
+    let status = if is_exact { format!("status({wire})") } else { format!("status({wire:?})") };
+    match kind {
+        Kind::Strings | Kind::Tagged(_) if needs_rename(variant, rule) => {
+            vec![format!("serde(rename = {wire:?})")]
+        }
+        Kind::Replies => vec![status],
+        Kind::Errors => {
+            let reason = if is_exact {
+                variant.name.to_snake_case().replace('_', " ")
+            } else {
+                "status {status}".to_owned()
+            };
+            match variant.fields.iter().find(|it| it.is_body()) {
+                Some(Field { name, .. }) => {
+                    let name = if name.is_empty() { "0" } else { name };
+                    vec![format!("error(\"{reason}: {{{name}:?}}\")"), status]
+                }
+                None => vec![format!("error({reason:?})"), status, "body(none)".to_owned()],
+            }
+        }
+        _ => Vec::new(),
+    }
+}

@@ -37,6 +37,10 @@ pub(crate) trait ServerConnection: Send + Sync {
     #[cfg(feature = "otel")]
     fn scheme(&self) -> &'static str;
 
+    /// Hides the secret parameters of a path, which includes the root path.
+    #[cfg(feature = "otel")]
+    fn loggable_path(&self, method: &Method, path: String) -> String;
+
     /// Records that a request body was dropped before its end.
     fn leave_unread(&self);
 }
@@ -183,6 +187,13 @@ impl Incoming {
     pub(crate) fn root(&self) -> Option<&crate::path::RootPath> {
         Some(&self.connection.as_ref()?.config().route_root_path)
             .filter(|_| self.refusal().is_none())
+    }
+
+    /// Returns the path with the root path and without secret parameters.
+    #[cfg(feature = "otel")]
+    pub(crate) fn loggable_path(&self, method: &Method, path: &str) -> Option<String> {
+        let root = self.root().map_or("", crate::path::RootPath::as_str);
+        Some(self.connection.as_ref()?.loggable_path(method, [root, path].concat()))
     }
 
     /// Returns `http` or `https`.

@@ -54,7 +54,7 @@ use crate::service::Panicked;
 /// |---|---|
 /// | `http.request.method` | or `_OTHER`, and the method in `http.request.method_original` |
 /// | `http.route` | the path of the route, with `GDD_ROUTE_ROOT_PATH` |
-/// | `url.path`, `url.scheme` | without the query, which may hold secrets |
+/// | `url.path`, `url.scheme` | without the query and the path parameters in `GDD_LOG_REDACT` |
 /// | `server.address`, `server.port` | what the client asked for, if it said so |
 /// | `client.address` | the client behind `GDD_TRUSTED_PROXIES` |
 /// | `network.protocol.version` | `1.1` or `2` |
@@ -238,7 +238,8 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
     let method = known(request.method());
     let root = body.and_then(Incoming::root);
     let route = body.and_then(|body| Some(root?.join(body.route(request.method(), path)?.path)));
-    let path = root.map_or_else(|| path.to_owned(), |root| format!("{root}{path}"));
+    let loggable = body.and_then(|body| body.loggable_path(request.method(), path));
+    let path = loggable.unwrap_or_else(|| path.to_owned());
     let forwarded = request.extensions().get::<Forwarded>();
     let of_uri = if request.uri().scheme_str() == Some("https") { "https" } else { "http" };
     let scheme = body.and_then(Incoming::scheme).unwrap_or(of_uri);

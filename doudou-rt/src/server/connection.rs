@@ -179,6 +179,11 @@ impl ServerConnection for Connection {
         self.shared.scheme()
     }
 
+    #[cfg(feature = "otel")]
+    fn loggable_path(&self, method: &http::Method, path: String) -> String {
+        self.shared.front.loggable_path(method, path)
+    }
+
     fn leave_unread(&self) {
         self.activity.leave_unread();
     }

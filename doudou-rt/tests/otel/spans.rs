@@ -126,6 +126,14 @@ async fn a_span_has_the_name_and_the_attributes_of_the_conventions() {
 }
 
 #[tokio::test]
+async fn a_span_hides_secret_path_parameters() {
+    let recorder = Recorder::default();
+    let server = serve(&recorder, Config { log_redact: vec!["name".into()], ..config() }).await;
+    server.client().await.get("/show/x", &[]).await;
+    assert_eq!(attribute(&recorder.next().await, "url.path").unwrap(), "/show/***");
+}
+
+#[tokio::test]
 async fn span_attributes_use_headers_from_a_trusted_proxy() {
     let recorder = Recorder::default();
     let trusted_proxies = vec!["127.0.0.1".parse().unwrap()];

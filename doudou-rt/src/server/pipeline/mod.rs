@@ -123,10 +123,7 @@ impl Front {
     ) -> Self {
         let trusted = if defaults.forwarded { config.trusted_proxies.clone() } else { Vec::new() };
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &services));
-        let has_secret_paths = services
-            .iter()
-            .flat_map(|route| route.path.split('/'))
-            .any(|pattern| pattern.contains('{') && secret_names.contains(pattern));
+        let has_secret_paths = services.iter().any(|route| secret_names.in_template(route.path));
         let metrics = metrics.filter(|_| defaults.metrics);
         let logs = Logs::new(config).filter(|_| defaults.access_log);
         Self {
@@ -258,6 +255,16 @@ impl Front {
         (input, present)
     }
 
+    /// Hides the secret parameters of a path, which includes the root path.
+    pub(super) fn loggable_path(&self, method: &Method, path: String) -> String {
+        if !self.has_secret_paths {
+            return path;
+        }
+        let route = self.route(self.index(method, &path));
+        let route = route.or_else(|| self.similar_secret_route(&path));
+        Redactor::new(self.secret_names.clone()).target(&path, self.root.as_str(), route)
+    }
+
     /// Logs a panic or a layer's error with its request, and without its secrets.
     #[cold]
     pub(super) fn log_failure(
@@ -268,10 +275,8 @@ impl Front {
         message: &str,
         error: &str,
     ) {
-        let (path, error) = (input.path(), input.loggable(error));
-        let route = self.route(self.index(method, path));
-        let route = route.or_else(|| self.similar_secret_route(path));
-        let path = Redactor::new(self.secret_names.clone()).target(path, self.root.as_str(), route);
+        let path = self.loggable_path(method, input.path().to_owned());
+        let error = input.loggable(error);
         tracing::error!(
             target: "doudou_rt::server::connection",
             request_id = request.request_id(),

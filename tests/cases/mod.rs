@@ -19,10 +19,13 @@ macro_rules! case {
 }
 
 case!(api_discord);
+case!(api_github);
 case!(api_go_doudou);
 case!(api_meilisearch);
 case!(api_omicron);
 case!(api_realworld);
+case!(api_registry);
+case!(api_telegram);
 case!(constraints);
 case!(defaults);
 case!(docs);

@@ -16,7 +16,12 @@ pub trait Requests {
     }
 
     #[get("/files/{*name}/v{major_version}.{label}/")]
-    async fn version(&self, label: String, name: String, major_version: u8) -> Result<String> {
+    async fn version(
+        &self,
+        label: String,
+        #[example("a/b")] name: String,
+        major_version: u8,
+    ) -> Result<String> {
         Ok(format!("version {name} {major_version} {label}"))
     }
 

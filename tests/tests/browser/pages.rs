@@ -248,6 +248,19 @@ fn the_samples_of_the_example_succeed_unchanged() {
     assert_eq!(seen["foreign_requests"], json!([]), "{seen}");
 }
 
+#[test]
+fn path_patterns_lists_and_bodies_can_be_tried_out() {
+    use doudou_tests::cases::requests::{api::RequestsServer, svc::Requests};
+    struct Echo;
+    impl Requests for Echo {}
+    let server = Served::start(async { RequestsServer::new(Echo) }, Config::default());
+    let steps = ["version", "post_lists", "delete_note", "merge"].map(try_out).concat();
+    let seen = server.open("/go-doudou/doc", &[&["--expect", "GET"][..], &texts(&steps)].concat());
+    let answers = answers(&seen);
+    assert_eq!(answers.iter().map(|it| it.0).collect::<Vec<_>>(), ["200"; 4], "{seen}");
+    assert!(answers[0].1.contains("version a/b "), "{seen}");
+}
+
 /// The shop's staff and the management pages share credentials. If the browser sent them to the
 /// service, the first attempt would succeed.
 #[test]

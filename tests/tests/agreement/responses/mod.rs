@@ -4,10 +4,13 @@ mod declared;
 mod discord;
 mod envelope;
 mod foreign;
+mod github;
 mod go_doudou;
 mod meilisearch;
 mod omicron;
 mod realworld;
+mod registry;
+mod telegram;
 
 use doudou_rt::client::{ClientError, reqwest};
 use doudou_rt::http::HeaderMap;

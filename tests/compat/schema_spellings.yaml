@@ -103,6 +103,14 @@ cases:
   maps:
     same: [type: object, {type: object, propertyNames: *str}, properties: {unit: {type: "null"}}]
     other: [{type: object, propertyNames: {maxLength: 3}}]
+  maps with listed keys:
+    same:
+      - {propertyNames: {enum: [a, b]}, additionalProperties: *int}
+      - {properties: {a: *int, b: *int}, additionalProperties: false}
+    other: [{propertyNames: {enum: [a]}, additionalProperties: *int}]
+  alternative patterns:
+    same: [{type: string, pattern: "(?:^a$|[|])|(b|c)d"}, {type: string, oneOf: [pattern: "(b|c)d", pattern: "^a$|[|]"]}]
+    other: [{type: string, oneOf: [pattern: "(b|c)d", pattern: "^a$"]}]
   tuples:
     same: [{prefixItems: [*int, *str], items: false, maxItems: 2}, {items: [*int, *str], maxItems: 2}]
     other: [{prefixItems: [*str, *int], maxItems: 2}]

@@ -36,7 +36,7 @@ impl<'a> Variant<'a> {
             let enums = listed.filter(|(_, values)| !values.is_empty()).chain(tags).collect();
             Self { enums, shape: own }
         };
-        shapes.iter().flat_map(Shape::by_type).map(variant).collect()
+        shapes.iter().flat_map(Shape::by_type).flat_map(Shape::by_pattern).map(variant).collect()
     }
 
     /// Returns one variant for each value of a field.

@@ -33,6 +33,35 @@ pub(super) fn key(pattern: &str) -> String {
     key
 }
 
+/// Splits a pattern at each `|` that is outside of groups, or inside a group around a whole branch.
+pub(super) fn branches(pattern: &str) -> Vec<&str> {
+    let ungrouped = split(pattern).into_iter().flatten().flat_map(|branch| {
+        let inner = branch.strip_prefix("(?:").and_then(|inner| inner.strip_suffix(')'));
+        inner.and_then(split).unwrap_or_else(|| vec![branch])
+    });
+    ungrouped.collect()
+}
+
+/// Splits a pattern at each `|` outside of groups. Returns `None` if it has an unmatched `)`.
+fn split(pattern: &str) -> Option<Vec<&str>> {
+    let (mut branches, mut start, mut rest, mut depth) = (Vec::new(), pattern, pattern, 0_usize);
+    while let Some(next) = take(&mut rest) {
+        match next {
+            '\\' => _ = take(&mut rest),
+            '[' => _ = class(&mut rest),
+            '(' => depth += 1,
+            ')' => depth = depth.checked_sub(1)?,
+            '|' if depth == 0 => {
+                branches.push(&start[..start.len() - rest.len() - 1]);
+                start = rest;
+            }
+            _ => {}
+        }
+    }
+    branches.push(start);
+    Some(branches)
+}
+
 /// Reads the members of a class and its closing bracket.
 fn class(rest: &mut &str) -> Class {
     let mut class = Class::new();

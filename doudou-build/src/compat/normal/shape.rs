@@ -6,6 +6,7 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::limits::{Limits, Number};
+use super::pattern;
 use crate::compat::document::{Node, Pointer};
 
 /// A bit set of JSON types, excluding `null`.
@@ -157,6 +158,19 @@ impl Shape<'_> {
         if self.types == Types::BOOLEAN && values.len() == 2 {
             self.values = None;
         }
+    }
+
+    /// Splits a string with the pattern `a|b` into one shape for each branch.
+    pub(in crate::compat) fn by_pattern(self: Rc<Self>) -> Vec<Rc<Self>> {
+        let branches: Vec<_> =
+            self.patterns.values().flat_map(|it| pattern::branches(it)).collect();
+        if self.types != Types::STRING || self.patterns.len() != 1 || branches.len() < 2 {
+            return vec![self];
+        }
+        let plain = Self { patterns: BTreeMap::new(), ..Self::clone(&self) };
+        let narrowed =
+            |it| Rc::new(Self { patterns: [(pattern::key(it), it)].into(), ..plain.clone() });
+        branches.into_iter().map(narrowed).collect()
     }
 
     /// Splits a shape with a list of types into one shape for each type.

@@ -97,7 +97,7 @@ impl<'a> Normal<'a> {
             }
             let Some(union) = next.unions.pop_front() else {
                 null |= !next.forbids_null;
-                expand(next.finish(), &mut shapes);
+                expand(with_listed_keys(document, next.finish()), &mut shapes);
                 continue;
             };
             // A subtype may include its base type, which lists all subtypes.
@@ -123,6 +123,19 @@ impl<'a> Normal<'a> {
     pub(in crate::compat) fn is_any(&self) -> bool {
         self.shapes.iter().any(|shape| shape.is_any())
     }
+}
+
+/// Turns a map whose keys are an enum into an object with one field for each key.
+fn with_listed_keys<'a>(document: &Document<'a>, mut shape: Shape<'a>) -> Shape<'a> {
+    if let ([keys], Unknown::Like(values)) = (&shape.keys[..], &shape.unknown)
+        && let Some(names) = unwrap(document, keys).node.value["enum"].as_array()
+    {
+        for name in names.iter().filter_map(Value::as_str) {
+            shape.fields.entry(name).or_insert_with(|| values.clone());
+        }
+        (shape.keys, shape.unknown) = (Vec::new(), Unknown::Closed);
+    }
+    shape
 }
 
 /// Adds a shape, or its alternatives if it is a union without `oneOf`.

@@ -1,5 +1,7 @@
 //! The client class.
 
+use std::collections::BTreeMap;
+
 use super::Emitter;
 use super::names::Properties;
 use super::request::Arguments;
@@ -16,7 +18,7 @@ impl Emitter<'_> {
             "protected readonly _options: ClientOptions;".to_owned(),
             "constructor(options: ClientOptions = {}) {\n  this._options = options;\n}".to_owned(),
         ];
-        let (mut names, schemes) = (Properties::default(), self.schemes());
+        let (mut names, schemes) = (Properties::default(), self.schemes().into_iter().collect());
         for method in &self.service.methods {
             members.push(self.method(&key(&names.add(&method.name)), method, &schemes));
         }
@@ -24,13 +26,13 @@ impl Emitter<'_> {
         Docs::of(&self.service.docs).on(&format!("export class {name} {{\n{body}\n}}"))
     }
 
-    fn method(&self, name: &str, method: &Method, schemes: &[(&Scheme, String)]) -> String {
+    fn method(&self, name: &str, method: &Method, schemes: &BTreeMap<&Scheme, String>) -> String {
         let arguments = Arguments::of(self, method);
         let error = self.error_of(method);
         let mut operation = vec![format!("method: {}", string(method.verb.as_str()))];
         operation.extend(arguments.properties());
         if !method.security.is_empty() {
-            let option = |scheme| schemes.iter().find(|it| it.0 == scheme).map(|it| &it.1);
+            let option = |scheme| schemes.get(scheme);
             let options = strings(method.security.iter().filter_map(option));
             operation.push(format!("security: [{options}]"));
         }

@@ -65,7 +65,10 @@ impl Emitter<'_> {
         let tables = used.into_iter().map(|index| {
             let mut variants = self.variants(index);
             variants.sort_by_key(|it| (!it.is_problem, it.statuses, it.reply.format));
-            let cases = Vec::from_iter(variants.iter().map(|it| self.case(it, &variants)));
+            let alike =
+                variants.chunk_by(|a, b| (a.is_problem, a.statuses) == (b.is_problem, b.statuses));
+            let cases = alike.flat_map(|all| all.iter().map(|it| self.case(it, all.len() > 1)));
+            let cases = Vec::from_iter(cases);
             let (name, cases) = (&self.names.errors[index], lines(&cases, ","));
             format!("const casesOf{name}: ApiErrorCase[] = [{cases}];")
         });
@@ -80,12 +83,11 @@ impl Emitter<'_> {
         tables.chain([format!("const envelope: ApiErrorCase | undefined = {envelope};")]).collect()
     }
 
-    fn case(&self, variant: &ErrorVariant, all: &[&ErrorVariant]) -> String {
+    fn case(&self, variant: &ErrorVariant, is_ambiguous: bool) -> String {
         let mut case = vec![format!("code: {}", string(&variant.code))];
         if !variant.is_problem {
-            let alike = all.iter().filter(|it| !it.is_problem && it.statuses == variant.statuses);
             case.push(format!("status: {}", status(variant.statuses)));
-            case.extend(self.body_case(&variant.reply, alike.count() > 1));
+            case.extend(self.body_case(&variant.reply, is_ambiguous));
         }
         let headers = self.read_headers(&variant.reply, "");
         if !headers.is_empty() {

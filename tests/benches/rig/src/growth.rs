@@ -129,7 +129,8 @@ impl Dimension {
         let out = folder.join("out");
         std::fs::create_dir_all(&out)?;
         std::fs::write(folder.join("svc.rs"), self.service(count))?;
-        let builder = doudou_build::configure().root(folder).out_dir(out).mock(true);
+        let builder =
+            doudou_build::configure().root(folder).out_dir(out).mock(true).typescript("out/api.ts");
         let found = builder
             .try_compile("svc.rs")
             .map_or_else(|error| error.to_string(), |output| output.diagnostics.to_string());

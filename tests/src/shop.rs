@@ -152,7 +152,10 @@ impl Shop for Memory {
     }
 
     async fn remove_good(&self, id: u64) -> Result<(), ShopError> {
-        self.stock().goods.remove(&id).map(drop).ok_or(ShopError::NoGood { id })
+        let mut stock = self.stock();
+        stock.goods.remove(&id).ok_or(ShopError::NoGood { id })?;
+        stock.pictures.retain(|(good, _), _| *good != id);
+        Ok(())
     }
 
     async fn describe(&self, id: u64, description: String) -> Result<u32> {

@@ -112,6 +112,8 @@ fn a_deep_unknown_field_does_not_disable_the_check() {
 fn a_byte_order_mark_is_ignored_and_utf16_is_named() {
     post("/point", "\u{feff}{'x':1}").unwrap();
     post("/any", "\u{feff}{'Untagged':{'x':1.0}}").unwrap();
+    post("/any", "\u{feff}{'Untagged':{'x':1}}").unwrap();
+    post("/any", "\u{feff}\u{feff}{'Untagged':{'x':1}}").unwrap_err();
     let problem = send("/point", "application/json", b"\xff\xfe{\0}\0").unwrap_err();
     assert_eq!(problem["detail"], "the body is UTF-16, send JSON as UTF-8");
 }

@@ -25,11 +25,11 @@ pub(super) fn check<'j>(
     json: &'j [u8],
     shape: &Shape,
 ) -> Result<Cow<'j, [u8]>, (serde_json::Error, String)> {
-    let json = without_bom(json);
-    let Some(tokens) = Tokens::scan(json) else { return Ok(json.into()) };
+    let content = without_bom(json);
+    let Some(tokens) = Tokens::scan(content) else { return Ok(json.into()) };
     match walk::check(&tokens, shape) {
         Ok(integers) if integers.is_empty() => Ok(json.into()),
-        _ if serde_json::from_slice::<IgnoredAny>(json).is_err() => Ok(json.into()),
+        _ if serde_json::from_slice::<IgnoredAny>(content).is_err() => Ok(json.into()),
         Ok(integers) => Ok(tokens.respell(integers).into()),
         Err(mismatch) => Err(mismatch.explain(&tokens)),
     }

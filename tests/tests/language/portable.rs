@@ -130,3 +130,12 @@ fn the_bodies_of_one_status_are_a_named_union() {
     let schemas = schemas("async fn m(&self) -> Result<(), E>;", items);
     assert_eq!(schemas["M409Body"], json!({"oneOf": [reference("A"), reference("B")]}));
 }
+
+#[test]
+fn go_constants_avoid_the_names_of_types() {
+    let items = "@ pub struct S { pub a: Dept, pub b: Order }
+        @ pub enum Dept { Sales } @ pub enum Order { Name, Dept, Client }";
+    let schemas = schemas(ECHO, items);
+    assert_eq!(schemas["Order"]["x-enumNames"], json!(["Name", "DeptValue", "ClientValue"]));
+    assert!(schemas["Dept"]["x-enumNames"].is_null());
+}

@@ -33,6 +33,7 @@ pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node)
         let shared = ["responses", "securitySchemes"].map(|kind| shared.members_of(kind));
         reserved.extend(shared.into_iter().flatten().map(|(name, _)| folded(name)));
     }
+    name_constants(components, document, reserved.clone());
     components.each_component(|components, name, schema| {
         name_properties(components, name, schema);
         // Go has a constant for each value of an enum, and ogen a type for the tag of a union.
@@ -46,6 +47,22 @@ pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node)
             let free = components.free_name(&format!("{}Model", pascal(name)));
             schema.set("x-go-name", &free);
             schema.set("x-ogen-name", free);
+        }
+    });
+}
+
+/// oapi-codegen names a constant after its value alone. It avoids the names of structs, but not
+/// those of enums or its own.
+fn name_constants(components: &mut Components, document: &mut Node, mut taken: BTreeSet<String>) {
+    components
+        .each_component(|_, name, schema| taken.extend(schema.has("enum").then(|| folded(name))));
+    components.each_schema(document, &mut |_, schema| {
+        let values = schema.listed_values().iter().filter_map(Node::string);
+        let is_taken = |value: &str| taken.contains(&folded(value));
+        if values.clone().any(is_taken) {
+            let names =
+                values.map(|it| if is_taken(it) { format!("{it}Value").into() } else { it.into() });
+            schema.set("x-enumNames", Node::list(names));
         }
     });
 }

@@ -1,4 +1,4 @@
-//! Rewrites enums with data, so that clients can name their variants and tell them apart.
+//! Rewrites enums with data, so that clients can name and distinguish their variants.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -87,7 +87,11 @@ impl Types<'_> {
     /// Rejects a `custom` function that certainly doesn't exist.
     fn missing_function(&mut self, rule: &Rule) -> Option<Mismatch> {
         // If another crate includes the generated code, `crate::` means that crate.
-        if rule.name != "custom" || rule.is_unique() || !self.options.server || self.modules.crate_name.is_some() {
+        if rule.name != "custom"
+            || rule.is_unique()
+            || !self.options.server
+            || self.modules.crate_name.is_some()
+        {
             return None;
         }
         let path = segments_of(&syn::parse_str(&rule.arguments).ok()?);

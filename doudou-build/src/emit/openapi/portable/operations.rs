@@ -28,7 +28,7 @@ pub(super) fn rewrite(components: &Components, operation: &mut Node) {
     }
 }
 
-/// Rewrites a body. `bytes` is the media type for generators that don't know `*/*`.
+/// Rewrites a body. `bytes` is the media type for generators that don't know wildcards.
 fn content(components: &Components, body: &mut Node, bytes: &str) {
     let Some(content) = body.get_mut("content") else { return };
     if let Some(form) = content.get_mut("application/x-www-form-urlencoded") {
@@ -44,7 +44,7 @@ fn content(components: &Components, body: &mut Node, bytes: &str) {
     {
         stream.set("schema", data);
     }
-    if let Some(any) = content.get("*/*").cloned()
+    if let Some(any) = content.get("*/*").or_else(|| content.get("application/*")).cloned()
         && !content.has(BYTES)
         && any.get("schema").is_some_and(|it| it.has("format") || it.has("contentMediaType"))
     {

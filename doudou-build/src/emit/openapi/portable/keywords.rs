@@ -1,7 +1,7 @@
 //! Rewrites the keywords of one schema: numbers, defaults and free-form values.
 
 use super::components::Components;
-use super::merge::{simplify, without};
+use super::merge::without;
 use crate::emit::openapi::node::{Node, object};
 use crate::emit::openapi::schema::LARGEST_F32;
 
@@ -36,10 +36,7 @@ pub(super) fn rewrite(components: &Components, schema: &mut Node) {
         Some("array") if !schema.has("items") && !schema.has("allOf") => {
             schema.set("items", object());
         }
-        Some("object") => {
-            remove_null_properties(schema);
-            boolean_keys(schema);
-        }
+        Some("object") => remove_null_properties(schema),
         _ => {}
     }
     if schema.has("default") && !takes_default(components, schema) {
@@ -100,18 +97,6 @@ fn remove_null_properties(schema: &mut Node) {
     let required = schema.items_of("required").to_vec();
     if let Some(Node::Object(properties)) = schema.get_mut("properties") {
         properties.retain(|(name, it)| !it.is_null_schema() || required.contains(&name.into()));
-    }
-}
-
-/// Describes a map with boolean keys as a map. Java can't have a field called `true`.
-fn boolean_keys(schema: &mut Node) {
-    if let [(first, value), (second, other)] = schema.members_of("properties")
-        && (&**first, &**second) == ("false", "true")
-        && value == other
-    {
-        let mut map = schema.clone().with("additionalProperties", value.clone());
-        map.extract("properties");
-        simplify(schema, map);
     }
 }
 

@@ -3,6 +3,8 @@
 //!
 //! Use them through `doudou_rt`, which re-exports them.
 
+mod mentions;
+
 use std::path::Path;
 
 use doudou_build::syntax::{Finding, Inclusion, check, inclusion, strip_attributes, take};
@@ -50,13 +52,14 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     item.supertraits.push(parse_quote!(::core::marker::Send));
     item.supertraits.push(parse_quote!(::core::marker::Sync));
     item.supertraits.push(parse_quote!('static));
+    let mentions = [mentions::envelope(&item), mentions::constants(&item)];
     strip_attributes(&mut item);
     for item in &mut item.items {
         if let TraitItem::Fn(function) = item {
             make_send(function);
         }
     }
-    quote!(#(#errors)* #item).into()
+    quote!(#(#errors)* #item #(#mentions)*).into()
 }
 
 /// Implements `include_service!`. The input is the name as a string, then the module's header.
@@ -125,12 +128,12 @@ pub fn problem(_: TokenStream) -> TokenStream {
 }
 
 /// Allows `#[schema]`, `#[example]`, `#[header]`, `#[body]` and `#[status]` in a request or response
-/// type. Generates no code.
+/// type. Implements no trait.
 ///
 /// The build script reads these attributes.
 #[proc_macro_derive(Schema, attributes(schema, example, header, body, status))]
-pub fn schema(_: TokenStream) -> TokenStream {
-    TokenStream::new()
+pub fn schema(item: TokenStream) -> TokenStream {
+    syn::parse(item).map(|item| mentions::wire_types(&item).into()).unwrap_or_default()
 }
 
 /// Allows `#[dd(…)]` on a table's struct and its fields. Generates no code.

@@ -1,0 +1,92 @@
+//! Shows rustc the types and constants that only attributes name. Otherwise it would report their
+//! imports as unused, and `cargo fix` would remove them.
+
+use proc_macro2::{TokenStream, TokenTree};
+use quote::quote;
+use syn::punctuated::Punctuated;
+use syn::{Attribute, Expr, FnArg, Ident, Item, ItemTrait, Lit, Token, TraitItem};
+
+/// Returns an item that uses the type in `#[errors(T)]`.
+pub(crate) fn envelope(item: &ItemTrait) -> TokenStream {
+    let attributes = item.attrs.iter().filter(|attribute| attribute.path().is_ident("errors"));
+    let types = attributes.filter_map(|attribute| attribute.parse_args::<syn::Type>().ok());
+    quote!(#(const _: ::core::marker::PhantomData<#types> = ::core::marker::PhantomData;)*)
+}
+
+/// Returns items that use the constants in the rules of parameters. Generated code has only their
+/// values.
+pub(crate) fn constants(item: &ItemTrait) -> TokenStream {
+    let mut items = TokenStream::new();
+    for item in &item.items {
+        let TraitItem::Fn(method) = item else { continue };
+        for input in &method.sig.inputs {
+            let FnArg::Typed(param) = input else { continue };
+            let rules =
+                param.attrs.iter().filter(|it| it.path().is_ident("garde")).flat_map(|it| {
+                    it.parse_args_with(Punctuated::<Expr, Token![,]>::parse_terminated)
+                        .unwrap_or_default()
+                });
+            for name in rules.flat_map(constant_names) {
+                let cfgs =
+                    method.attrs.iter().chain(&param.attrs).filter(|it| it.path().is_ident("cfg"));
+                items.extend(quote!(#(#cfgs)* const _: () = { let _ = &#name; };));
+            }
+        }
+    }
+    items
+}
+
+fn constant_names(rule: Expr) -> Vec<Ident> {
+    match rule {
+        Expr::Call(call) => call.args.into_iter().flat_map(constant_names).collect(),
+        Expr::Assign(pair) => constant_names(*pair.right),
+        Expr::Path(value) => {
+            let name = value.path.get_ident().cloned();
+            name.into_iter().filter(|it| it.to_string().starts_with(char::is_uppercase)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns items that use the unqualified names in each `#[schema(as = "…")]`.
+///
+/// Qualified paths are skipped: `as = "uuid::Uuid"` needs no dependency on uuid.
+pub(crate) fn wire_types(item: &Item) -> TokenStream {
+    let (attrs, generics, fields): (_, _, Vec<_>) = match item {
+        Item::Struct(item) => (&item.attrs, &item.generics, item.fields.iter().collect()),
+        Item::Enum(item) => {
+            (&item.attrs, &item.generics, item.variants.iter().flat_map(|it| &it.fields).collect())
+        }
+        _ => return TokenStream::new(),
+    };
+    let attributes = attrs.iter().chain(fields.iter().flat_map(|field| &field.attrs));
+    let names = attributes
+        .filter_map(wire_type)
+        .flat_map(type_names)
+        .filter(|name| name != "Self" && generics.type_params().all(|param| param.ident != *name));
+    quote!(#(const _: () = { #[allow(unused_imports)] use #names as _; };)*)
+}
+
+fn wire_type(attribute: &Attribute) -> Option<TokenStream> {
+    let list = attribute.meta.require_list().ok().filter(|list| list.path.is_ident("schema"))?;
+    let value = list.tokens.clone().into_iter().skip_while(|it| it.to_string() != "as").nth(2)?;
+    let Ok(Lit::Str(text)) = syn::parse2(value.into()) else { return None };
+    text.parse().ok()
+}
+
+/// Returns the capitalised identifiers that don't follow `::`.
+fn type_names(ty: TokenStream) -> Vec<Ident> {
+    let (mut names, mut is_qualified) = (Vec::new(), false);
+    for token in ty {
+        let text = token.to_string();
+        match token {
+            TokenTree::Group(group) => names.extend(type_names(group.stream())),
+            TokenTree::Ident(name) if !is_qualified && text.starts_with(char::is_uppercase) => {
+                names.push(name);
+            }
+            _ => {}
+        }
+        is_qualified = text == ":";
+    }
+    names
+}

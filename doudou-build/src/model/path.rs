@@ -217,7 +217,7 @@ impl fmt::Display for PathTemplate {
 /// Returns a message and help for a segment of `path` in the syntax of another framework.
 fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
     if ["*", "{**", "{*}", "{+", "<path:"].iter().any(|start| segment.starts_with(start))
-        || ["..>", "..}", ":path}", ":.*}", ":.+}", "+}"].iter().any(|end| segment.ends_with(end))
+        || ["..>", "..}", ":path}", "*}", "+}"].iter().any(|end| segment.ends_with(end))
             && !segment.contains(['[', '\\'])
     {
         let help = "write `{*name}` with the name of the parameter";

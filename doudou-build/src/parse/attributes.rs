@@ -214,7 +214,8 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
     }
     if let Some(spec) = lookup(attribute) {
         let message = misplaced(spec, format_args!("#[{}]", spec.name), &target)?;
-        return Some(Finding::new(attribute.path().span(), message, ""));
+        let help = misplaced_help(spec.name, target).map(str::to_owned);
+        return Some(Finding { help, ..Finding::new(attribute.path().span(), message, "") });
     }
     let name = attribute.path().get_ident()?.to_string();
     if let Some(help) = foreign_help(attribute, &name, target) {
@@ -228,6 +229,18 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         format!("did you mean `{suggestion}`?"),
     );
     (!is_rustc(&name)).then_some(finding)
+}
+
+/// Suggests the feature that a misplaced attribute was probably meant to be.
+fn misplaced_help(name: &str, target: Target) -> Option<&'static str> {
+    match (name, target) {
+        ("body", Target::Method) => {
+            Some("return a result struct, such as `struct Text(#[body(text)] pub String)`")
+        }
+        ("errors", Target::Method) => Some(super::status::ERROR_HELP),
+        ("schema", Target::Parameter) => Some("wrap the type in a newtype, and put it there"),
+        _ => None,
+    }
 }
 
 /// Suggests a replacement for an attribute of another library.
@@ -287,7 +300,8 @@ pub(crate) fn status(
     number.ok().filter(|status| allowed.contains(status)).ok_or_else(|| {
         let (least, most) = (allowed.start(), allowed.end());
         let message = format!("`#[status]` here takes a number from {least} to {most}");
-        Finding::over(attribute, message, "")
+        let help = super::status::help(attribute).map(str::to_owned);
+        Finding { help, ..Finding::over(attribute, message, "") }
     })
 }
 
@@ -307,9 +321,18 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
     }
     let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
     let bad = |span| {
-        Finding::new(span, format!("`#[{name}]` takes a name in quotes"), "").with_help(format!(
-            "write `#[{name}(\"x\")]`, or `#[{name}]` to use the parameter's own name"
-        ))
+        let mut tokens = attribute.meta.require_list().into_iter().flat_map(|it| it.tokens.clone());
+        let help = tokens.find_map(|token| match (&*token.to_string(), &*name) {
+            ("default", _) => Some("give the parameter a separate `#[default(…)]`".to_owned()),
+            ("explode" | "style" | "delimiter", "query" | "form") => {
+                Some(format!("for a list in one value, write `#[{name}(separator = \",\")]`"))
+            }
+            _ => None,
+        });
+        let help = help.unwrap_or_else(|| {
+            format!("write `#[{name}(\"x\")]`, or `#[{name}]` to use the parameter's own name")
+        });
+        Finding::new(span, format!("`#[{name}]` takes a name in quotes"), "").with_help(help)
     };
     let text: LitStr = attribute.parse_args().map_err(|_| bad(attribute.span()))?;
     let value = text.value();

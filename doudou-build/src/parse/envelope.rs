@@ -3,8 +3,8 @@
 use syn::Attribute;
 use syn::spanned::Spanned;
 
-use super::modules::ModuleId;
-use super::types::Types;
+use super::modules::{ModuleId, Resolved, segments_of};
+use super::types::{Types, derives};
 use crate::model::{Type, TypeKind, TypeRef};
 
 impl Types<'_> {
@@ -25,6 +25,10 @@ impl Types<'_> {
                 Some(help.into()),
             );
         };
+        if self.is_error_enum(module, &ty) {
+            let message = "`#[errors]` takes the body of all errors, but this is an error enum";
+            return self.refuse(module, ty.span(), message, Some(super::status::ERROR_HELP.into()));
+        }
         let envelope = self.read(module, &ty)?;
         let is_valid = match &envelope.ty {
             Type::Named(id) => match &self.defs[id.0].kind {
@@ -41,5 +45,17 @@ impl Types<'_> {
             return self.refuse(module, ty.span(), message, Some(help.into()));
         }
         Some(envelope)
+    }
+
+    /// Whether the type is an enum that derives `Problem` but not `Serialize`.
+    fn is_error_enum(&mut self, module: ModuleId, ty: &syn::Type) -> bool {
+        if let syn::Type::Path(ty) = ty
+            && let Some(Resolved::Item(id)) = self.modules.resolve(module, &segments_of(&ty.path))
+            && let syn::Item::Enum(item) = &*self.modules.item(id)
+        {
+            let has = |name: &str| derives(&item.attrs).any(|derive| derive == name);
+            return has("Problem") && !has("Serialize");
+        }
+        false
     }
 }

@@ -136,6 +136,9 @@ impl Types<'_> {
                         self.read_error_variant(module, &item.ident, variant, status, &container)
                     {
                         self.errors[number].variants.push(read);
+                    } else {
+                        // Treating the invalid variant as internal prevents follow-up errors.
+                        self.errors[number].has_internal = true;
                     }
                 }
             }
@@ -152,6 +155,7 @@ impl Types<'_> {
         status: &syn::Attribute,
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
+        self.check_single_status(module, &variant.attrs, "first");
         let statuses = self.read_statuses(module, variant, status, super::status::ERRORS)?;
         let reply = self.read_reply_fields(module, &variant.fields, is_marked);
         let is_problem = !self.read_no_body(module, variant, &reply)

@@ -321,8 +321,11 @@ impl Types<'_> {
                 Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
                 _ => {
                     let message = "the schema of a field with a custom serializer is unknown";
-                    let help = "declare it on the field: `#[schema(as = \"String\")]`, with `#[derive(doudou_rt::Schema)]` on the type";
-                    self.refuse(module, span, message, Some(help.into()))
+                    let mut help = "declare it on the field: `#[schema(as = \"String\")]`, with `#[derive(doudou_rt::Schema)]` on the type".to_owned();
+                    if self.optional_layers(module, ty).len() == 2 {
+                        help = format!("{}; or {help}", super::presence::PATCH);
+                    }
+                    self.refuse(module, span, message, Some(help))
                 }
             },
         }

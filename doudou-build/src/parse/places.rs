@@ -273,7 +273,11 @@ fn misplaced(
             format!("the cookie `{name}` must be a scalar"),
             "take a scalar or an `Option` of one",
         ),
-        Place::Query | Place::Header | Place::Form if encoding == Encoding::Data => refuse(
+        Place::Form if encoding == Encoding::Data => refuse(
+            format!("`{name}` can't be written as text"),
+            "take one `#[form]` parameter per field: a scalar, an `Option` or a `Vec` of one",
+        ),
+        Place::Query | Place::Header if encoding == Encoding::Data => refuse(
             format!("`{name}` can't be written as text"),
             "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",
         ),

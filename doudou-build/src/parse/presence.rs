@@ -11,7 +11,7 @@ use crate::diagnostics::Diagnostic;
 use crate::model::{Rules, Type, TypeRef, Wrapper};
 
 const MAYBE: &str = "write `#[serde(default, skip_serializing_if = \"Maybe::is_absent\")]`";
-const PATCH: &str = "write `#[serde(default, with = \"doudou_rt::patch\", \
+pub(super) const PATCH: &str = "write `#[serde(default, with = \"doudou_rt::patch\", \
                      skip_serializing_if = \"Option::is_none\")]`";
 
 /// The serde modules that read `null` as `Some(None)`.
@@ -90,6 +90,11 @@ impl Types<'_> {
         } else if !presence.is_skipped {
             "this field is written even when it is absent"
         } else {
+            if ty.wrappers.get(if is_maybe { 1 } else { 2 }) == Some(&Wrapper::Option) {
+                let warning =
+                    Diagnostic::warning("two values of this field are `null`", ty.span, "");
+                self.modules.diagnostics.push(warning.with_help("remove the innermost `Option`"));
+            }
             return;
         };
         // The other forms do work, with two states.

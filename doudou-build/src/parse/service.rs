@@ -119,6 +119,7 @@ fn read_method(
     syntax: &MethodSyntax<'_>,
     options: &Options,
 ) -> Option<Method> {
+    types.check_single_status(module, &syntax.function.attrs, "last");
     let sig = &syntax.function.sig;
     let name = ident_text(&sig.ident);
     let span = types.modules.span(module, sig.ident.span());

@@ -2,21 +2,58 @@
 
 use std::ops::RangeInclusive;
 
+use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
-use syn::{Attribute, Item, LitStr, Meta};
+use syn::{Attribute, Item, LitInt, LitStr, Meta, Token};
 
 use super::attributes;
 use super::modules::ModuleId;
 use super::reply::has;
 use super::traits::has_only_known_derives;
 use super::types::Types;
-use crate::diagnostics::Reporter;
+use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::Statuses;
 
 pub(super) const RESULTS: RangeInclusive<u16> = 200..=399;
 pub(super) const ERRORS: RangeInclusive<u16> = 400..=599;
 
+pub(super) const ERROR_HELP: &str =
+    "declare a method's errors as variants of `E` in `Result<T, E>`";
+const SEVERAL_HELP: &str = "return an enum with one variant per status";
+
+/// Suggests where the statuses of a rejected `#[status]` belong.
+pub(super) fn help(attribute: &Attribute) -> Option<&'static str> {
+    let numbers = attribute
+        .parse_args_with(Punctuated::<LitInt, Token![,]>::parse_separated_nonempty)
+        .ok()?;
+    match numbers.first()?.base10_parse().ok()? {
+        _ if numbers.len() > 1 => Some(SEVERAL_HELP),
+        status if ERRORS.contains(&status) => Some(ERROR_HELP),
+        status if RESULTS.contains(&status) => {
+            Some("declare a success or a redirect as a variant of a result enum")
+        }
+        _ => None,
+    }
+}
+
 impl Types<'_> {
+    /// Warns about a second `#[status]`. `used` names the one that applies: "first" or "last".
+    ///
+    /// It isn't an error because released versions accept it.
+    pub(super) fn check_single_status(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+        used: &str,
+    ) {
+        if let Some(second) = attrs.iter().filter(|it| it.path().is_ident("status")).nth(1) {
+            let message = format!("only the {used} `#[status]` applies");
+            let warning =
+                Diagnostic::warning(message, self.modules.span(module, second.span()), "");
+            self.modules.diagnostics.push(warning.with_help(SEVERAL_HELP));
+        }
+    }
+
     /// Reads a variant's status or class, and checks its `#[status]` field.
     pub(super) fn read_statuses(
         &mut self,
@@ -32,10 +69,11 @@ impl Types<'_> {
         let statuses = match (class, attributes::status(attribute, allowed)) {
             (Some(class), _) => *class,
             (None, Ok(status)) => Statuses::Exact(status),
-            (None, Err(finding)) => {
+            (None, Err(mut finding)) => {
                 let names: Vec<_> = classes.iter().map(|class| format!("`\"{class}\"`")).collect();
                 let help = format!("for a class of statuses, write {}", names.join(" or "));
-                self.modules.found(module, finding.with_help(help), Reporter::Build);
+                finding.help.get_or_insert(help);
+                self.modules.found(module, finding, Reporter::Build);
                 return None;
             }
         };

@@ -80,8 +80,12 @@ impl Types<'_> {
             _ => {
                 let message =
                     format!("`{name}` is declared in another crate: its schema is unknown");
+                let declare = match self.in_signature {
+                    true => "wrap it in a newtype with `#[schema(as = \"String\")]`",
+                    false => "put `#[schema(as = \"String\")]` on the field",
+                };
                 let help = format!(
-                    "put `#[schema(as = \"String\")]` on the field, or give its schema in build.rs: \
+                    "{declare}, or give its schema in build.rs: \
                      `.extern_type(\"{name}\", ExternType::string())`"
                 );
                 return self.refuse(module, path.span(), message, Some(help));

@@ -9,6 +9,7 @@ mod contract;
 mod document;
 mod guide;
 mod matrix;
+mod mistakes;
 mod names;
 mod portable;
 mod severity;

@@ -8,8 +8,13 @@ const CALLER: &str = "mod caller { fn call() { crate::TClient::from_env(); } }";
 
 /// Returns the diagnostics for a service with one method.
 pub(crate) fn diagnostics(builder: Builder, signature: &str, items: &str) -> Diagnostics {
-    let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let source = format!("#[doudou_rt::service] pub trait T {{ async fn m{signature}; }} {items}");
+    diagnostics_of(builder, &source)
+}
+
+/// Returns the diagnostics for a whole `svc.rs`.
+pub(crate) fn diagnostics_of(builder: Builder, source: &str) -> Diagnostics {
+    let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
     match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
         Err(doudou_build::Error::Service(diagnostics)) => *diagnostics,

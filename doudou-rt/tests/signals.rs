@@ -1,16 +1,20 @@
-//! SIGTERM handling of `Server::run`. This is a separate test program because signals affect the
-//! whole process.
+//! Signals and the server. This is a separate test program because signals affect the whole
+//! process.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 use std::io::{Read, Write};
 use std::iter::once;
-use std::net::{TcpListener, TcpStream};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::process::{Command, id};
 use std::time::{Duration, Instant};
 
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service};
+use socket2::SockRef;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
 
 #[derive(Clone)]
 struct Slow;
@@ -83,4 +87,47 @@ fn the_first_signal_lets_requests_end_and_the_second_does_not() {
     assert!(matches!(end, Err(ServeError::EndedAtOnce)), "{end:?}");
     assert_eq!(answer, "");
     assert!(time < Config::default().grace_timeout, "{time:?}");
+}
+
+/// Lets the test supply each response.
+#[derive(Clone)]
+struct Held(mpsc::UnboundedSender<oneshot::Sender<Body>>);
+
+impl Service for Held {
+    // Selects the direct write.
+    const SENDS_ONLY_JSON: bool = true;
+
+    fn descriptions() -> impl Iterator<Item = Description> {
+        Slow::descriptions()
+    }
+
+    fn route(_: &Method, _: &str) -> Option<usize> {
+        None
+    }
+
+    async fn call(self, _: Request<Body>) -> Response {
+        let (sender, body) = oneshot::channel();
+        self.0.send(sender).unwrap();
+        Response::new(body.await.unwrap())
+    }
+}
+
+#[tokio::test]
+async fn a_direct_write_to_a_closed_connection_raises_no_sigpipe() {
+    let mut sigpipe = signal(SignalKind::pipe()).unwrap();
+    let (sender, mut requests) = mpsc::unbounded_channel();
+    let host = "127.0.0.1".to_owned();
+    let config = Config { host, port: 0, access_log: false, ..Config::default() };
+    let bound = Server::new(Held(sender)).config(config).bind().await.unwrap();
+    let mut client = TcpStream::connect(bound.local_addr()).unwrap();
+    tokio::spawn(bound.serve(std::future::pending()));
+    client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+    let response = timeout(PATIENCE, requests.recv()).await.unwrap().unwrap();
+
+    // After a FIN and a reset, even the first write fails with EPIPE.
+    client.shutdown(Shutdown::Write).unwrap();
+    SockRef::from(&client).set_linger(Some(Duration::ZERO)).unwrap();
+    drop(client);
+    assert!(response.send(Body::from("1")).is_ok());
+    assert!(timeout(Duration::from_millis(500), sigpipe.recv()).await.is_err());
 }

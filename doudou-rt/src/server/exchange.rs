@@ -6,7 +6,6 @@
 use std::convert::Infallible;
 use std::future::ready;
 use std::mem;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -95,9 +94,7 @@ impl hyper::service::Service<Request> for Dispatcher {
         if is_management || refusal.is_some() {
             arrival.route = shared.front.index(&method, input.path());
         } else if shared.front.needs_route {
-            // If a hand-written `route` panics, the request counts as unmatched.
-            found = catch_unwind(AssertUnwindSafe(|| shared.front.router.find(&method, path)))
-                .unwrap_or(None);
+            found = shared.front.find(&method, path);
             arrival.route = found.map(|found| shared.front.router.index(found));
         }
         shared.front.routed(&mut arrival, &mut input, &request, connection.peer);
@@ -271,12 +268,22 @@ impl State {
     }
 
     /// Puts the problem details of a layer or of the server into the service's envelope.
+    /// If the conversion panics, the response is a 500 without an envelope.
     #[cold]
-    fn apply_envelope(&self, response: &mut Response, shared: &Shared) {
-        let path = shared.config.route_root_path.strip(self.input.path()).unwrap_or_default();
-        if let Some(envelope) = shared.front.router.envelope(&self.method, &path) {
-            envelope.convert(response, self.arrival.current.id.clone());
+    fn apply_envelope(&mut self, response: &mut Response, shared: &Shared) {
+        let (path, id) = (self.input.path().to_owned(), self.arrival.current.id.clone());
+        let path = shared.config.route_root_path.strip(&path).unwrap_or_default();
+        self.swap(true);
+        let converted = catch_panic_now(|| {
+            if let Some(envelope) = shared.front.router.envelope(&self.method, &path) {
+                envelope.convert(response, id);
+            }
+        });
+        if let Err(panic) = converted {
+            *response = after_panic(&panic);
         }
+        self.swap(true);
+        self.log_failures(&shared.front);
     }
 
     /// Creates the observers of a response that is logged or streamed.

@@ -12,6 +12,9 @@ use tokio::net::TcpStream;
 
 use super::connection::Connection;
 
+/// Linux's flag that makes a write to a closed connection fail without raising `SIGPIPE`.
+const MSG_NOSIGNAL: i32 = 0x4000;
+
 /// A TCP stream that reports reads and writes to its [`Connection`].
 pub(super) struct Socket {
     stream: TcpStream,
@@ -92,8 +95,8 @@ impl AsyncWrite for Socket {
         }
         // After a read, a write rarely blocks, so tokio's readiness check is skipped. The read has
         // already charged the task's budget.
-        if mem::take(&mut self.has_read) {
-            match SockRef::from(&self.stream).send(bytes) {
+        if cfg!(target_os = "linux") && mem::take(&mut self.has_read) {
+            match SockRef::from(&self.stream).send_with_flags(bytes, MSG_NOSIGNAL) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 written => return self.note(Poll::Ready(written)),
             }

@@ -183,8 +183,7 @@ pub trait Service: Clone + Send + Sync + 'static {
     fn descriptions() -> impl Iterator<Item = Description>;
 
     /// Returns the index of the matching route among the [routes](Description::routes) of all
-    /// descriptions. Returns `None` for a 404, a 405 or an OPTIONS request. The server may
-    /// cache the result.
+    /// descriptions. Returns `None` for a 404, a 405 or an OPTIONS request.
     fn route(method: &http::Method, path: &str) -> Option<usize>;
 
     /// Returns the matching route, so that layers can read its roles and annotations.

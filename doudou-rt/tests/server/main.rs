@@ -10,6 +10,7 @@ mod listed;
 mod listen;
 mod management;
 mod manual;
+mod panics;
 mod peer;
 mod per_core;
 mod root_path;

@@ -3,6 +3,7 @@
 mod access;
 
 use std::net::{IpAddr, SocketAddr};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -27,7 +28,7 @@ use crate::layer::Defaults;
 use crate::manage::{self, Manage};
 use crate::metrics::{Metrics, OpenConnection};
 use crate::path::RootPath;
-use crate::service::Router;
+use crate::service::{Match, Router};
 use crate::{Config, Problem, Route};
 
 /// Runs the built-in steps for each request.
@@ -323,6 +324,12 @@ impl Front {
         self.routes.get(index?).copied()
     }
 
+    /// Returns the match of a request. If a hand-written `route` panics, there is none.
+    #[inline]
+    pub(super) fn find(&self, method: &Method, path: &str) -> Option<Match> {
+        catch_unwind(AssertUnwindSafe(|| self.router.find(method, path))).unwrap_or(None)
+    }
+
     /// Returns the index of the matching route in `routes`. `path` includes the root path.
     #[cold]
     pub(super) fn index(&self, method: &Method, path: &str) -> Option<usize> {
@@ -330,7 +337,7 @@ impl Front {
             if Manage::owns(path) {
                 Some(self.services + manage::route(self.pages, path)?)
             } else {
-                Some(self.router.index(self.router.find(method, path)?))
+                Some(self.router.index(self.find(method, path)?))
             }
         };
         if self.root.is_empty() {

@@ -1,5 +1,5 @@
 //! Finds and calls the service of a request, at a cost that doesn't depend on the number of
-//! services.
+//! generated services.
 
 mod paths;
 
@@ -62,7 +62,7 @@ pub struct Router {
     whole: Box<dyn DynService>,
     members: Vec<Member>,
     routes: Vec<&'static Route>,
-    /// The results for the declared routes without parameters.
+    /// The results for the routes without parameters that precede all hand-written members.
     literals: TextMap<Vec<(Method, Match)>>,
     /// The paths of the generated members.
     paths: Paths,
@@ -118,9 +118,13 @@ impl Router {
         if self.members.len() == 1 {
             return;
         }
-        for route in self.routes.iter().filter(|route| !route.path.contains('{')) {
+        // A hand-written `route` may change its result while the server runs.
+        let first = self.handwritten.first().copied().unwrap_or(self.members.len());
+        let end = self.members.get(first).map_or(self.routes.len(), |member| member.offset);
+        for route in self.routes[..end].iter().filter(|route| !route.path.contains('{')) {
             if let Ok(method) = route.method.parse()
                 && let Some(found) = self.search(&method, route.path)
+                && found.member < first
             {
                 self.literals.entry(route.path).or_default().push((method, found));
             }

@@ -10,6 +10,8 @@ use crate::codec::Lookup;
 thread_local! {
     /// Number of route lookups and clones of services.
     static WORK: Cell<usize> = const { Cell::new(0) };
+    /// Whether the hand-written services match any path.
+    static ENABLED: Cell<bool> = const { Cell::new(true) };
 }
 
 /// The routes of each service. The last two overlap with those of the other services.
@@ -47,6 +49,9 @@ impl<const N: usize, const GENERATED: bool> Service for One<N, GENERATED> {
 
     fn route(method: &Method, path: &str) -> Option<usize> {
         WORK.set(WORK.get() + 1);
+        if !GENERATED && !ENABLED.get() {
+            return None;
+        }
         TABLES[N].1.route(method, &if GENERATED { path.to_owned() } else { path.to_lowercase() })
     }
 
@@ -77,9 +82,17 @@ async fn the_last_of_64_services_takes_no_more_work_than_a_single_one() {
 }
 
 #[tokio::test]
-async fn a_literal_route_of_a_handwritten_service_needs_no_lookup() {
-    let router = Router::new((One::<0, false>, One::<2, false>));
-    assert_eq!(get(&router, "/s2").await, (202, 1));
+async fn the_routes_of_a_handwritten_service_can_change() {
+    for at_start in [false, true] {
+        ENABLED.set(at_start);
+        let router = Router::new((One::<0>, One::<2, false>, One::<5>));
+        for (enabled, status) in [(false, 205), (true, 202)] {
+            ENABLED.set(enabled);
+            assert_eq!(get(&router, "/o/a/b").await.0, status);
+            assert_eq!(router.find(&Method::GET, "/s2").is_some(), enabled);
+            assert_eq!(get(&router, "/s0").await, (200, 1));
+        }
+    }
 }
 
 #[test]

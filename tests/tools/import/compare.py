@@ -63,6 +63,10 @@ class Document:
         def convert(node):
             if not isinstance(node, dict):
                 return node
+            # doudou puts the schema that its server applies beside a simpler one for client generators.
+            exact = node.get("x-exact-schema") or isinstance(node.get("not"), dict) and node["not"].get("not")
+            if exact:
+                return convert(exact)
             out = {key: it for key, it in node.items() if key not in ("$id", "$schema")}
             if "$ref" in out:
                 name = re.sub(r"[^0-9A-Za-z]", lambda it: f"_{ord(it[0])}", out["$ref"])
@@ -77,6 +81,21 @@ class Document:
             # Many documents write `oneOf` for variants that overlap.
             if "oneOf" in out and "anyOf" not in out:
                 out["anyOf"] = out.pop("oneOf")
+            discriminator = node.get("discriminator")
+            if isinstance(discriminator, dict) and "mapping" in discriminator and "anyOf" in out:
+                tag = discriminator["propertyName"]
+                out["anyOf"] = [
+                    convert({"allOf": [{"$ref": target}], "properties": {tag: {"const": value}}, "required": [tag]})
+                    for value, target in discriminator["mapping"].items()
+                ]
+            if node.get("format") == "uuid4":
+                out["format"] = "uuid"
+            if node.get("format") == "ip":
+                out["anyOf"] = [{"format": "ipv4"}, {"format": "ipv6"}]
+                del out["format"]
+            unsigned = re.fullmatch(r"u-?int(\d*)", str(node.get("format")))
+            if unsigned:
+                out = {"minimum": 0, "maximum": 2 ** int(unsigned[1] or 64) - 1} | out
             properties = out.get("properties", {})
             gone = {name for name, it in properties.items() if isinstance(it, dict) and it.get(hidden)}
             out["properties"] = {str(k): convert(it) for k, it in properties.items() if k not in gone}

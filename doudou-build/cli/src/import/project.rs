@@ -26,8 +26,8 @@ pub(crate) struct Project {
     pub(crate) files: BTreeMap<String, String>,
     /// The lines of `[dependencies]`, followed by `[build-dependencies]`.
     pub(crate) dependencies: String,
-    /// Additional lines for `.env`.
-    pub(crate) settings: String,
+    /// The path that precedes all routes, or an empty text.
+    pub(crate) root: String,
 }
 
 /// Imports a document and prints a summary. `module` is the name of the library.
@@ -87,19 +87,13 @@ pub(crate) fn project(path: &Path, module: &str, origin: &Origin) -> Result<Proj
         ("src/svc.rs".to_owned(), code.service),
         ("src/types.rs".to_owned(), code.types),
     ]);
-    Ok(Project { files, dependencies, settings: root_setting(&document::server_url(&document)) })
+    Ok(Project { files, dependencies, root: root_path(&document::server_url(&document)) })
 }
 
-/// Returns the lines of `.env` that serve the routes below the path of a server URL.
-fn root_setting(url: &str) -> String {
+/// Returns the path of a server URL, or an empty text.
+fn root_path(url: &str) -> String {
     let rest = url.split_once("//").map_or(url, |it| it.1);
     let is_plain =
         |path: &&str| path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
-    let path = rest.find('/').map(|at| &rest[at..]).filter(is_plain);
-    let lines = |path| {
-        format!(
-            "# The path of the document's server URL. It also precedes /go-doudou/.\nGDD_ROUTE_ROOT_PATH={path}\n"
-        )
-    };
-    path.map(lines).unwrap_or_default()
+    rest.find('/').map(|at| &rest[at..]).filter(is_plain).unwrap_or_default().to_owned()
 }

@@ -67,8 +67,19 @@ pub(super) fn books(names: &Names) -> Application {
 /// Returns the application that declares the API of an OpenAPI document.
 pub(super) fn imported(document: &Path, names: &Names, origin: &Origin) -> Result<Application> {
     names.check_for_import()?;
-    let import::Project { files, dependencies, settings } =
+    let import::Project { mut files, dependencies, root } =
         import::project(document, &names.module, origin)?;
+    let settings = match &*root {
+        "" => String::new(),
+        root => format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n"),
+    };
+    // The management pages are below the root path too.
+    let linking =
+        [(".env", template!("project/env")), ("README.md", template!("project/README.md.in"))];
+    for (path, text) in fill_all(&linking, &[("package", &names.package), ("settings", &settings)])
+    {
+        files.insert(path, text.replace("/go-doudou/", &format!("{root}/go-doudou/")));
+    }
     Ok(Application { files, dependencies, settings, feature: "", sync: String::new() })
 }
 

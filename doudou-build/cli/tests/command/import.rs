@@ -58,6 +58,7 @@ fn a_document_becomes_a_compatible_service() {
         ],
     );
     assert_has(&folder.read("Cargo.toml"), &[r#"features = ["derive", "regex"]"#]);
+    assert_has(&folder.read("README.md"), &[":6060/v1/go-doudou/doc"]);
     assert_has(&folder.read("build.rs"), &["  .compatible_with(\"src/original.json\")"]);
     folder.run(0, "cargo fmt --check && doudou generate --check && doudou diff ../api.yaml");
     folder.expect(2, "doudou new . --from ../api.yaml", &["already has code"]);
@@ -84,6 +85,8 @@ fn approximations_and_omissions_are_named() {
         ("`regex` crate", "> context"),
         ("rules left out", "Result > -1"),
         ("instead of a tuple", "Result > pair"),
+        ("without a type", "Result > mixed"),
+        ("`contentEncoding`", "Result > image"),
         ("variants overlap", "Result > either"),
         ("circular", "Loop"),
         ("no finite value", "Endless"),
@@ -98,6 +101,7 @@ fn approximations_and_omissions_are_named() {
             r#"#[query("filter[age]")] filter_age: Option<f64>"#,
             "/files/{*path}",
             "EventStream<Cat>",
+            "Result<doudou_rt::Download>",
         ],
     );
     assert_code(

@@ -47,7 +47,7 @@ paths:
         404: {description: "", headers: {Source: {schema: {type: string}}}, content: {"*/*": {}}}
         999: {description: ""}
     options: {responses: {204: {description: ""}}}
-  /same/{a}: {get: {operationId: match, responses: {200: {description: "", content: {text/csv: {}, image/png: {}}}}}}
+  /same/{a}: {get: {operationId: match, responses: {200: {description: "", content: {application/json: {schema: {type: string}}, image/png: {schema: {format: binary}}}}}}}
   /same/{b}: {get: {operationId: match, responses: {204: {description: ""}}}}
   /socket: {get: {responses: {101: {description: ""}}}}
   /files/{+path}:
@@ -86,6 +86,8 @@ components:
         endless: {$ref: "#/components/schemas/Endless"}
         tree: {$ref: "#/components/schemas/Tree"}
         pair: {type: array, prefixItems: [{type: string}, {type: integer}], items: false}
+        mixed: {items: [{type: string}, {type: integer}]}
+        image: {type: string, contentEncoding: base64}
         grid: {type: array, items: {type: array, maxItems: 2, items: {$ref: "#/components/schemas/Cat"}}}
         network: {oneOf: [{type: string, pattern: "^4"}, {type: string, pattern: "^6"}]}
         either: {anyOf: [{properties: {context: {maxLength: 1}}}, {properties: {other: true}}]}

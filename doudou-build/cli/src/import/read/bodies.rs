@@ -108,6 +108,11 @@ impl<'a> Reader<'a> {
             };
             all.push(Content { encoding, media_types: vec![name], shape, node });
         }
+        // Beside a file, a JSON string is only a placeholder for its contents.
+        if all.iter().any(|it| it.shape.is_binary()) {
+            let strings = all.iter_mut().filter(|it| it.shape.kind() == "string");
+            strings.for_each(|it| it.encoding = Encoding::Bytes);
+        }
         all.sort_by_key(|it| (it.encoding, it.media_types != [JSON]));
         let mut all = all.into_iter();
         let mut chosen = all.next()?;

@@ -66,8 +66,15 @@ impl<'a> Reader<'a> {
         if !errors.is_empty() {
             let variants: Vec<_> =
                 errors.iter().map(|it| self.response(&it.0, it.1, operation, false)).collect();
-            let (id, _) = self.declare(format!("{variants:?}"), &site.part("Error"));
-            (self.api.types[id].kind, self.api.types[id].variants) = (Kind::Errors, variants);
+            let (id, is_new) = self.declare(format!("{variants:?}"), &site.part("Error"));
+            let ty = &mut self.api.types[id];
+            // A shared enum is named after its statuses instead of its first operation.
+            if !is_new && ty.second_name.is_none() && variants.len() <= 3 {
+                let names = variants.iter().map(|it| it.name.trim_end_matches("Error"));
+                let name = Vec::from_iter(names).join("Or") + "Error";
+                ty.second_name = Some(std::mem::replace(&mut ty.name, name));
+            }
+            (ty.kind, ty.variants) = (Kind::Errors, variants);
             method.error = Some(id);
         }
     }

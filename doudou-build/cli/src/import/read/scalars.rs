@@ -13,6 +13,7 @@ const STRING_FORMATS: &[(&str, &str)] = &[
     ("date-time", "chrono::DateTime<chrono::Utc>"),
     ("date-time-local", "chrono::NaiveDateTime"),
     ("partial-date-time", "chrono::NaiveDateTime"),
+    ("ip", "std::net::IpAddr"),
     ("ipv4", "std::net::Ipv4Addr"),
     ("ipv6", "std::net::Ipv6Addr"),
     ("time-local", "chrono::NaiveTime"),
@@ -46,7 +47,12 @@ impl Reader<'_> {
             "integer" => integer(shape),
             "number" => float(shape),
             "string" => self.string(shape, site),
-            "any" => Type::plain(ANY),
+            "any" => {
+                if shape.has("items") {
+                    self.note(site, "any JSON value instead of `items` without a type");
+                }
+                Type::plain(ANY)
+            }
             other => {
                 self.note(site, format!("any JSON value instead of the type `{other}`"));
                 Type::plain(ANY)
@@ -61,6 +67,9 @@ impl Reader<'_> {
                 self.unchecked(site, "the length and the pattern of a formatted string");
             }
             return Type::plain(name);
+        }
+        if shape["contentEncoding"] == "base64" {
+            self.unchecked(site, "`contentEncoding`");
         }
         match text(&shape["format"]) {
             "email" => rules.push("email".to_owned()),
@@ -98,7 +107,12 @@ fn float(shape: &Shape) -> Type {
 
 /// Returns the type of a string whose format has one.
 pub(super) fn formatted(shape: &Shape) -> Option<&'static str> {
-    let format = if shape["contentEncoding"] == "base64" { "byte" } else { text(&shape["format"]) };
+    // Without a pattern, `contentEncoding` doesn't validate: some APIs put it on `data:` URLs.
+    let format = if shape["contentEncoding"] == "base64" && shape.has("pattern") {
+        "byte"
+    } else {
+        text(&shape["format"])
+    };
     let bare = |format: &str| format.replace(['-', '_'], "").to_lowercase();
     STRING_FORMATS.iter().find(|it| bare(it.0) == bare(format)).map(|it| it.1)
 }

@@ -92,7 +92,8 @@ impl Shape {
             [_, ..] => "union",
             [] if self.has("type") => "null",
             [] if has(&["properties", "additionalProperties", "patternProperties"]) => "object",
-            [] if has(&["items", "prefixItems"]) => "array",
+            // Some Swagger documents write a union as a list of `items` without a type.
+            [] if self["items"].is_object() || self.has("prefixItems") => "array",
             [] if has(&["pattern", "minLength", "maxLength"]) || self.is_binary() => "string",
             [] => "any",
         }

@@ -88,8 +88,8 @@ class Document:
                     convert({"allOf": [{"$ref": target}], "properties": {tag: {"const": value}}, "required": [tag]})
                     for value, target in discriminator["mapping"].items()
                 ]
-            if node.get("format") == "uuid4":
-                out["format"] = "uuid"
+            if node.get("format") in ("uuid4", "url"):
+                out["format"] = "uuid" if node["format"] == "uuid4" else "uri"
             if node.get("format") == "ip":
                 out["anyOf"] = [{"format": "ipv4"}, {"format": "ipv6"}]
                 del out["format"]

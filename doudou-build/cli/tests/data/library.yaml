@@ -49,6 +49,7 @@ components:
         isbn: {$ref: "#/components/schemas/Isbn"}
         tags: {type: array, uniqueItems: true, items: {type: string, minLength: 1}}
         price: {type: number, minimum: 0, exclusiveMinimum: true}
+        link: {type: string, format: url}
         topic: {type: string, nullable: true}
         coverType: {type: string, enum: [hard, soft], default: soft}
     Isbn: {type: string, pattern: '^\d+$'}

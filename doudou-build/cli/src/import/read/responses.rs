@@ -47,10 +47,7 @@ impl<'a> Reader<'a> {
         if successes.is_empty() {
             let is_free_form = all["default"]["content"].get("*/*").is_some();
             let status = if is_free_form { "2XX" } else { "200" };
-            self.note(
-                site,
-                format!("no success status is declared: {status} has the `default` response"),
-            );
+            self.note(site, format!("no success status is declared: {status} is assumed"));
             successes.push((status.to_owned(), &all["default"]));
         }
         let mut variants: Vec<Variant> = Vec::new();

@@ -13,6 +13,9 @@ const STRING_FORMATS: &[(&str, &str)] = &[
     ("date-time", "chrono::DateTime<chrono::Utc>"),
     ("date-time-local", "chrono::NaiveDateTime"),
     ("partial-date-time", "chrono::NaiveDateTime"),
+    ("partial-time", "chrono::NaiveTime"),
+    ("base64", "doudou_rt::Base64"),
+    ("guid", "uuid::Uuid"),
     ("ip", "std::net::IpAddr"),
     ("ipv4", "std::net::Ipv4Addr"),
     ("ipv6", "std::net::Ipv6Addr"),
@@ -25,7 +28,7 @@ const STRING_FORMATS: &[(&str, &str)] = &[
 #[rustfmt::skip]
 const UNCHECKED_FORMATS: &[&str] = &[
     "duration", "hostname", "idn-email", "idn-hostname", "iri", "iri-reference", "json-pointer",
-    "regex", "time", "uri-reference", "uri-template",
+    "regex", "time", "uri-reference", "uri-template", "relative-json-pointer", "base64url", "decimal",
 ];
 
 /// Integer formats with their types and ranges.
@@ -73,7 +76,7 @@ impl Reader<'_> {
         }
         match text(&shape["format"]) {
             "email" => rules.push("email".to_owned()),
-            "uri" => rules.push("url".to_owned()),
+            "uri" | "url" => rules.push("url".to_owned()),
             format if UNCHECKED_FORMATS.contains(&format) => {
                 self.unchecked(site, &format!("the format `{format}`"));
             }

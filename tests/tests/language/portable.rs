@@ -71,6 +71,8 @@ fn untagged_variants_are_merged_only_if_clients_cannot_tell_them_apart() {
     assert_eq!(of("A(uuid::Uuid), B(String)")["S"]["type"], "string");
     let nested = "A(String), B(U) } @ #[serde(untagged)] pub enum U { A(char), B(bool)";
     assert_eq!(of(nested)["S"]["anyOf"], json!([reference("SString"), {"type": "boolean"}]));
+    let with_map = of("A { a: String }, B(std::collections::BTreeMap<String, bool>)");
+    assert_eq!(with_map["S"]["properties"], json!({"a": {}}));
     let recursive = &of("A(String), B(Vec<S>)")["S"];
     assert_eq!(recursive["anyOf"][1]["items"], json!({"not": {"not": reference("S")}}));
 }

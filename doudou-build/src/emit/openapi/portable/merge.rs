@@ -25,11 +25,13 @@ impl Object {
         let required = variants.first().map(|first| first.required.clone()).unwrap_or_default();
         let mut merged = Self { required, has_union: true, ..Self::default() };
         let mut properties: Vec<(String, Vec<Node>)> = Vec::new();
-        let mut positions = BTreeMap::new();
+        let (mut positions, mut maps) = (BTreeMap::new(), Vec::new());
         for variant in variants {
             merged.required.retain(|name| variant.required.contains(name));
             if variant.is_map() {
                 merged.rest = Some(object());
+                let own: BTreeSet<_> = variant.properties.iter().map(|it| it.0.clone()).collect();
+                maps.extend(variant.rest.map(|values| (own, values)));
             }
             for (name, schema) in variant.properties {
                 let position = *positions.entry(name.clone()).or_insert_with(|| {
@@ -39,7 +41,10 @@ impl Object {
                 properties[position].1.push(schema);
             }
         }
-        for (name, schemas) in properties {
+        for (name, mut schemas) in properties {
+            // A map may use the name of another variant's property as a key.
+            let maps = maps.iter().filter(|(own, _)| !own.contains(&name));
+            schemas.extend(maps.map(|(_, values)| values.clone()));
             let mut schema = common(components, &schemas);
             // A client would send the default with every variant.
             schema.extract("default");

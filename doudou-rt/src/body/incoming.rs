@@ -83,6 +83,8 @@ struct Extra {
     refusal: Option<Box<Problem>>,
     /// The route that the server found, with the method and path for which it is valid.
     found: Option<(Match, Method, PathAndQuery)>,
+    /// Whether the request goes to the fallback because its path is outside the root path.
+    is_outside_root: bool,
 }
 
 impl Incoming {
@@ -122,6 +124,15 @@ impl Incoming {
         self.extra.as_ref()?.refusal.as_deref()
     }
 
+    /// Records that the path is outside the root path, and so has no route.
+    pub(crate) fn mark_outside_root(&mut self) {
+        self.extra.get_or_insert_default().is_outside_root = true;
+    }
+
+    fn is_outside_root(&self) -> bool {
+        self.extra.as_ref().is_some_and(|extra| extra.is_outside_root)
+    }
+
     /// Stores the route of the request for the layers and the service.
     pub(crate) fn store_match(&mut self, head: &Parts, found: Match) {
         let found =
@@ -135,6 +146,7 @@ impl Incoming {
             Some((found, stored, target)) if stored == method && target.path() == path => {
                 Some(*found)
             }
+            _ if self.is_outside_root() => None,
             _ => router.find(method, path),
         }
     }
@@ -156,6 +168,7 @@ impl Incoming {
             tee: None,
             refusal: self.refusal().cloned().map(Box::new),
             found: self.extra.as_ref().and_then(|extra| extra.found.clone()),
+            is_outside_root: self.is_outside_root(),
         }));
         let source = Source::Layer { body: Box::pin(remake(self)), limit };
         Self { source, remaining: limit, pace: None, ended: false, connection, extra }
@@ -183,10 +196,9 @@ impl Incoming {
     }
 
     /// Returns the prefix that the server has removed from the path.
-    #[cfg(feature = "otel")]
     pub(crate) fn root(&self) -> Option<&crate::path::RootPath> {
         Some(&self.connection.as_ref()?.config().route_root_path)
-            .filter(|_| self.refusal().is_none())
+            .filter(|_| self.refusal().is_none() && !self.is_outside_root())
     }
 
     /// Returns the path with the root path and without secret parameters.

@@ -153,8 +153,8 @@ pub(super) struct Connection {
     pub(super) root_path: RootStripper,
     /// The response to a head that hyper refused. The next request is its substitute.
     bad_head: OnceLock<Box<Problem>>,
-    /// Set once a response has switched protocols.
-    pub(super) upgrade: OnceLock<Box<Upgrade>>,
+    /// Set once a response has switched protocols, or to `None` when HTTP ends without that.
+    pub(super) upgrade: OnceLock<Option<Box<Upgrade>>>,
 }
 
 impl ServerConnection for Connection {
@@ -205,7 +205,7 @@ impl Connection {
     /// event stream: it is never idle, and doesn't make a shutdown fail.
     #[cold]
     pub(super) fn begin_upgrade(&self) {
-        if !self.activity.is_multiplexed() && self.upgrade.set(Box::default()).is_ok() {
+        if !self.activity.is_multiplexed() && self.upgrade.set(Some(Box::default())).is_ok() {
             self.activity.begin();
             self.activity.begin_event_stream();
         }
@@ -290,7 +290,7 @@ async fn serve_http(
     if let Err(error) = end {
         tracing::debug!(%peer, %error, "a connection ended with an error");
     }
-    if let Some(upgrade) = connection.upgrade.get() {
+    if let Some(Some(upgrade)) = connection.upgrade.get() {
         upgrade.supervise().await;
     }
 }

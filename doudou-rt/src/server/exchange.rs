@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
-use http::header::{CONNECTION, HeaderName, HeaderValue};
+use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::request::Parts;
 use http::{Method, StatusCode};
 use http_body::Body as _;
@@ -42,6 +42,14 @@ static ID_NAME: HeaderName = X_REQUEST_ID;
 pub(super) struct Dispatcher {
     pub(super) connection: Arc<Connection>,
     pub(super) layers: Layers,
+}
+
+impl Drop for Dispatcher {
+    /// hyper next hands the socket to any handler that awaits an upgrade, even after a 403.
+    fn drop(&mut self) {
+        // Fails if a response has switched protocols.
+        let _ = self.connection.upgrade.set(None);
+    }
 }
 
 /// The future of a response. Errors and panics become responses.
@@ -105,6 +113,7 @@ impl hyper::service::Service<Request> for Dispatcher {
         let cors = shared.cors.as_ref().filter(|_| !is_management);
         let cors = cors.map(|cors| Box::new(cors.grant(request.headers())));
         let fallback = shared.fallback.as_ref().filter(|_| found.is_none() && !is_bad_head);
+        let fallback = fallback.filter(|_| Unrouted::may_have(request.uri().path()));
         if let Some(fallback) = fallback {
             // The only other refusal is the 404 outside the root path.
             let is_outside_root = refusal.take().is_some();
@@ -175,6 +184,8 @@ impl Dispatcher {
         let mut request = http::Request::from_parts(parts, body);
         if let Some(problem) = refusal {
             refusal::mark(&mut request, problem);
+        } else if found.is_none() {
+            Unrouted::mark_body(&mut request);
         }
         match &self.layers.0 {
             Some(layers) => layers.answer(request),
@@ -255,8 +266,12 @@ impl State {
         {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
+        let is_multiplexed = activity.is_multiplexed();
         let is_observed = self.arrival.notes.is_some() || !response.body().is_in_memory();
         let observers = is_observed.then(|| self.observers(response, in_flight));
+        if is_multiplexed && !self.allows_body(response.status()) {
+            remove_body(response);
+        }
         let headers = response.headers_mut();
         if let Some(id) = self.arrival.current.id.take()
             && !headers.keys().any(|name| *name == ID_NAME)
@@ -265,6 +280,11 @@ impl State {
             let _ = headers.try_append(X_REQUEST_ID, id);
         }
         observers
+    }
+
+    fn allows_body(&self, status: StatusCode) -> bool {
+        self.method != Method::HEAD
+            && !matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
     }
 
     /// Puts the problem details of a layer or of the server into the service's envelope.
@@ -297,9 +317,7 @@ impl State {
             in_flight.mark_event_stream();
             disable_buffering(response.headers_mut());
         }
-        let has_body = self.method != Method::HEAD
-            && !matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
-            && !response.body().is_end_stream();
+        let has_body = self.allows_body(status) && !response.body().is_end_stream();
         let length = if has_body { length } else { Some(0) };
         observers.watch = self.arrival.watch(status, response.headers(), length);
         if !response.body().is_in_memory() {
@@ -311,5 +329,17 @@ impl State {
             });
         }
         observers
+    }
+}
+
+/// Removes a body that must not be sent; hyper does this only for HTTP/1. HEAD keeps the length.
+#[cold]
+fn remove_body(response: &mut Response) {
+    let body = mem::take(response.body_mut());
+    if matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
+        response.headers_mut().remove(CONTENT_LENGTH);
+    } else if let Some(length @ 1..) = body.size_hint().exact() {
+        // Fails only if the header map is full.
+        let _ = response.headers_mut().try_insert(CONTENT_LENGTH, length.into());
     }
 }

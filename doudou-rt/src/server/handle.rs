@@ -110,6 +110,9 @@ impl Handle {
     /// Waits until the shutdown begins or the server is dropped. Requests are still served for
     /// `GDD_SHUTDOWN_DELAY`.
     ///
+    /// Don't end an [`EventStream`](crate::EventStream) with it: clients would take the stream as
+    /// finished. The server interrupts event streams itself, so that clients reconnect.
+    ///
     /// # Cancel safety
     ///
     /// Dropping the future has no effect.

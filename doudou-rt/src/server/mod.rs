@@ -240,6 +240,7 @@ impl<S> Server<S> {
     /// the paths outside `GDD_ROUTE_ROOT_PATH`, and always sees the full path. It runs inside all
     /// layers and limits, but without the service's authentication. Its requests have the
     /// [`Peer`](crate::Peer) extension, and an error or panic is logged and answered with 500.
+    /// It never gets the paths under `/go-doudou/`.
     ///
     /// It may upgrade an HTTP/1.1 connection, for example to WebSocket. That connection has no idle
     /// timeout, but counts towards `GDD_MAX_CONNECTIONS`. Its I/O fails after `GDD_WRITE_TIMEOUT`.

@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::connection::Connection;
+use super::upgrade::granted;
 
 /// Linux's flag that makes a write to a closed connection fail without raising `SIGPIPE`.
 const MSG_NOSIGNAL: i32 = 0x4000;
@@ -55,7 +56,7 @@ impl Socket {
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        if let Some(upgrade) = self.connection.upgrade.get() {
+        if let Some(Some(upgrade)) = self.connection.upgrade.get() {
             upgrade.release();
         }
     }
@@ -69,7 +70,7 @@ impl AsyncRead for Socket {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if let Some(upgrade) = self.connection.upgrade.get() {
-            upgrade.check_read(context)?;
+            granted(upgrade.as_deref())?.check_read(context)?;
         }
         let before = buffer.remaining();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
@@ -91,7 +92,7 @@ impl AsyncWrite for Socket {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         if let Some(upgrade) = self.connection.upgrade.get() {
-            upgrade.check_write(context)?;
+            granted(upgrade.as_deref())?.check_write(context)?;
         }
         // After a read, a write rarely blocks, so tokio's readiness check is skipped. The read has
         // already charged the task's budget.
@@ -111,7 +112,7 @@ impl AsyncWrite for Socket {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         if let Some(upgrade) = self.connection.upgrade.get() {
-            upgrade.check_write(context)?;
+            granted(upgrade.as_deref())?.check_write(context)?;
         }
         let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
         self.note(written)

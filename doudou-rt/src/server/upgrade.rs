@@ -54,6 +54,13 @@ impl Upgrade {
     }
 }
 
+/// Returns the upgrade, or the I/O error of a socket whose upgrade was refused.
+#[cold]
+pub(super) fn granted(upgrade: Option<&Upgrade>) -> io::Result<&Upgrade> {
+    let message = "the response did not switch protocols";
+    upgrade.ok_or_else(|| io::Error::new(io::ErrorKind::ConnectionAborted, message))
+}
+
 struct AbortOnDrop<'a>(&'a Upgrade);
 
 impl Drop for AbortOnDrop<'_> {

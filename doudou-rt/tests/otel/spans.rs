@@ -126,6 +126,20 @@ async fn a_span_has_the_name_and_the_attributes_of_the_conventions() {
 }
 
 #[tokio::test]
+async fn a_span_of_the_fallback_has_the_path_as_sent_and_no_route() {
+    let recorder = Recorder::default();
+    let config = Config { route_root_path: "/api".parse().unwrap(), ..config() };
+    let server = Server::new(Shown::default()).fallback(axum::Router::new()).config(config);
+    let server = Running::serve(server.layer(layer::otel(recorder.tracer()))).await;
+    for path in ["/show/x", "/api/other"] {
+        server.client().await.get(path, &[]).await;
+        let span = recorder.next().await;
+        assert_eq!(attribute(&span, "url.path").unwrap(), path);
+        assert_eq!(attribute(&span, "http.route"), None);
+    }
+}
+
+#[tokio::test]
 async fn a_span_hides_secret_path_parameters() {
     let recorder = Recorder::default();
     let server = serve(&recorder, Config { log_redact: vec!["name".into()], ..config() }).await;

@@ -2,8 +2,9 @@ use std::convert::Infallible;
 use std::io;
 use std::task::{Context, Poll};
 
+use axum::extract::Path;
 use bytes::Bytes;
-use doudou_rt::http::{Request, Response};
+use doudou_rt::http::{Request, Response, StatusCode};
 use doudou_rt::server::Incoming;
 use doudou_rt::{BoxError, Config, ServeError, Server};
 use http_body_util::{BodyExt, Empty, Full};
@@ -66,6 +67,32 @@ async fn http2_with_prior_knowledge_answers_on_the_same_port() {
     let response = sender.send_request(request("/panic")).await.unwrap();
     assert_eq!(response.status(), 500);
     connection.abort();
+}
+
+#[tokio::test]
+async fn http2_sends_no_body_for_head_204_and_304() {
+    let with_status = async |Path(status)| (StatusCode::from_u16(status).unwrap(), "text");
+    let other = axum::Router::new().route("/{status}", axum::routing::get(with_status));
+    let config = Config { manage_enable: true, ..config() };
+    let server = Running::run(Server::new(Echo).fallback(other).config(config)).await;
+    let stream = TokioIo::new(TcpStream::connect(&server.address).await.unwrap());
+    let (mut sender, connection) =
+        hyper::client::conn::http2::handshake(TokioExecutor::new(), stream).await.unwrap();
+    tokio::spawn(connection);
+    for (method, path, status) in [
+        ("HEAD", "/ping", 405),
+        ("HEAD", "/go-doudou/openapi.json", 200),
+        ("HEAD", "/200", 200),
+        ("GET", "/204", 204),
+        ("GET", "/304", 304),
+    ] {
+        let request = Request::builder().method(method).uri(format!("http://localhost{path}"));
+        let request = request.body(Empty::<Bytes>::new()).unwrap();
+        let (head, body) = sender.send_request(request).await.unwrap().into_parts();
+        assert_eq!(head.status, status);
+        assert_eq!(head.headers.contains_key("content-length"), method == "HEAD", "{path}");
+        assert_eq!(body.collect().await.unwrap().to_bytes(), "", "{path}");
+    }
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Other tower services on the server's port, and upgraded connections.
 
 use std::io::ErrorKind;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::extract::Request;
@@ -14,6 +15,8 @@ use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::time::timeout;
+use tower_layer::layer_fn;
+use tower_service::Service;
 
 use crate::service::{Echo, Running, config, is_problem};
 use crate::wire::{PATIENCE, Wire};
@@ -75,19 +78,78 @@ async fn the_management_port_has_no_fallback() {
     assert!(is_problem(&wire.get("/other").await, 404));
 }
 
+#[tokio::test]
+async fn the_fallback_never_answers_a_misdirected_health_check() {
+    let enabled = || Config { manage_enable: true, ..config() };
+    for config in [
+        Config { manage_port: Some(0), ..enabled() },
+        Config { route_root_path: "/api".parse().unwrap(), ..enabled() },
+    ] {
+        let server = Running::run(Server::new(Echo).fallback(mirror()).config(config)).await;
+        let mut wire = Wire::connect(&server.address).await;
+        assert!(is_problem(&wire.get("/go-doudou/health/ready").await, 404));
+    }
+}
+
+/// Replaces `old` with `new` in each URI.
+#[derive(Clone)]
+struct Rename<S>(S);
+
+impl<B, S: Service<Request<B>>> Service<Request<B>> for Rename<S> {
+    type Response = S::Response;
+    type Error = S::Error;
+    type Future = S::Future;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.0.poll_ready(context)
+    }
+
+    fn call(&mut self, mut request: Request<B>) -> S::Future {
+        *request.uri_mut() = request.uri().to_string().replace("old", "new").parse().unwrap();
+        self.0.call(request)
+    }
+}
+
+#[tokio::test]
+async fn the_fallback_sees_the_path_that_a_layer_has_rewritten() {
+    let config = Config { route_root_path: "/api".parse().unwrap(), ..config() };
+    let server = Server::new(Echo).fallback(mirror()).layer(layer_fn(Rename)).config(config);
+    let server = Running::run(server).await;
+    let mut wire = Wire::connect(&server.address).await;
+    for path in ["/old", "/api/old?a", "/api/a?old", "/api", "/a%70i/a"] {
+        assert_eq!(wire.get(path).await.text(), path.replace("old", "new") + " 127.0.0.1 ");
+    }
+}
+
 /// Starts a server, and returns the client's and the application's end of an upgraded connection.
 async fn upgraded(config: Config) -> (Running, Wire, TokioIo<Upgraded>) {
+    request_upgrade(config, "upgrade", StatusCode::SWITCHING_PROTOCOLS).await
+}
+
+async fn request_upgrade(
+    config: Config,
+    connection: &str,
+    status: StatusCode,
+) -> (Running, Wire, TokioIo<Upgraded>) {
     let (sender, mut upgrades) = unbounded_channel();
     let accept = async move |request: Request| {
         sender.send(hyper::upgrade::on(request)).unwrap();
-        (StatusCode::SWITCHING_PROTOCOLS, [("connection", "upgrade"), ("upgrade", "raw")])
+        (status, [("connection", "upgrade"), ("upgrade", "raw")])
     };
     let router = Router::new().route("/raw", get(accept));
     let server = Running::run(Server::new(Echo).fallback(router).config(config)).await;
     let mut wire = Wire::connect(&server.address).await;
-    wire.request("GET", "/raw", "connection: upgrade\r\nupgrade: raw\r\n").await;
-    assert_eq!(wire.answer().await.unwrap().status, 101);
+    wire.request("GET", "/raw", &format!("connection: {connection}\r\nupgrade: raw\r\n")).await;
+    assert_eq!(wire.answer().await.unwrap().status, status);
     (server, wire, TokioIo::new(upgrades.recv().await.unwrap().await.unwrap()))
+}
+
+#[tokio::test]
+async fn the_socket_of_a_refused_upgrade_is_unusable() {
+    let (_server, _wire, mut socket) =
+        request_upgrade(config(), "upgrade, close", StatusCode::FORBIDDEN).await;
+    assert_eq!(socket.write_u8(0).await.unwrap_err().kind(), ErrorKind::ConnectionAborted);
+    assert_eq!(socket.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionAborted);
 }
 
 #[tokio::test]

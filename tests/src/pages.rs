@@ -16,3 +16,5 @@ mod middleware {}
 mod operations {}
 #[doc = include_str!("../../docs/typescript.md")]
 mod typescript {}
+#[doc = include_str!("../../docs/web.md")]
+mod web {}

@@ -13,3 +13,4 @@ mod new;
 mod other;
 mod packaging;
 mod support;
+mod web;

@@ -26,9 +26,9 @@ pub use body::events::{EventStream, StreamError};
 pub use body::maybe::{Maybe, patch};
 pub use body::upload::Upload;
 #[cfg(feature = "garde")]
-pub use codec::valid::{Violation, Violations};
-#[cfg(feature = "garde")]
 pub use codec::unique::unique;
+#[cfg(feature = "garde")]
+pub use codec::valid::{Violation, Violations};
 pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(feature = "db")]

@@ -25,9 +25,9 @@ mod reply;
 mod shorten;
 mod strict;
 pub(crate) mod text;
-mod untagged;
 #[cfg(feature = "garde")]
 pub(crate) mod unique;
+mod untagged;
 mod urlencoded;
 #[cfg(feature = "garde")]
 pub(crate) mod valid;

@@ -15,11 +15,13 @@ async fn requests_avoid_a_member_that_is_down() {
     let mut receiver = etcd.watch("users");
     let first = register(&etcd, 1).await;
     members[0].kill();
+    // Wait for the watch to resume. A node whose deletion it misses stays listed as suspect.
+    let _last = register(&etcd, 20).await;
+    until(&mut receiver, &[1, 20]).await;
     for port in 2..20 {
         register(&etcd, port).await.withdraw().await.unwrap();
     }
     first.withdraw().await.unwrap();
-    let _last = register(&etcd, 20).await;
     until(&mut receiver, &[20]).await;
 }
 

@@ -127,7 +127,7 @@ async fn inspection_handles_concurrently_dropped_tables() {
             loop {
                 match inspect(&mut connection).await {
                     Ok(inspected) => assert_eq!(inspected.inexpressible, [], "{}", server.name),
-                    Err(error) => assert!(error.to_string().contains("come and go"), "{error}"),
+                    Err(error) => assert!(error.to_string().contains("keeps dropping"), "{error}"),
                 }
             }
         };

@@ -102,7 +102,7 @@ fn sigterm_under_load_loses_no_request() {
 /// Returns the ping count that the server prints after a clean shutdown.
 fn answered(target: &Target) -> u64 {
     let log = target.log();
-    assert!(log.contains("stopped\n") && !log.contains("cut off"), "{log}");
+    assert!(log.contains("stopped\n") && !log.contains("aborted connections"), "{log}");
     let (_, pings) = log.rsplit_once("pings: ").unwrap();
     pings.trim().parse().unwrap()
 }

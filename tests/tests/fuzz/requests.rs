@@ -53,6 +53,8 @@ services! {
     6 scalars ScalarsServer ScalarsMock
     7 types TypesServer TypesMock
     8 kitchen_sink ShopServer ShopMock Door
+    9 requests RequestsServer RequestsMock
+    10 responses ResponsesServer ResponsesMock
 }
 
 thread_local! {

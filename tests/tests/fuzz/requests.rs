@@ -66,6 +66,11 @@ fn document<S: Service>(_: &S) -> Value {
     serde_json::from_str(S::descriptions().next().unwrap().openapi.unwrap()).unwrap()
 }
 
+/// Returns the path of a route as OpenAPI spells it.
+fn documented_path(route: &Route) -> String {
+    route.path.replace("{*", "{")
+}
+
 fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> Option<u16> {
     let routes = S::descriptions().next().unwrap().routes;
     let route = routes[choices.below(routes.len())];
@@ -86,10 +91,11 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
     assert!((200..500).contains(&status), "{status} to {shown}: {answer:?}");
     match S::route(&method, &path).map(|number| &routes[number]) {
         Some(route) => {
-            let operation = &document["paths"][route.path][route.method.to_lowercase()];
+            let operation = &document["paths"][documented_path(route)][route.method.to_lowercase()];
             // Hidden routes are not in the document.
             let Some(documented) = operation["responses"].as_object() else { return Some(status) };
             let known = documented.contains_key(&status.to_string())
+                || documented.contains_key(&format!("{}XX", status / 100))
                 || status >= 400 && documented.contains_key("default");
             assert!(known, "{status} to {shown}");
         }
@@ -100,9 +106,9 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
 
 /// Builds a request that is valid or nearly valid according to the document.
 fn request(document: &Value, route: Route, choices: &mut Choices<'_>) -> Option<Request<Body>> {
-    let operation = &document["paths"][route.path][route.method.to_lowercase()];
+    let operation = &document["paths"][documented_path(&route)][route.method.to_lowercase()];
     let mut values = Values { document, choices };
-    let mut path = route.path.to_owned();
+    let mut path = documented_path(&route);
     let (mut query, mut cookies, mut headers) = (Vec::new(), Vec::new(), Vec::new());
     for parameter in operation["parameters"].as_array().into_iter().flatten() {
         let name = parameter["name"].as_str().unwrap();

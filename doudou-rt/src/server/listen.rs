@@ -111,19 +111,24 @@ fn bind(
 
 /// Creates `count` listeners with `SO_REUSEPORT`, among which the kernel distributes connections.
 ///
-/// `first` was bound without that option, which proves that no other program uses the port.
+/// `first` was bound without that option, which proves that no other program uses the port. It
+/// stays open, because closing it would reset the clients that have already connected.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
-    let address = first.local_addr()?;
-    let is_dual_stack = address.is_ipv6() && !socket2::SockRef::from(&first).only_v6()?;
-    drop(first);
+    let (address, socket) = (first.local_addr()?, socket2::SockRef::from(&first));
+    let is_dual_stack = address.is_ipv6() && !socket.only_v6()?;
+    socket.set_reuse_port(true)?;
     let configure = |socket: &Socket| {
         if is_dual_stack {
             socket.set_only_v6(false)?;
         }
         socket.set_reuse_port(true)
     };
-    (0..count).map(|_| bind(address, configure)).collect()
+    match (1..count).map(|_| bind(address, configure)).collect::<io::Result<Vec<_>>>() {
+        // A sandbox may ignore the option on a socket that is already bound.
+        Err(error) if error.kind() == io::ErrorKind::AddrInUse => share(first, count),
+        others => Ok([first].into_iter().chain(others?).collect()),
+    }
 }
 
 /// Shares one listener, because `SO_REUSEPORT` does not distribute connections on this system.
@@ -206,6 +211,24 @@ pub(super) async fn open(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn spreading_keeps_early_clients_and_reaches_every_listener() {
+        let first = bind((Ipv4Addr::LOCALHOST, 0).into(), |_| Ok(())).unwrap();
+        let address = first.local_addr().unwrap();
+        let connect = || std::net::TcpStream::connect(address).unwrap();
+        let early = connect();
+        let listeners = spread(first, 3).unwrap();
+        let _later: Vec<_> = (0..100).map(|_| connect()).collect();
+        let accept_all = |listener: &StdListener| {
+            listener.set_nonblocking(true).unwrap();
+            std::iter::from_fn(|| Some(listener.accept().ok()?.1)).collect::<Vec<_>>()
+        };
+        let peers: Vec<_> = listeners.iter().map(accept_all).collect();
+        assert_eq!(peers.iter().filter(|peers| !peers.is_empty()).count(), 3);
+        assert!(peers.concat().contains(&early.local_addr().unwrap()));
+    }
 
     #[cfg(unix)]
     #[tokio::test]

@@ -33,10 +33,6 @@ fn inline(service: &Service, method: &Method) -> Option<String> {
 }
 
 /// Whether decoding needs the request's headers or query.
-pub(super) fn needs_parts(method: &Method) -> bool {
-    method.params.iter().any(reads_parts)
-}
-
 fn reads_parts(param: &Param) -> bool {
     !matches!(param.place, Place::Path | Place::Body | Place::Text | Place::Bytes)
         || !param.media_types.is_empty()

@@ -35,12 +35,9 @@ pub(super) fn service_function(service: &Service) -> String {
     function.unwrap_or_default()
 }
 
-/// Returns an expression that puts the errors of the expression `response` into the envelope.
-pub(super) fn applied(service: &Service, response: &str) -> String {
-    match service.envelope {
-        Some(_) => format!("{ENVELOPE}.apply({response})"),
-        None => response.to_owned(),
-    }
+/// Returns an expression of the type `Option<Envelope>`.
+pub(super) fn option(service: &Service) -> String {
+    service.envelope.as_ref().map_or_else(|| "None".to_owned(), |_| format!("Some({ENVELOPE})"))
 }
 
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {

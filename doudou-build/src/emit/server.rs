@@ -2,6 +2,7 @@
 //!
 //! Coroutines are expensive to compile, and the cost of one grows faster than its size. Decoding
 //! and encoding are therefore plain functions, and methods share coroutines in small groups.
+//! These coroutines aren't nested, because each level would copy the response.
 
 use std::collections::BTreeSet;
 
@@ -12,6 +13,9 @@ use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 
 /// Number of methods that share a coroutine.
 const GROUP: usize = 16;
+
+/// The result for a request without a method.
+const NOT_FOUND: &str = "Err(::doudou_rt::codec::RouteError::NotFound.into())";
 
 /// Methods of prelude traits that would make `service.name(…)` ambiguous.
 const PRELUDE_METHODS: [&str; 5] = ["clone", "clone_into", "into", "to_owned", "try_into"];
@@ -28,8 +32,10 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     server.push_type(products, code);
     server.push_service(products, code);
     push_body_kinds(service, code);
-    server.push_serve(code);
     wire_names::emit(service, code);
+    if service.methods.is_empty() {
+        server.push_group(0, &[], code);
+    }
     for (number, methods) in service.methods.chunks(GROUP).enumerate() {
         server.push_group(number, methods, code);
     }
@@ -256,14 +262,10 @@ impl<'a> Server<'a> {
                 fn call_routed(
                     &self,
                     route: ::core::option::Option<usize>,
-                    mut parts: ::doudou_rt::http::request::Parts,
-                    mut body: ::doudou_rt::Body,
+                    parts: ::doudou_rt::http::request::Parts,
+                    body: ::doudou_rt::Body,
                 ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response> {{
-                    let server = ::core::clone::Clone::clone(self);
-                    ::doudou_rt::tower::allocate().pin(async move {{
-                        let answer = serve(&server, route, &mut parts, &mut body).await;
-                        {response}
-                    }})
+                    {dispatch}
                 }}
             }}
 
@@ -290,126 +292,112 @@ impl<'a> Server<'a> {
             name = service.name,
             only_json = if sends_only_json(service) { "\nconst SENDS_ONLY_JSON: bool = true;" } else { "" },
             envelope = envelope::service_function(service),
-            response = envelope::applied(service, "answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)"),
+            dispatch = self.dispatch(),
             openapi = if products.openapi { "Some(OPENAPI)" } else { "None" },
             peer = self.contexts || self.secured,
         );
     }
 
-    /// Emits the function that routes a request to its group of methods.
-    fn push_serve(&self, code: &mut Code) {
+    /// Returns the statements that pass a request to its group of methods.
+    fn dispatch(&self) -> String {
+        let call = |number| format!("serve_{number}(self, route, parts, body)");
+        let last = self.service.methods.len().saturating_sub(1) / GROUP;
+        if last == 0 {
+            return call(0);
+        }
+        let arms: String = (0..last).map(|at| format!("{at} => {},\n", call(at))).collect();
+        format!(
+            "let route = route.or_else(|| LOOKUP.route(&parts.method, parts.uri.path()));
+            // Any group can refuse a request without a route.
+            match route.unwrap_or(0) / {GROUP} {{
+                {arms}_ => {},
+            }}",
+            call(last)
+        )
+    }
+
+    /// Emits the function that returns the coroutine for one group of methods.
+    fn push_group(&self, number: usize, methods: &[Method], code: &mut Code) {
         let Self { service, name: server, generics, bounds, .. } = self;
-        let empty = service.methods.is_empty();
-        let unused = if empty { "_" } else { "" };
+        match methods.first().zip(methods.last()) {
+            Some((Method { name: first, .. }, Method { name: last, .. })) => {
+                lines!(code, "\n/// Calls one of the methods from `{first}` to `{last}`.");
+            }
+            None => code.push("\n/// Refuses a request, because the service has no methods."),
+        }
+        if *service.deprecated.get_or_init(|| service.is_deprecated()) {
+            code.push("#[allow(deprecated)]");
+        }
+        let reads = methods.iter().any(|method| takes_body(method) || is_multipart(method));
         lines!(
             code,
-            "
-            /// Calls the method of a request. `route` is its index, if that is already known.
-            async fn serve<{generics}>(
-                {unused}server: &{server}<{generics}>,
+            "#[inline]
+            fn serve_{number}<{generics}>(
+                server: &{server}<{generics}>,
                 route: ::core::option::Option<usize>,
-                parts: &mut ::doudou_rt::http::request::Parts,
-                {unused}body: &mut ::doudou_rt::Body,
-            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
+                mut head: ::doudou_rt::http::request::Parts,
+                mut body: ::doudou_rt::Body,
+            ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
             {bounds}
-            {{"
+            {{
+                let server = ::core::clone::Clone::clone(server);
+                ::doudou_rt::tower::allocate().respond({envelope}, async move {{
+                    let ({}service, parts, {}body) = (&*server.service, &mut head, &mut body);",
+            unused_unless(!methods.is_empty()),
+            unused_unless(reads),
+            envelope = envelope::option(service),
         );
+        if methods.is_empty() {
+            lines!(code, "LOOKUP.operation(route, parts)?;\n{NOT_FOUND}");
+        } else {
+            self.push_admission(methods, code);
+            self.push_match(number * GROUP, methods, code);
+        }
+        code.push("})\n}");
+    }
+
+    /// Emits the steps before a method: finding its route, authentication and reading the body.
+    fn push_admission(&self, methods: &[Method], code: &mut Code) {
         if self.captures > 0 {
             // The captures borrow from a copy of the path while `parts` is borrowed mutably.
             lines!(
                 code,
                 "let mut path = None;
-                let (operation, captures) = LOOKUP.resolve::<{}>(route, parts, &mut path)?;",
+                let (operation, {}captures) = LOOKUP.resolve::<{}>(route, parts, &mut path)?;",
+                unused_unless(methods.iter().any(|method| method.path.params().next().is_some())),
                 self.captures
             );
         } else {
-            lines!(code, "let {unused}operation = LOOKUP.operation(route, parts)?;");
-        }
-        if empty {
-            code.push("Err(::doudou_rt::codec::RouteError::NotFound.into())\n}");
-            return;
+            code.push("let operation = LOOKUP.operation(route, parts)?;");
         }
         if self.secured {
-            code.push("let route = &ROUTES[operation];\nlet caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;");
-        }
-        let groups = service.methods.len().div_ceil(GROUP);
-        let caller = if self.secured { "caller, " } else { "" };
-        let captures = if self.captures > 0 { "captures, " } else { "" };
-        // `A` cannot be inferred from `A::Principal`.
-        let turbofish = if self.secured { "::<S, A>" } else { "" };
-        let call = |number: usize| {
-            format!(
-                "serve_{number}{turbofish}(&*server.service, {caller}operation, {captures}parts, body).await"
-            )
-        };
-        if groups == 1 {
-            lines!(code, "{}\n}}", call(0));
-            return;
-        }
-        lines!(code, "match operation / {GROUP} {{");
-        for number in 0..groups {
-            let pattern = if number + 1 == groups { "_".to_owned() } else { number.to_string() };
-            lines!(code, "{pattern} => {},", call(number));
-        }
-        code.push("}\n}");
-    }
-
-    /// Emits the coroutine for one group of methods.
-    fn push_group(&self, number: usize, methods: &[Method], code: &mut Code) {
-        let Self { service, generics, bounds, .. } = self;
-        let most = self.captures;
-        let reads = methods.iter().any(takes_body);
-        let streams = methods.iter().any(is_multipart);
-        let first_and_last =
-            [methods.first(), methods.last()].map(|method| method.map_or("", |it| &*it.name));
-        let [first, last] = first_and_last;
-        lines!(code, "\n/// Calls one of the methods from `{first}` to `{last}`.");
-        if *service.deprecated.get_or_init(|| service.is_deprecated()) {
-            code.push("#[allow(deprecated)]");
-        }
-        lines!(code, "async fn serve_{number}<{generics}>(\nservice: &S,");
-        if self.secured {
-            let used = methods.iter().any(knows_caller);
             lines!(
                 code,
-                "{}caller: ::core::option::Option<A::Principal>,",
-                if used { "" } else { "_" }
+                "let route = &ROUTES[operation];
+                let {}caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;",
+                unused_unless(methods.iter().any(knows_caller))
             );
         }
-        code.push("operation: usize,");
-        if most > 0 {
-            let used = methods.iter().any(|method| method.path.params().next().is_some());
-            lines!(code, "{}captures: [&str; {most}],", if used { "" } else { "_" });
-        }
-        let used = reads
-            || methods.iter().any(|method| {
-                method.context.is_some()
-                    || decode::needs_parts(method)
-                    || is_download(self.service, method)
-                    || method.may_send(self.service, BodyFormat::Events)
-                    || answers_json(self.service, method)
-            });
-        lines!(
-            code,
-            "{}parts: &mut ::doudou_rt::http::request::Parts,",
-            if used { "" } else { "_" },
-        );
-        let body = if reads || streams { "body" } else { "_body" };
-        lines!(
-            code,
-            "{body}: &mut ::doudou_rt::Body,
-            ) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
-            {bounds}
-            {{"
-        );
-        if reads {
+        if methods.iter().any(takes_body) {
             code.push("let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;");
         }
-        code.push("match operation {");
+    }
+
+    /// Emits the calls of a group's methods, of which the first has the index `first`.
+    fn push_match(&self, first: usize, methods: &[Method], code: &mut Code) {
+        let has_answers = methods.iter().any(|method| is_answer(self.service, method));
+        code.push(if has_answers { "let answer = match operation {" } else { "match operation {" });
         for (at, method) in methods.iter().enumerate() {
-            self.push_arm(number * GROUP + at, method, code);
+            lines!(code, "operation::{} => {{", self.operations[first + at]);
+            let response = self.push_call(method, code);
+            if has_answers && !is_answer(self.service, method) {
+                lines!(code, "return {response};\n}}");
+            } else {
+                lines!(code, "{response}\n}}");
+            }
         }
-        code.push("_ => Err(::doudou_rt::codec::RouteError::NotFound.into()),\n}\n}");
+        lines!(code, "_ => {NOT_FOUND},");
+        code.push(if has_answers { "};\nOk(answer?.into_response(head.headers))" } else { "}" });
     }
 
     /// Emits a named constant for the index of each method in `ROUTES`.
@@ -424,10 +412,10 @@ impl<'a> Server<'a> {
         code.push("}");
     }
 
-    fn push_arm(&self, operation: usize, method: &Method, code: &mut Code) {
+    /// Emits the call of a method, and returns the expression that encodes its result.
+    fn push_call(&self, method: &Method, code: &mut Code) -> String {
         const CODEC: &str = "::doudou_rt::codec";
         let Method { name, ident, status, .. } = method;
-        lines!(code, "operation::{} => {{", self.operations[operation]);
         let encode = format!("encode_{name}");
         let mut locals = vec!["service", "parts", &encode];
         if method.context.is_some() {
@@ -463,22 +451,21 @@ impl<'a> Server<'a> {
         let output = "result.map_err(::doudou_rt::codec::failed)?";
         let headers = if method.context.is_some() { "&headers" } else { "&parts.headers" };
         match method.output.as_ref().map(|output| &output.ty) {
-            None => lines!(code, "{CODEC}::answer_empty({status}, result)"),
+            None => format!("{CODEC}::Answer::empty({status}, result)"),
             Some(Type::Download) => {
-                lines!(code, "{CODEC}::download(&parts.method, {headers}, {status}, {output})");
+                format!("{CODEC}::download(&parts.method, {headers}, {status}, {output})")
             }
-            Some(Type::Events(_)) => lines!(code, "subscriber.events({status}, {output})"),
+            Some(Type::Events(_)) => format!("subscriber.events({status}, {output})"),
             Some(_) if method.reply(self.service).is_some() => {
                 let mut arguments = vec![output];
                 if is_download(self.service, method) {
                     arguments.extend(["&parts.method", headers]);
                 }
                 arguments.extend(has_events.then_some("subscriber"));
-                lines!(code, "{encode}({})", arguments.join(", "));
+                format!("{encode}({})", arguments.join(", "))
             }
-            Some(_) => lines!(code, "{CODEC}::answer({status}, result, &mut parts.headers)"),
+            Some(_) => format!("{CODEC}::Answer::json({status}, result)"),
         }
-        code.push("}");
     }
 }
 
@@ -496,12 +483,18 @@ fn sends_only_json(service: &Service) -> bool {
     !service.methods.iter().any(|method| raw.iter().any(|&format| method.may_send(service, format)))
 }
 
-/// Whether the response is JSON without custom headers.
-fn answers_json(service: &Service, method: &Method) -> bool {
+/// Whether the response is empty or JSON, without custom headers.
+fn is_answer(service: &Service, method: &Method) -> bool {
     match method.output.as_ref().map(|output| &output.ty) {
-        None | Some(Type::Download | Type::Events(_)) => false,
+        None => true,
+        Some(Type::Download | Type::Events(_)) => false,
         Some(_) => method.reply(service).is_none(),
     }
+}
+
+/// Returns the prefix of a variable's name.
+fn unused_unless(is_used: bool) -> &'static str {
+    if is_used { "" } else { "_" }
 }
 
 fn knows_caller(method: &Method) -> bool {

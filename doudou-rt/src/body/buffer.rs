@@ -17,9 +17,8 @@ thread_local! {
 /// Returns an empty buffer, if possible that of an earlier response.
 #[inline]
 pub(crate) fn take() -> Vec<u8> {
-    let mut buffer = SPARE.try_with(Cell::take).unwrap_or_default();
-    buffer.reserve(FIRST_CAPACITY);
-    buffer
+    let spare = SPARE.try_with(Cell::take).unwrap_or_default();
+    if spare.capacity() > 0 { spare } else { Vec::with_capacity(FIRST_CAPACITY) }
 }
 
 /// Bytes whose memory becomes available to [`take`] when they are dropped.

@@ -22,6 +22,7 @@ mod parameter;
 mod pointer;
 mod rejection;
 mod reply;
+mod respond;
 mod shorten;
 mod strict;
 pub(crate) mod text;
@@ -72,7 +73,7 @@ pub use rejection::Rejection;
 #[doc(hidden)]
 pub use rejection::failed;
 #[doc(hidden)]
-pub use reply::{answer, answer_empty, empty, reply};
+pub use reply::{Answer, answer, answer_empty, empty, reply};
 #[doc(hidden)]
 pub use untagged::Untagged;
 #[doc(hidden)]

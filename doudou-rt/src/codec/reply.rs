@@ -7,41 +7,100 @@ use crate::{Body, Problem, ProblemType, Response};
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde::Serialize;
+use std::mem;
 
-/// Encodes the result of a method as JSON. The response reuses the allocation of the request's
-/// header map, which is left empty.
+/// The result of a method as a status and JSON text. It is cheaper to move than a response.
+#[derive(Debug)]
+pub struct Answer {
+    status: StatusCode,
+    /// Empty for a response without a body.
+    json: Vec<u8>,
+}
+
+impl Answer {
+    /// Encodes the result of a method.
+    ///
+    /// # Errors
+    ///
+    /// The error of the method, and those of [`reply`].
+    pub fn json<T: Serialize, E: ProblemType>(
+        status: u16,
+        result: Result<T, E>,
+    ) -> Result<Self, Rejection> {
+        match result {
+            Ok(value) => {
+                let mut body = Writer::new(buffer::take());
+                let written = value.serialize(&mut body);
+                Self::new(status, body.buffer, written)
+            }
+            Err(error) => Err(failed(error)),
+        }
+    }
+
+    /// Encodes the result of a method that returns `()`.
+    ///
+    /// # Errors
+    ///
+    /// The error of the method, or 500 for an invalid status code.
+    pub fn empty<E: ProblemType>(status: u16, result: Result<(), E>) -> Result<Self, Rejection> {
+        result.map_err(failed)?;
+        Self::new(status, Vec::new(), Ok(()))
+    }
+
+    #[inline]
+    fn new(status: u16, json: Vec<u8>, written: serde_json::Result<()>) -> Result<Self, Rejection> {
+        written.map_err(internal)?;
+        Ok(Self { status: StatusCode::from_u16(status).map_err(internal)?, json })
+    }
+
+    /// Builds the response in the memory of the request's headers, which it discards.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub fn into_response(self, mut headers: HeaderMap) -> Response {
+        reset(&mut headers, !self.json.is_empty());
+        let mut response = Response::new(Body::from_buffer(self.json));
+        *response.status_mut() = self.status;
+        // A new map owns no memory, but its destructor takes 60 instructions.
+        mem::forget(mem::replace(response.headers_mut(), headers));
+        response
+    }
+}
+
+#[inline(never)]
+fn reset(headers: &mut HeaderMap, is_json: bool) {
+    headers.clear();
+    if is_json {
+        headers.insert(&CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+    }
+}
+
+#[cold]
+fn internal(error: impl std::error::Error + 'static) -> Rejection {
+    Problem::internal(&error).into()
+}
+
+/// [`Answer::json`] for the generated code of earlier releases.
 ///
 /// # Errors
 ///
-/// The error of the method, and those of [`reply`].
+/// Those of [`Answer::json`].
 pub fn answer<T: Serialize, E: ProblemType>(
     status: u16,
     result: Result<T, E>,
     request: &mut HeaderMap,
 ) -> Result<Response, Rejection> {
-    match result {
-        Ok(value) => {
-            let mut body = Writer::new(buffer::take());
-            let written = value.serialize(&mut body);
-            json(status, request, body, written)
-        }
-        Err(error) => Err(failed(error)),
-    }
+    Ok(Answer::json(status, result)?.into_response(mem::take(request)))
 }
 
-/// Encodes the result of a method that returns `()`.
+/// [`Answer::empty`] for the generated code of earlier releases.
 ///
 /// # Errors
 ///
-/// The error of the method, or 500 for an invalid status code.
+/// Those of [`Answer::empty`].
 pub fn answer_empty<E: ProblemType>(
     status: u16,
     result: Result<(), E>,
 ) -> Result<Response, Rejection> {
-    match result {
-        Ok(()) => empty(status),
-        Err(error) => Err(failed(error)),
-    }
+    Ok(Answer::empty(status, result)?.into_response(HeaderMap::new()))
 }
 
 /// Builds a response with a JSON body.
@@ -52,25 +111,16 @@ pub fn answer_empty<E: ProblemType>(
 pub fn reply<T: Serialize + ?Sized>(status: u16, value: &T) -> Result<Response, Rejection> {
     let mut body = Writer::new(buffer::take());
     let written = value.serialize(&mut body);
-    json(status, &mut HeaderMap::new(), body, written)
+    written_reply(status, body, written)
 }
 
-fn json(
+/// The part of [`reply`] that isn't compiled for each type.
+fn written_reply(
     status: u16,
-    headers: &mut HeaderMap,
     body: Writer,
-    written: Result<(), serde_json::Error>,
+    written: serde_json::Result<()>,
 ) -> Result<Response, Rejection> {
-    if let Err(error) = written {
-        return Err(Problem::internal(&error).into());
-    }
-    let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
-    headers.clear();
-    headers.insert(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
-    let mut response = Response::new(Body::from_buffer(body.buffer));
-    *response.status_mut() = status;
-    std::mem::swap(response.headers_mut(), headers);
-    Ok(response)
+    Ok(Answer::new(status, body.buffer, written)?.into_response(HeaderMap::new()))
 }
 
 /// Builds a response without a body.
@@ -83,7 +133,7 @@ pub fn empty(status: u16) -> Result<Response, Rejection> {
 }
 
 pub(super) fn with_status(status: u16, body: Body) -> Result<Response, Rejection> {
-    let status = StatusCode::from_u16(status).map_err(|error| Problem::internal(&error))?;
+    let status = StatusCode::from_u16(status).map_err(internal)?;
     let mut response = Response::new(body);
     *response.status_mut() = status;
     Ok(response)

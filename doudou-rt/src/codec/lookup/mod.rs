@@ -269,7 +269,7 @@ impl Index {
     fn fixed(&self, path: &str) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];
-            resource.path == path && resource.shape.is_none()
+            is_same(resource.path, path) && resource.shape.is_none()
         };
         self.table.find(hash(path), is).map(|at| &self.resources[at])
     }
@@ -355,7 +355,7 @@ impl Table {
     }
 
     /// Returns the first value with this hash that satisfies `is`.
-    #[inline]
+    #[inline(always)]
     fn find(&self, hash: u64, is: impl Fn(usize) -> bool) -> Option<usize> {
         let mut at = hash as usize;
         loop {
@@ -389,23 +389,34 @@ fn tag(hash: u64) -> u32 {
 /// routes.
 #[inline]
 fn hash(text: &str) -> u64 {
+    mix(words(text).fold(text.len() as u64, |sum, word| mix(sum ^ word)) ^ last_word(text))
+}
+
+/// Compares short texts faster than a call of `memcmp`.
+#[inline(always)]
+fn is_same(one: &str, other: &str) -> bool {
+    one.len() == other.len()
+        && last_word(one) == last_word(other)
+        && words(one).zip(words(other)).all(|(one, other)| one == other)
+}
+
+/// The whole groups of eight bytes.
+#[inline(always)]
+fn words(text: &str) -> impl Iterator<Item = u64> {
+    text.as_bytes().as_chunks().0.iter().map(|word| u64::from_le_bytes(*word))
+}
+
+/// The last eight bytes, or all bytes of a shorter text.
+#[inline(always)]
+fn last_word(text: &str) -> u64 {
     let bytes = text.as_bytes();
-    let mut sum = bytes.len() as u64;
-    let (words, rest) = bytes.as_chunks::<8>();
-    for word in words {
-        sum = mix(sum ^ u64::from_le_bytes(*word));
+    match (bytes.last_chunk(), bytes.first_chunk(), bytes.last_chunk()) {
+        (Some(last), ..) => u64::from_le_bytes(*last),
+        (None, Some(first), Some(last)) => {
+            u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last))
+        }
+        _ => bytes.iter().fold(0, |word, &byte| word << 8 | u64::from(byte)),
     }
-    if !rest.is_empty() {
-        let end = match (bytes.last_chunk::<8>(), rest.first_chunk::<4>(), rest.last_chunk::<4>()) {
-            (Some(last), ..) => u64::from_le_bytes(*last),
-            (None, Some(first), Some(last)) => {
-                u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last))
-            }
-            _ => rest.iter().fold(0, |end, &byte| end << 8 | u64::from(byte)),
-        };
-        sum = mix(sum ^ end);
-    }
-    sum
 }
 
 /// Mixes a hash so that every output bit depends on every input bit.

@@ -27,6 +27,8 @@ const MAX_RAW: usize = 4096;
 thread_local! {
     /// The input of the request whose code runs on this thread.
     static ACTIVE: Cell<Option<Box<Buffers>>> = const { Cell::new(None) };
+    /// The most recently used buffers. Most requests end before the next one begins.
+    static SPARE: Cell<Option<Box<Buffers>>> = const { Cell::new(None) };
     #[allow(clippy::vec_box, reason = "the boxes themselves are reused")]
     static POOL: RefCell<Vec<Box<Buffers>>> = const { RefCell::new(Vec::new()) };
 }
@@ -64,8 +66,7 @@ impl Input {
     /// Creates the input of a request with this path and query.
     #[inline]
     pub(crate) fn new(names: &Arc<SecretNames>, target: &str) -> Self {
-        let pooled = POOL.try_with(|pool| pool.borrow_mut().pop());
-        let mut buffers = pooled.ok().flatten().unwrap_or_default();
+        let mut buffers = SPARE.try_with(Cell::take).ok().flatten().unwrap_or_else(Buffers::pooled);
         // Cloning each time would make all cores write to one reference count.
         if !Arc::ptr_eq(&buffers.names, names) {
             buffers.names = names.clone();
@@ -198,9 +199,23 @@ impl Buffers {
         let size = self.target.capacity() + self.headers.capacity();
         self.target.clear();
         self.headers.clear();
+        if size <= MAX_RETAINED
+            && let Ok(Some(older)) = SPARE.try_with(|spare| spare.replace(Some(self)))
+        {
+            older.add_to_pool();
+        }
+    }
+
+    #[inline(never)]
+    fn pooled() -> Box<Self> {
+        POOL.try_with(|pool| pool.borrow_mut().pop()).ok().flatten().unwrap_or_default()
+    }
+
+    #[inline(never)]
+    fn add_to_pool(self: Box<Self>) {
         let _ = POOL.try_with(|pool| {
             let mut pool = pool.borrow_mut();
-            if size <= MAX_RETAINED && pool.len() < MAX_POOLED {
+            if pool.len() < MAX_POOLED {
                 pool.push(self);
             }
         });

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
-use std::task::Poll;
+use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,7 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::activity::Activity;
 use super::cors::Cors;
-use super::exchange::Dispatcher;
+use super::dispatch::Dispatcher;
 use super::fallback::Fallback;
 use super::framing;
 use super::handler::Layers;
@@ -34,7 +34,8 @@ use super::upgrade::Upgrade;
 use super::worker::ConnectionLimit;
 use crate::body::ServerConnection;
 use crate::manage::{Endpoints, Health};
-use crate::service::Router;
+use crate::metrics::OpenConnection;
+use crate::service::{BoxFuture, Router, allocate};
 use crate::{Config, Problem};
 
 /// Start of the HTTP/2 preface, up to the byte at which the HTTP/1 parser can first fail.
@@ -54,6 +55,8 @@ pub(super) struct Shared {
     pub(super) only_manage: bool,
     /// Whether connections may copy responses; see [`pieces`](super::pieces).
     pub(super) may_copy: bool,
+    /// Whether the services are generated, and no setting adds a step before them.
+    pub(super) is_direct: bool,
     pub(super) cors: Option<Cors>,
     pub(super) fallback: Option<Fallback>,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
@@ -92,6 +95,11 @@ impl Shared {
         // A copy slows down files, and the access log would count copied bytes as sent.
         let has_files = !front.router.sends_only_json || fallback.is_some();
         let may_copy = (per_core || !has_files) && !config.access_log;
+        let is_direct = front.router.is_generated()
+            && !front.has_optional_steps()
+            && config.route_root_path.is_empty()
+            && cors.is_none()
+            && !only_manage;
         Self {
             config,
             http1,
@@ -102,6 +110,7 @@ impl Shared {
             peer,
             only_manage,
             may_copy,
+            is_direct,
             cors,
             fallback,
             draining,
@@ -211,6 +220,15 @@ impl Connection {
         }
     }
 
+    /// Whether a head is known to pass [`check_head`](Self::check_head).
+    #[inline]
+    pub(super) fn is_plain_head<B>(&self, request: &Request<B>, present: Present) -> bool {
+        self.bad_head.get().is_none()
+            && present.hosts == 1
+            && !present.transfer_encoding
+            && request.version() != Version::HTTP_2
+    }
+
     /// Returns the problem for a head that is too large, malformed or ambiguous.
     #[inline]
     pub(super) fn check_head(
@@ -221,8 +239,7 @@ impl Connection {
         if let Some(problem) = self.bad_head.get() {
             return Some(problem.clone());
         }
-        if present.hosts == 1 && !present.transfer_encoding && request.version() != Version::HTTP_2
-        {
+        if self.is_plain_head(request, present) {
             return None;
         }
         let too_large = || HeadLimit::of(&self.shared.config).check(request);
@@ -230,31 +247,37 @@ impl Connection {
     }
 }
 
-/// Serves a connection until it closes, then releases its permit.
-pub(super) async fn serve(
+/// Counts a connection as open, for the limit and the metrics.
+type Counted = (Option<OwnedSemaphorePermit>, Option<OpenConnection>);
+
+/// Returns the task that serves a connection until it closes, and then releases its permit. It is
+/// boxed, because spawning would copy the large future several times.
+pub(super) fn serve(
     stream: TcpStream,
     connection: Arc<Connection>,
     layers: Layers,
-    _permit: Option<OwnedSemaphorePermit>,
-) {
-    let Connection { shared, peer, activity, .. } = &*connection;
-    let _counted = shared.front.connection();
-    activity.watch(poll_fn(|context| Poll::Ready(context.waker().clone())).await);
-    let Some(tls) = &shared.tls else {
-        let socket = Socket::new(stream, connection.clone());
-        return serve_http(socket, None, &connection, layers).await;
+    permit: Option<OwnedSemaphorePermit>,
+) -> BoxFuture<()> {
+    let counted = (permit, connection.shared.front.connection());
+    let socket = Socket::new(stream, connection.clone());
+    let Some(tls) = connection.shared.tls.clone() else {
+        return allocate().pin(serve_http(socket, None, connection, layers, counted));
     };
-    // Boxed to keep the task of a plain connection small.
-    let work = async {
-        match tls.handshake(Socket::new(stream, connection.clone()), activity).await {
+    allocate().pin(async move {
+        connection.activity.watch(waker().await);
+        match tls.handshake(socket, &connection.activity).await {
             Ok(Some((stream, version))) => {
-                serve_http(stream, Some(version), &connection, layers).await;
+                serve_http(stream, Some(version), connection.clone(), layers, counted).await;
             }
             Ok(None) => {}
-            Err(error) => tracing::debug!(%peer, %error, "a handshake failed"),
+            Err(error) => tracing::debug!(peer = %connection.peer, %error, "a handshake failed"),
         }
-    };
-    Box::pin(work).await;
+    })
+}
+
+/// Returns the waker of the current task.
+fn waker() -> impl Future<Output = Waker> {
+    poll_fn(|context| Poll::Ready(context.waker().clone()))
 }
 
 /// A socket, with or without TLS.
@@ -269,10 +292,12 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for T {}
 async fn serve_http(
     stream: impl Stream,
     version: Option<Version>,
-    connection: &Arc<Connection>,
+    connection: Arc<Connection>,
     layers: Layers,
+    _counted: Counted,
 ) {
-    let Connection { shared, peer, activity, .. } = &**connection;
+    let Connection { shared, peer, activity, .. } = &*connection;
+    activity.watch(waker().await);
     let service = Dispatcher { connection: connection.clone(), layers };
     let stream = Intercept::new(stream, connection.clone());
     // The rare cases are boxed to keep the task of an HTTP/1 connection small.

@@ -9,6 +9,7 @@ mod cluster;
 mod connection;
 mod cores;
 mod cors;
+mod dispatch;
 mod error;
 #[cfg(feature = "etcd")]
 mod etcd;

@@ -20,7 +20,6 @@ use super::handler::Layers;
 use super::on_wake::on_wake;
 use super::panic::Panic;
 use super::ticks::Ticks;
-use crate::service::allocate;
 
 /// Time for which a draining server keeps idle connections open, in case a request is in transit.
 const IDLE_GRACE: Duration = Duration::from_millis(500);
@@ -162,8 +161,7 @@ impl Connections {
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
         let (layers, permit) = (self.layers.clone(), self.shared.connection_limit.try_acquire());
-        // Boxing avoids repeated copies of the large future during the spawn.
-        let work = allocate().pin(connection::serve(stream, connection.clone(), layers, permit));
+        let work = connection::serve(stream, connection.clone(), layers, permit);
         self.open.push((connection, tokio::spawn(work)));
         if self.open.len() > self.reap_at {
             self.reap();

@@ -154,19 +154,24 @@ impl Front {
         self.shows_ids = false;
     }
 
-    /// Starts tracking a request from `peer`.
-    #[inline]
-    pub(super) fn arrive<B>(
+    /// Whether [`note_origin`](Self::note_origin) or [`routed`](Self::routed) has any work.
+    pub(super) fn has_optional_steps(&self) -> bool {
+        !self.trusted.is_empty() || self.has_secret_paths || self.logs.is_some()
+    }
+
+    /// Starts tracking a request. `found` is its route for the metrics, if that is already known.
+    #[inline(always)]
+    pub(super) fn arrive(
         &self,
-        request: &mut Request<B>,
+        headers: &mut HeaderMap,
         present: Present,
-        peer: SocketAddr,
+        found: Option<Match>,
     ) -> Arrival {
         Arrival {
             start: self.metrics.is_some().then(Instant::now),
-            route: None,
-            current: self.current(request.headers_mut(), present),
-            notes: if self.trusted.is_empty() { None } else { self.note_origin(request, peer) },
+            route: self.metrics.as_ref().and(found).map(|found| self.router.index(found)),
+            current: self.current(headers, present),
+            notes: None,
         }
     }
 
@@ -187,8 +192,16 @@ impl Front {
         }
     }
 
-    #[cold]
-    fn note_origin<B>(&self, request: &mut Request<B>, peer: SocketAddr) -> Option<Box<Notes>> {
+    /// Finds the client of a request that a trusted proxy has forwarded.
+    #[inline]
+    pub(super) fn note_origin<B>(
+        &self,
+        request: &mut Request<B>,
+        peer: SocketAddr,
+    ) -> Option<Box<Notes>> {
+        if self.trusted.is_empty() {
+            return None;
+        }
         let mut origin = Origin::find(request.headers_mut(), peer, &self.trusted)?;
         let forwarded = std::mem::take(&mut origin.forwarded);
         if forwarded != Forwarded::default() {
@@ -290,7 +303,7 @@ impl Front {
     }
 
     /// Reads the id, trace and deadline from the headers.
-    #[inline]
+    #[inline(always)]
     fn current(&self, headers: &mut HeaderMap, present: Present) -> Current {
         let Some(ids) = &self.ids else { return Current::NOTHING };
         let id = match (present.request_id, self.shows_ids) {

@@ -40,3 +40,11 @@ pub(crate) fn map<'a, T: Sync, R: Send>(
     batches.sort_unstable_by_key(|(number, _)| *number);
     batches.into_iter().flat_map(|(_, results)| results).collect()
 }
+
+/// Drops the items, on another thread if they are many. That thread isn't waited for.
+pub(crate) fn discard<T: Send + 'static>(items: Vec<T>) {
+    if items.len() >= BATCH * MAX_THREADS {
+        // If the thread can't be started, the items are dropped here.
+        let _ = thread::Builder::new().spawn(move || drop(items));
+    }
+}

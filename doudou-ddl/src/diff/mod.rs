@@ -98,6 +98,7 @@ pub fn diff_understood(
     let desired = parallel::map(&declared, to_canonical);
     let actual = parallel::map(&actual.tables, |table| canonical(table, server));
     let plan = order::plan(&declared, desired, &actual, server, options, &mut conflicts);
+    parallel::discard(actual);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
 }
 

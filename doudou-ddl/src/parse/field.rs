@@ -94,6 +94,8 @@ impl Attributes {
 
     fn read_item(&mut self, item: &Item, problems: &mut Vec<Problem>) {
         if let Some(kind) = index::kind(&item.name) {
+            // An index is large, and a field rarely has two.
+            self.indexes.reserve_exact(1);
             self.indexes.push(IndexSyntax::on_field(item, kind, problems));
             return;
         }

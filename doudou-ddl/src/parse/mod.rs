@@ -72,6 +72,7 @@ pub use names::{column_name, foreign_key_name, index_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 use crate::model::Schema;
+use crate::parallel;
 
 /// The result of parsing a domain.
 #[derive(Debug, Default)]
@@ -119,7 +120,8 @@ pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
     let structs = reader.tables();
     let drafts = table::assemble(&mut reader, &structs, prefix);
     check::check(&drafts, &mut reader.problems);
-    let reader::Reader { mut modules, problems, .. } = reader;
+    // The block moves the whole reader, so that only `structs` still refers to the structs.
+    let reader::Reader { mut modules, problems, .. } = { reader };
     let mut places = BTreeMap::new();
     let mut tables = Vec::new();
     let found = problem::locate_all(problems, &mut modules);
@@ -134,6 +136,7 @@ pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
         let (at, ident) = (span.range().start, draft.ident.clone());
         sites.insert(draft.table.name.clone(), Site { file, at, ident, fields: fields.collect() });
     }
+    parallel::discard(structs);
     let diagnostics = Diagnostics::new(modules.sources, found);
     for (draft, span) in drafts.into_iter().zip(spans) {
         places.insert(draft.table.name.clone(), diagnostics.locate(span));

@@ -234,6 +234,9 @@ impl Modules {
     }
 
     fn import(&mut self, module: ModuleId, path: Vec<String>, query: Query<'_>) -> Option<Target> {
+        if self.names_other_crate(module, &path) {
+            return Some(Target::Extern(path));
+        }
         let key = (module, path, query.namespace);
         if let Some(known) = self.imports.get(&key) {
             return known.clone();
@@ -242,6 +245,19 @@ impl Modules {
         let target = self.resolve_path(module, &key.1, query.namespace, query.depth + 1);
         self.imports.insert(key, target.clone());
         target
+    }
+
+    /// Whether an import resolves to its own path in another crate, as most do. Finding that out is
+    /// cheaper than caching it.
+    fn names_other_crate(&self, module: ModuleId, path: &[String]) -> bool {
+        let Module { bindings, warnings, has_globs, .. } = &self.modules[module.0];
+        path.first().is_some_and(|first| {
+            !(*has_globs
+                || matches!(&**first, "" | "crate" | "self" | "super")
+                || bindings.contains_key(first)
+                || warnings.contains_key(first)
+                || self.runtime.as_ref() == Some(first))
+        })
     }
 
     /// Resolves the glob imports of a module and of all modules that they lead to.

@@ -1,6 +1,7 @@
 //! Compares the compile time of a service with its equivalents in other frameworks.
 //!
-//! `cargo bench -p doudou-tests --bench compile`; see `docs/performance.md`.
+//! `cargo bench -p doudou-tests --bench compile`; see `docs/performance.md`. The argument
+//! `goals` selects a closer comparison of the debug build with axum.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 
@@ -9,7 +10,7 @@ use std::path::{Path, PathBuf};
 use doudou_bench_rig::Error;
 use doudou_bench_rig::endpoints::Framework;
 use doudou_bench_rig::package::{self, Cost, Package};
-use doudou_bench_rig::table::table;
+use doudou_bench_rig::table::{goal, median, table};
 
 /// Numbers of endpoints per service.
 const SIZES: [usize; 2] = [100, 500];
@@ -19,12 +20,27 @@ const COMMANDS: [(&str, &[&str]); 3] =
 /// Number of repetitions. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 3;
 
+/// The debug build, the same up to earlier stages, and with the profile that `doudou new` writes.
+const DEBUG_BUILDS: [(&str, &[&str]); 4] = [
+    ("cargo build", &["build"]),
+    ("without linking", &["rustc", "--", "-Clinker=true"]),
+    ("cargo check", &["check"]),
+    ("line tables only", &["build", "--config", "profile.dev.debug='line-tables-only'"]),
+];
+/// Number of runs of each of these. Differences of times need more runs than the times do.
+const ROUNDS: usize = 11;
+
 fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let asked = |option: &str| arguments.iter().any(|argument| argument == option);
     // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     if !asked("--bench") || asked("--test") {
         return smoke();
+    }
+    if asked("goals") {
+        println!("Debug build of 100 endpoints: CPU seconds, medians of {ROUNDS} rounds\n");
+        println!("{}", beside_axum()?);
+        return Ok(());
     }
     // Arguments select commands by name. Numeric arguments replace the default endpoint counts.
     let numbers: Vec<usize> = arguments.iter().filter_map(|number| number.parse().ok()).collect();
@@ -75,12 +91,6 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
         }
         header.extend([format!("{size} endpoints"), "added".to_owned(), "ratio".to_owned()]);
         let seconds = costs.map(|cost| cost.time().as_secs_f64());
-        let added = |wanted| {
-            let own = Framework::ALL.iter().position(|framework| *framework == wanted);
-            own.map_or(f64::NAN, |at| seconds[at] - seconds[wanted.floor()])
-        };
-        let share = added(Framework::Server) / added(Framework::Axum);
-        println!("{size} endpoints: doudou's server adds {share:.2} of what axum adds\n");
         for ((row, framework), own) in rows.iter_mut().zip(Framework::ALL).zip(seconds) {
             let floor = seconds[framework.floor()];
             let added = own - floor;
@@ -93,6 +103,29 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
     }
     let header: Vec<&str> = header.iter().map(String::as_str).collect();
     Ok(table(&header, &rows))
+}
+
+/// Compares the time that doudou's server and axum add to serde's derives.
+fn beside_axum() -> Result<String, Error> {
+    let [serde, axum, server] =
+        [Framework::Serde, Framework::Axum, Framework::Server].map(|it| package(it, 100));
+    let packages = [serde?, axum?, server?];
+    let (mut rows, mut shares) = (Vec::new(), Vec::new());
+    for (name, command) in DEBUG_BUILDS {
+        let mut rounds = [[0.0; 3]; 1 + ROUNDS];
+        for (package, seconds) in rounds.iter_mut().flat_map(|round| packages.iter().zip(round)) {
+            package.touch("src/main.rs")?;
+            *seconds = package.cargo(command)?.time().as_secs_f64();
+        }
+        // The first round builds the dependencies.
+        let middle = |of: fn(&[f64; 3]) -> f64| median(rounds[1..].iter().map(of).collect());
+        let (axum, ours) = (middle(|it| it[1] - it[0]), middle(|it| it[2] - it[0]));
+        let cells = [middle(|it| it[0]), axum, ours, ours / axum].map(|it| format!("{it:.2}"));
+        rows.push([name.to_owned()].into_iter().chain(cells).collect());
+        shares.push(ours / axum);
+    }
+    let table = table(&["", "serde's derives", "axum adds", "doudou adds", "ratio"], &rows);
+    Ok(table + "\n" + &goal("debug build beside axum", [shares[0]], 1.0 / 3.0))
 }
 
 /// Checks that the doudou service compiles and that the other sources can be generated.

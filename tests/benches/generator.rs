@@ -1,6 +1,7 @@
 //! Times the generator on 1,000 methods and at growing sizes, and `cargo check` on its output.
 //!
-//! `cargo bench -p doudou-tests --bench generator`; see `docs/performance.md`.
+//! `cargo bench -p doudou-tests --bench generator`; see `docs/performance.md`. The argument
+//! `goals` selects the growth.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 
@@ -10,7 +11,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use doudou_bench_rig::package::{self, Cost, Package};
-use doudou_bench_rig::table::table;
+use doudou_bench_rig::table::{goal, median, table};
 use doudou_bench_rig::{Error, growth, process, synthetic};
 
 /// Number of resources, each with two structs and four methods.
@@ -19,6 +20,8 @@ const RESOURCES: usize = 250;
 const RUNS: usize = 5;
 /// The two sizes at which growth is measured.
 const SIZES: [usize; 2] = [300, 3_000];
+/// Number of runs at both sizes. The median counts, because a short run escapes noise more often.
+const PAIRS: usize = 9;
 /// Number of compiler runs.
 const CHECKS: usize = 3;
 
@@ -35,6 +38,11 @@ fn main() -> Result<(), Error> {
 
     let programs = process::build(&["generate"], "dev")?;
     let generate = programs.join("generate");
+    println!("\nGenerator at ten times the size: CPU time, medians of {PAIRS} pairs of runs\n");
+    println!("{}", growth(&generate, &package)?);
+    if asked("goals") {
+        return Ok(());
+    }
     println!(
         "\nGenerator, not optimised, as in a build script: {} methods, {} structs, {} lines\n",
         4 * RESOURCES,
@@ -42,8 +50,6 @@ fn main() -> Result<(), Error> {
         text.lines().count()
     );
     println!("{}", phases(&generate, &package)?);
-    println!("Growth at ten times the size; the goal is at most 12 times the CPU time\n");
-    println!("{}", growth(&generate, &package)?);
     println!("cargo check of the service's crate alone, not incremental\n");
     println!("{}", checks(&generate, &package)?);
     Ok(())
@@ -108,21 +114,22 @@ fn phases(generate: &Path, package: &Package) -> Result<String, Error> {
 
 /// Times the generator on services that grow in one respect each.
 fn growth(generate: &Path, package: &Package) -> Result<String, Error> {
-    let mut rows = Vec::new();
+    let (mut rows, mut ratios) = (Vec::new(), Vec::new());
     for growth::Dimension { name, .. } in growth::DIMENSIONS {
-        let mut shortest = [Duration::MAX; 2];
-        for _ in 0..RUNS {
-            for (size, shortest) in SIZES.iter().zip(&mut shortest) {
-                *shortest = run(generate, package, &format!("{name}={size}"))?.min(*shortest);
-                fs::remove_dir_all(out(package))?;
-            }
+        let mut pairs = [[0.0; 2]; PAIRS];
+        for (size, seconds) in pairs.iter_mut().flat_map(|pair| SIZES.iter().zip(pair)) {
+            *seconds = run(generate, package, &format!("{name}={size}"))?.as_secs_f64();
+            fs::remove_dir_all(out(package))?;
         }
-        let [small, large] = shortest;
-        let ratio = format!("{:.1}", large.div_duration_f64(small));
-        rows.push(vec![(*name).to_owned(), milliseconds(small), milliseconds(large), ratio]);
+        let ratio = median(pairs.map(|[small, large]| large / small).into());
+        let time = |at: usize| Duration::from_secs_f64(median(pairs.map(|pair| pair[at]).into()));
+        let [small, large] = [0, 1].map(time).map(milliseconds);
+        rows.push(vec![(*name).to_owned(), small, large, format!("{ratio:.1}")]);
+        ratios.push(ratio);
     }
     fs::create_dir(out(package))?;
-    Ok(table(&["", &SIZES[0].to_string(), &SIZES[1].to_string(), "ratio"], &rows))
+    let table = table(&["", &SIZES[0].to_string(), &SIZES[1].to_string(), "ratio"], &rows);
+    Ok(table + "\n" + &goal("the generator at ten times the size", ratios, 12.0))
 }
 
 fn milliseconds(time: Duration) -> String {

@@ -2,7 +2,7 @@
 //!
 //! `cargo bench -p doudou-tests --bench requests`; see `docs/performance.md`. The arguments
 //! `throughput`, `large`, `memory` and `instructions` select parts, and `quick` omits the servers
-//! that are built as separate packages.
+//! that are built as separate packages. `goals` is short for `quick instructions`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 
@@ -13,9 +13,9 @@ use std::time::Duration;
 use criterion::{Criterion, SamplingMode, Throughput};
 use doudou_bench_rig::api::UsersServer;
 use doudou_bench_rig::generated::{self, Form};
-use doudou_bench_rig::load::{self, CONNECTION, LARGE, Load, SCENARIOS, Scenario};
+use doudou_bench_rig::load::{self, CONNECTION, HEADERS, LARGE, Load, SCENARIOS, Scenario};
 use doudou_bench_rig::process::{self, Program, Server};
-use doudou_bench_rig::table::{grouped, median, table};
+use doudou_bench_rig::table::{goal, grouped, median, table};
 use doudou_bench_rig::users::MadeUp;
 use doudou_bench_rig::{Error, by_hand, callgrind, peers, routes};
 use doudou_rt::Service;
@@ -31,6 +31,8 @@ const BATCH: usize = 100;
 /// Number of unused routes added to the servers with many routes.
 const MORE_ROUTES: usize = 500;
 const BARE: &str = "doudou, bare";
+const STACK: &str = "doudou, default stack";
+const PER_CORE: &str = "doudou, per core";
 const LAST_OF_64: &str = "bare, last of 64 services";
 
 fn main() -> Result<(), Error> {
@@ -40,8 +42,8 @@ fn main() -> Result<(), Error> {
         return smoke();
     }
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let all = !["throughput", "large", "memory", "instructions"].into_iter().any(asked);
-    let quick = asked("quick");
+    let all = !["throughput", "large", "memory", "instructions", "goals"].into_iter().any(asked);
+    let quick = asked("quick") || asked("goals");
     let (programs, [layer, last]) = programs(&folder.join("programs"), quick)?;
     let with_variants = [&programs[..], &[layer, last.clone()]].concat();
     let start = |program: &Program| Server::start(program, &[], &[]);
@@ -63,7 +65,7 @@ fn main() -> Result<(), Error> {
     }
     if !callgrind::is_there() {
         println!("Valgrind isn't installed: instructions aren't counted.");
-    } else if all || asked("instructions") {
+    } else if all || asked("instructions") || asked("goals") {
         let profiles = folder.join("requests");
         println!("Instructions, 1 connection, {} worker thread\n", process::WORKERS);
         println!("{}", instructions_table(&with_variants, &profiles)?);
@@ -107,10 +109,10 @@ fn programs(folder: &Path, quick: bool) -> Result<(Vec<Program>, [Program; 2]), 
         programs.extend(peers::programs(folder)?);
     }
     programs.push(program(BARE, "generated", &["bare"]));
-    programs.push(program("doudou, default stack", "generated", &["stack"]));
+    programs.push(program(STACK, "generated", &["stack"]));
     // Pin it to one core, so that it has one thread like the other servers.
     let under = &["taskset", "--cpu-list", "0"];
-    programs.push(Program { under, ..program("doudou, per core", "generated", &["per-core"]) });
+    programs.push(Program { under, ..program(PER_CORE, "generated", &["per-core"]) });
     let layer = program("bare, timeout layer", "generated", &["layer"]);
     Ok((programs, [layer, program(LAST_OF_64, "generated", &["last-of-64"])]))
 }
@@ -156,7 +158,7 @@ fn smoke() -> Result<(), Error> {
 
 fn works(address: std::net::SocketAddr) -> Result<(), Error> {
     load::wait_for(address, Duration::from_secs(10))?;
-    for scenario in SCENARIOS.iter().chain([&CONNECTION]) {
+    for scenario in SCENARIOS.iter().chain([&HEADERS, &CONNECTION]) {
         Load::open(address, scenario, 2)?.send(5)?;
     }
     Ok(())
@@ -277,7 +279,7 @@ fn memory_table(programs: &[Program]) -> Result<String, Error> {
 
 fn instructions_table(programs: &[Program], profiles: &Path) -> Result<String, Error> {
     let [page, user, ping] = SCENARIOS;
-    let scenarios = [page, user, ping, CONNECTION];
+    let scenarios = [page, user, ping, HEADERS, CONNECTION];
     let mut counts: Vec<Vec<f64>> = Vec::new();
     for program in programs {
         counts.push(callgrind::count(program, &scenarios, profiles)?);
@@ -296,9 +298,19 @@ fn instructions_table(programs: &[Program], profiles: &Path) -> Result<String, E
     let columns = scenarios.iter().flat_map(|scenario| [scenario.name, "ratio"]);
     let mut text = table(&[""].into_iter().chain(columns).collect::<Vec<_>>(), &rows);
     let of = |name| programs.iter().position(|program| program.name == name).map(|at| &counts[at]);
-    if let (Some(last), Some(only)) = (of(LAST_OF_64), of(BARE)) {
-        let ratios: Vec<f64> = last.iter().zip(only).map(|(last, only)| last / only).collect();
-        text += &format!("\nThe last of 64 services beside the only one: {ratios:.3?}\n");
+    if let [Some(bare), Some(stack), Some(per_core), Some(last)] =
+        [BARE, STACK, PER_CORE, LAST_OF_64].map(of)
+    {
+        text.push('\n');
+        for (name, own, baseline, columns, limit) in [
+            ("bare", bare, &counts[0], 0..3, 1.0),
+            ("default stack", stack, &counts[0], 0..3, 1.1),
+            ("per core", per_core, &counts[0], 0..3, 0.9),
+            ("new connection", bare, &counts[0], 4..5, 1.05),
+            ("the last of 64 services beside the only one", last, bare, 0..3, 1.05),
+        ] {
+            text += &goal(name, columns.map(|at| own[at] / baseline[at]), limit);
+        }
     }
     Ok(text)
 }

@@ -1,6 +1,7 @@
 //! Measures the time to read, compare and create 1,000 tables.
 //!
-//! `cargo bench -p doudou-tests --bench tables`; see `docs/performance.md`.
+//! `cargo bench -p doudou-tests --bench tables`; see `docs/performance.md`. The argument
+//! `goals` omits the databases.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 #![allow(clippy::unwrap_used, reason = "shared with the tests, whose panics say why")]
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use doudou_bench_rig::table::table;
+use doudou_bench_rig::table::{goal, median, table};
 use doudou_bench_rig::{Error, tables};
 use doudou_ddl::database::{ApplyOptions, Connection, apply, plan};
 use doudou_ddl::{Options, Plan, Schema, diff, parse};
@@ -30,6 +31,11 @@ const TABLES: usize = 1_000;
 /// Repetitions of the fast steps. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 7;
 
+/// Number of processes that parse and compare the structs once, as the program does.
+const PROCESSES: usize = 21;
+/// The variable that gives such a process its folder.
+const ONCE: &str = "DOUDOU_BENCH_ONCE";
+
 /// The minimum queries needed to read the catalogue, as a baseline.
 const CATALOGUE: [&str; 5] = [
     "SELECT * FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()",
@@ -41,12 +47,20 @@ const CATALOGUE: [&str; 5] = [
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Error> {
+    if let Some(declared) = std::env::var_os(ONCE) {
+        println!("{}", parse_and_compare(declared.as_ref())?.as_secs_f64() * 1e3);
+        return Ok(());
+    }
     let asked = |option: &str| std::env::args().any(|argument| argument == option);
     // `cargo test` passes neither flag, and `cargo bench -- --test` passes both.
     let (tables, runs) = if !asked("--bench") || asked("--test") { (3, 1) } else { (TABLES, RUNS) };
     let declared = declare(tables)?;
-    let (parsing, comparing) = without_server(&declared, runs)?;
-    println!("\n{tables} structs: parse {}, compare {}\n", ms(parsing), ms(comparing));
+    let times = (0..PROCESSES).map(|_| in_new_process(&declared)).collect::<Result<Vec<_>, _>>()?;
+    println!("\n{tables} structs: ms to parse and compare in a new process: {times:.0?}\n");
+    println!("{}", goal("median ms to parse and compare", [median(times)], 100.0));
+    if asked("goals") {
+        return Ok(());
+    }
     let mut rows = Vec::new();
     for server in servers() {
         let database = server.database("bench").await;
@@ -72,19 +86,15 @@ fn schema(folder: &Path) -> Result<Schema, Error> {
     Ok(parsed.schema)
 }
 
-/// Returns the shortest time of `runs` runs.
-fn shortest<T>(runs: usize, mut work: impl FnMut() -> Result<T, Error>) -> Result<Duration, Error> {
-    let mut best = Duration::MAX;
-    for _ in 0..runs {
-        let started = Instant::now();
-        work()?;
-        best = best.min(started.elapsed());
-    }
-    Ok(best)
+/// Returns the time of [`parse_and_compare`] in milliseconds.
+fn in_new_process(declared: &Path) -> Result<f64, Error> {
+    let mut command = Command::new(std::env::current_exe()?);
+    let output = command.env(ONCE, declared).stderr(Stdio::inherit()).output()?;
+    Ok(String::from_utf8(output.stdout)?.trim().parse()?)
 }
 
-fn without_server(declared: &Path, runs: usize) -> Result<(Duration, Duration), Error> {
-    let parsing = shortest(runs, || schema(declared))?;
+fn parse_and_compare(declared: &Path) -> Result<Duration, Error> {
+    let started = Instant::now();
     let schema = schema(declared)?;
     let server = doudou_ddl::Server {
         flavor: doudou_ddl::model::Flavor::MariaDb,
@@ -96,12 +106,10 @@ fn without_server(declared: &Path, runs: usize) -> Result<(Duration, Duration), 
         lower_case_tables: false,
         charsets: doudou_ddl::model::Charsets::default(),
     };
-    let comparing =
-        shortest(runs, || match diff(&schema, &schema, &server, &Options::default()) {
-            Ok(plan) if plan.is_empty() => Ok(()),
-            other => Err(format!("tables differ from themselves: {other:?}").into()),
-        })?;
-    Ok((parsing, comparing))
+    match diff(&schema, &schema, &server, &Options::default()) {
+        Ok(plan) if plan.is_empty() => Ok(started.elapsed()),
+        other => Err(format!("tables differ from themselves: {other:?}").into()),
+    }
 }
 
 async fn with_server(

@@ -18,6 +18,8 @@ pub struct Scenario {
     pub method: &'static str,
     /// The path and the query.
     pub path: &'static str,
+    /// Header lines besides the host and those of the body.
+    pub headers: &'static str,
     /// The JSON body; empty for none.
     pub body: &'static str,
     /// Expected response status.
@@ -32,6 +34,7 @@ pub const SCENARIOS: [Scenario; 3] = [
         name: "POST /page/users",
         method: "POST",
         path: "/page/users",
+        headers: "",
         body: r#"{"filter":{"name":"","dept":10},"page":{"orders":[{"column":"id","direction":"desc"}],"pageNo":1,"size":10}}"#,
         status: 200,
         reconnect: false,
@@ -40,6 +43,7 @@ pub const SCENARIOS: [Scenario; 3] = [
         name: "GET /user?id=42",
         method: "GET",
         path: "/user?id=42",
+        headers: "",
         body: "",
         status: 200,
         reconnect: false,
@@ -48,6 +52,7 @@ pub const SCENARIOS: [Scenario; 3] = [
         name: "GET /ping",
         method: "GET",
         path: "/ping",
+        headers: "",
         body: "",
         status: 200,
         reconnect: false,
@@ -57,6 +62,16 @@ pub const SCENARIOS: [Scenario; 3] = [
 /// The scenario that opens a new connection for every request.
 pub const CONNECTION: Scenario =
     Scenario { name: "connection, GET /ping", reconnect: true, ..SCENARIOS[2] };
+
+/// A request with the headers that a client library and a proxy typically add.
+pub const HEADERS: Scenario = Scenario {
+    name: "GET /user, 8 headers",
+    headers: "user-agent: python-requests/2.32.3\r\naccept: */*\r\n\
+              accept-encoding: gzip, deflate\r\nconnection: keep-alive\r\n\
+              authorization: Bearer 0123456789abcdef0123456789abcdef\r\n\
+              x-forwarded-for: 192.0.2.1\r\nx-forwarded-proto: https\r\n",
+    ..SCENARIOS[1]
+};
 
 /// A response of 400 KiB from one of the [`fillers`](crate::fillers).
 pub const LARGE: Scenario = Scenario { name: "400 KiB", path: "/page/s0", ..SCENARIOS[2] };
@@ -76,8 +91,8 @@ const OTHERS: [Scenario; 6] = [
 
 impl Scenario {
     fn request(&self) -> Vec<u8> {
-        let Self { method, path, body, .. } = self;
-        let mut request = format!("{method} {path} HTTP/1.1\r\nhost: localhost\r\n");
+        let Self { method, path, headers, body, .. } = self;
+        let mut request = format!("{method} {path} HTTP/1.1\r\nhost: localhost\r\n{headers}");
         if !body.is_empty() {
             let length = body.len();
             request += &format!("content-type: application/json\r\ncontent-length: {length}\r\n");

@@ -69,7 +69,7 @@ impl Package {
     /// The package doesn't compile.
     pub fn cargo(&self, arguments: &[&str]) -> Result<Cost, Error> {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.args(arguments).arg("--quiet").current_dir(&self.folder);
+        cargo.arg("--quiet").args(arguments).current_dir(&self.folder);
         cargo.env("CARGO_INCREMENTAL", "0").env("CARGO_TARGET_DIR", &self.target);
         let (clock, start) = (Instant::now(), cpu::of_children());
         if !cargo.status()?.success() {

@@ -57,3 +57,11 @@ pub fn median(mut values: Vec<f64>) -> f64 {
         (Some(&upper), _) => f64::midpoint(values[middle - 1], upper),
     }
 }
+
+/// Returns a line that compares the largest of the `measured` values with the goal `limit`.
+#[must_use]
+pub fn goal(name: &str, measured: impl IntoIterator<Item = f64>, limit: f64) -> String {
+    let worst = measured.into_iter().fold(f64::NAN, f64::max);
+    let verdict = if worst <= limit { "met" } else { "MISSED" };
+    format!("goal {verdict}: {name}: {worst:.3}, limit {limit:.3}\n")
+}

@@ -1,10 +1,11 @@
 //! Request and response types, as serde serializes them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use serde_json::{Number, Value};
 
-use super::{Reply, Rules};
+use super::{Reply, Rules, ident_text};
 use crate::diagnostics::Span;
 
 /// An index into [`Service::types`](super::Service::types).
@@ -497,9 +498,54 @@ pub struct Enum {
     /// The integer type, if the variants are serialized as numbers. Each variant's `wire` is then
     /// its number in decimal.
     pub repr: Option<Integer>,
+    /// The number of variants without data.
+    pub(crate) units: usize,
+    /// Built at the first search for a variant.
+    index: OnceLock<Box<VariantIndex>>,
+}
+
+/// The positions of an enum's variants. Of several matches, the first counts.
+#[derive(Debug, Clone, Default)]
+struct VariantIndex {
+    by_ident: BTreeMap<String, usize>,
+    by_wire: BTreeMap<String, usize>,
+    other: Option<usize>,
 }
 
 impl Enum {
+    pub(crate) fn new(
+        tagging: Tagging,
+        variants: Vec<Variant>,
+        closed: bool,
+        repr: Option<Integer>,
+    ) -> Self {
+        let units = variants.iter().filter(|variant| matches!(variant.data, Data::None)).count();
+        Self { tagging, variants, closed, repr, units, index: OnceLock::new() }
+    }
+
+    fn index(&self) -> &VariantIndex {
+        self.index.get_or_init(|| {
+            let mut index = VariantIndex::default();
+            for (position, variant) in self.variants.iter().enumerate() {
+                index.by_ident.entry(ident_text(&variant.ident)).or_insert(position);
+                index.by_wire.entry(variant.wire.clone()).or_insert(position);
+                index.other = index.other.or(variant.other.then_some(position));
+            }
+            Box::new(index)
+        })
+    }
+
+    /// Returns the variant with this Rust name.
+    pub(crate) fn by_ident(&self, ident: &str) -> Option<&Variant> {
+        self.variants.get(*self.index().by_ident.get(&ident_text(&ident))?)
+    }
+
+    /// Returns the first variant that has this wire name or accepts any name.
+    pub(crate) fn by_wire(&self, name: &str) -> Option<&Variant> {
+        let VariantIndex { by_wire, other, .. } = self.index();
+        self.variants.get(*by_wire.get(name).into_iter().chain(other).min()?)
+    }
+
     /// Returns the string or number that identifies a variant.
     #[must_use]
     pub fn value(&self, variant: &Variant) -> Value {
@@ -516,8 +562,7 @@ impl Enum {
     /// Whether every variant is serialized as a string or a number.
     #[must_use]
     pub fn is_text(&self) -> bool {
-        self.tagging == Tagging::External
-            && self.variants.iter().all(|variant| matches!(variant.data, Data::None))
+        self.tagging == Tagging::External && self.units == self.variants.len()
     }
 }
 

@@ -7,7 +7,7 @@ use syn::{Expr, Item, Stmt, UnOp};
 use super::example::{literal_value, negative};
 use super::modules::{ModuleId, segments_of};
 use super::types::{Types, derives};
-use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper, ident_text};
+use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper};
 
 /// Maximum depth of constants that refer to other constants.
 const MAX_DEPTH: usize = 16;
@@ -250,8 +250,7 @@ fn is_path(expression: &Expr, names: &[&str]) -> bool {
 
 /// Returns the JSON form of a unit variant.
 fn variant_value(item: &Enum, ident: &str) -> Option<Value> {
-    let is_it = |variant: &&crate::model::Variant| ident_text(&variant.ident) == ident_text(&ident);
-    let variant = item.variants.iter().find(is_it)?;
+    let variant = item.by_ident(ident)?;
     if !matches!(variant.data, Data::None) {
         return None;
     }

@@ -37,7 +37,7 @@ impl Types<'_> {
             let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
             self.report(other.span, message, help);
         }
-        Some(TypeKind::Enum(Enum { tagging, variants, closed, repr: None }))
+        Some(TypeKind::Enum(Enum::new(tagging, variants, closed, None)))
     }
 
     fn read_variant(

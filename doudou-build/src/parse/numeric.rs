@@ -63,7 +63,7 @@ impl Types<'_> {
             number += 1;
         }
         let tagging = Tagging::External;
-        Some(TypeKind::Enum(Enum { tagging, variants, closed: false, repr: Some(repr) }))
+        Some(TypeKind::Enum(Enum::new(tagging, variants, false, Some(repr))))
     }
 
     /// Evaluates literals, constants and simple arithmetic such as `1 << 4`.

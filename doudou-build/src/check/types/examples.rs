@@ -110,8 +110,7 @@ impl Checker<'_> {
     }
 
     fn variant(self, value: &Value, item: &Enum) -> bool {
-        let find =
-            |name: &str| item.variants.iter().find(|variant| variant.wire == name || variant.other);
+        let find = |name: &str| item.by_wire(name);
         let data = |variant: &Variant, value: &Value, beside: &[&str]| match &variant.data {
             Data::None => true,
             Data::Value(inner) => self.ty(value, &inner.ty),

@@ -6,11 +6,10 @@ use crate::model::{Data, Enum, Tagging, Type, TypeKind, Variant};
 
 /// Returns the JSON type of the variants if they all have the same one.
 pub(super) fn kind(item: &Enum) -> Option<&'static str> {
-    let is_text = |variant: &Variant| matches!(variant.data, Data::None);
     match item.tagging {
         _ if item.repr.is_some() => Some("integer"),
-        Tagging::External if item.variants.iter().all(is_text) => Some("string"),
-        Tagging::External if item.variants.iter().any(is_text) => None,
+        Tagging::External if item.is_text() => Some("string"),
+        Tagging::External if item.units > 0 => None,
         Tagging::External | Tagging::Internal { .. } | Tagging::Adjacent { .. } => Some("object"),
         Tagging::Untagged => None,
     }

@@ -33,10 +33,11 @@ pub(super) fn rewrite(schemas: Schemas<'_>, document: &mut Node) {
     let mut components = Components::new(named.take());
     tree::each_operation(document, |operation| operations::rewrite(&components, operation));
     components.each_schema(document, &mut |_, schema| keywords::decimal(schema));
+    let null_types = &mut references::NullTypes::new();
     components.each_schema(document, &mut |components, schema| {
         keywords::rewrite(components, schema);
         if !schemas.is_3_1() {
-            references::rewrite(components, schema);
+            references::rewrite(components, null_types, schema);
         }
     });
     errors::rewrite(schemas.service, &mut components, document);

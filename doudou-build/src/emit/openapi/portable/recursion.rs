@@ -30,9 +30,10 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
     let (mut all, mut required, mut optional) = (Graph::new(), Graph::new(), Graph::new());
     components.each_component(|_, name, schema| {
         all.insert(name.to_owned(), held(schema));
+        let listed = required_names(schema);
         for (key, property) in schema.members_of("properties") {
-            let is_required = schema.items_of("required").contains(&key.into())
-                && !property.variants().iter().any(Node::is_null_schema);
+            let is_required =
+                listed.contains(key) && !property.variants().iter().any(Node::is_null_schema);
             let graph = if is_required { &mut required } else { &mut optional };
             graph.entry(name.to_owned()).or_default().extend(held(property));
         }
@@ -40,23 +41,23 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
     let before_cycles = leading_to_cycles(&all);
     let in_cycles = &before_cycles & &leading_to_cycles(&reversed(&all));
     components.each_component(|components, _, schema| {
-        let (listed, mut optional) = (schema.items_of("required").to_vec(), Vec::new());
+        let (listed, mut optional) = (required_names(schema), BTreeSet::new());
         for (name, property) in schema.members_of_mut("properties") {
             let [value, null] = property.items_of("anyOf") else { continue };
             if !null.is_null_schema()
                 || held(value).is_disjoint(&before_cycles)
-                || !listed.contains(&Node::from(&*name))
+                || !listed.contains(name)
             {
                 continue;
             }
             // Here ogen recognises `null` only in `type`. Otherwise it needs an optional field.
             match is_3_1 && components.json_types(value) == ["object"].into() {
                 true => property.set("type", Node::list(["object".into(), "null".into()])),
-                false => optional.push(Node::from(&*name)),
+                false => optional.extend([name.clone()]),
             }
         }
         if let Some(Node::List(required)) = schema.get_mut("required") {
-            required.retain(|name| !optional.contains(name));
+            required.retain(|name| name.string().is_none_or(|name| !optional.contains(name)));
             if required.is_empty() {
                 schema.extract("required");
             }
@@ -70,6 +71,10 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
             schema.set("x-ogen-name", format!("A0{name}"));
         }
     });
+}
+
+fn required_names(schema: &Node) -> BTreeSet<String> {
+    schema.items_of("required").iter().filter_map(Node::string).map(str::to_owned).collect()
 }
 
 fn held(schema: &Node) -> BTreeSet<String> {

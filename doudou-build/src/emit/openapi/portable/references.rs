@@ -1,11 +1,16 @@
 //! Rewrites nullable and annotated references of OpenAPI 3.0.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::components::Components;
 use crate::emit::openapi::node::{Node, object};
 
-pub(super) fn rewrite(components: &Components, schema: &mut Node) {
+/// The type of the `null` variant next to each component. Choosing it reads all variants of a union.
+pub(super) type NullTypes = BTreeMap<String, &'static str>;
+
+pub(super) fn rewrite(components: &Components, known: &mut NullTypes, schema: &mut Node) {
     if let [reference] = schema.items_of("allOf")
         && reference.has("$ref")
     {
@@ -26,12 +31,25 @@ pub(super) fn rewrite(components: &Components, schema: &mut Node) {
         }
     }
     if let Some(position) = schema.items_of("anyOf").iter().position(Node::is_null_schema) {
-        // ogen needs variants of different types.
-        let used = components.json_types(schema);
-        let free = ["object", "string", "boolean"].into_iter().find(|kind| !used.contains(kind));
+        let choose = || unused_type(components, schema);
+        let name = match schema.variants() {
+            [value, _] if position == 1 && !schema.has("type") => value.target(),
+            _ => None,
+        };
+        let kind =
+            name.map_or_else(choose, |name| known.entry(name.to_owned()).or_insert_with(choose));
         let variant = &mut schema.items_of_mut("anyOf")[position];
-        *variant = null(free.unwrap_or("object")).merged(variant.extract_annotations());
+        *variant = null(kind).merged(variant.extract_annotations());
     }
+}
+
+/// Returns a type that no variant has, if possible. ogen needs variants of different types.
+fn unused_type(components: &Components, schema: &Node) -> &'static str {
+    let used = components.json_types(schema);
+    ["object", "string", "boolean"]
+        .into_iter()
+        .find(|kind| !used.contains(kind))
+        .unwrap_or("object")
 }
 
 /// Returns a schema that allows only `null`. `nullable` has no effect without a `type`.

@@ -76,6 +76,7 @@ fn external(
         return;
     }
     let variants = item.variants.iter().filter(|variant| !matches!(variant.data, Data::None));
+    let null_types = &mut references::NullTypes::new();
     let mut properties = Vec::new();
     for (variant, member) in variants.zip(&objects) {
         let Some((key, mut data)) = member.members_of("properties").first().cloned() else {
@@ -86,7 +87,7 @@ fn external(
         if matches!(variant.data, Data::Fields(_)) {
             data = components.add(&variant.schema, data);
         } else if !schemas.is_3_1() {
-            references::rewrite(components, &mut data);
+            references::rewrite(components, null_types, &mut data);
         }
         properties.push((key, data));
     }

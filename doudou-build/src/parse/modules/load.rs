@@ -163,7 +163,7 @@ impl Modules {
         let Some(name) = path.last().cloned() else { return };
         match &alias {
             Some(alias) if alias == "_" => return,
-            Some(alias) => _ = self.aliases.entry(name.clone()).or_default().insert(alias.clone()),
+            Some(alias) => self.add_alias(&name, alias),
             None => {}
         }
         self.bind(module, alias.unwrap_or(name), Binding::Import(path), vis);

@@ -7,6 +7,7 @@ mod deferred;
 mod exports;
 mod load;
 mod reach;
+mod reexports;
 mod resolve;
 mod search;
 mod syntax;

@@ -1,7 +1,5 @@
 //! The inverse of name resolution: a path by which generated code can refer to an item.
 
-use std::collections::BTreeSet;
-
 use super::resolve::Query;
 use super::syntax::{declaration, escape};
 use super::tree::{ItemId, ModuleId, Modules, Namespace, Target};
@@ -51,40 +49,20 @@ impl Modules {
         let names = self.with_aliases(name);
         // The ancestors are the likely places, then the modules that import the target by name.
         let through = |tree: &mut Self, module| {
-            let name = names.iter().find(|name| {
-                let query = Query { name, namespace: Namespace::Types, viewer, depth: 0 };
-                tree.lookup(module, query).as_ref() == Some(target)
-            })?;
+            let name = tree.name_in(module, target, &names, viewer)?;
             let outer = tree.visible_path(&Target::Module(module), viewer, depth + 1)?;
-            Some(format!("{outer}::{}", escape(name)))
+            Some(format!("{outer}::{}", escape(&name)))
         };
         let ancestors: Vec<ModuleId> = self.ancestors(home).collect();
         let path = ancestors.into_iter().find_map(|module| through(self, module)).or_else(|| {
-            let importers = names.iter().filter_map(|name| self.by_name.get(name)).flatten();
-            let mut others: Vec<ModuleId> = importers.copied().collect();
+            let mut others = self.importers(&names);
             // Any visible glob may re-export an item.
             if matches!(target, Target::Item(_)) {
-                let globs = self.exporters.iter().copied().chain(self.enclosing(viewer));
-                others.extend(globs.collect::<BTreeSet<_>>());
+                others.extend(self.exporters([&others[..], &[home]].concat(), viewer));
             }
             others.into_iter().find_map(|module| through(self, module))
         });
         self.paths.insert(key, path.clone());
         path
-    }
-
-    /// Lists a name and all names that chains of `use … as …` give it.
-    fn with_aliases(&self, name: String) -> Vec<String> {
-        let mut names = vec![name];
-        let mut next = 0;
-        while let Some(name) = names.get(next) {
-            for alias in self.aliases.get(name).into_iter().flatten() {
-                if !names.contains(alias) {
-                    names.push(alias.clone());
-                }
-            }
-            next += 1;
-        }
-        names
     }
 }

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use proc_macro2::Span as SynSpan;
 use syn::Item;
 
+use super::reexports::Reexports;
 use super::syntax::{Visibility, escape, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::names::Suggestions;
@@ -138,8 +139,9 @@ pub struct Modules {
     pub(super) imports: BTreeMap<(ModuleId, Vec<String>, Namespace), Option<Target>>,
     /// While globs are being resolved: modules whose globs must be resolved too.
     pub(super) glob_queue: Option<Vec<ModuleId>>,
-    /// The modules with a glob import that isn't private.
-    pub(super) exporters: BTreeSet<ModuleId>,
+    /// The modules with an unresolved glob import that isn't private.
+    pub(super) pending_exporters: BTreeSet<ModuleId>,
+    pub(super) reexports: Reexports,
     /// The modules whose files wait to be parsed. `None` if files are parsed at once.
     pub(super) deferred: Option<Vec<ModuleId>>,
     /// Whether the crate includes a generated file, for the files that were searched for.
@@ -255,7 +257,7 @@ impl Modules {
     }
 
     pub(super) fn declare_glob(&mut self, module: ModuleId, path: Vec<String>, vis: Visibility) {
-        self.exporters.extend((vis < self.path(module).len()).then_some(module));
+        self.pending_exporters.extend((vis < self.path(module).len()).then_some(module));
         self.modules[module.0].has_globs = true;
         self.modules[module.0].pending_globs.push((path, vis));
     }

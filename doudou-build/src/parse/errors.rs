@@ -60,9 +60,13 @@ impl Types<'_> {
                 Item::Type(alias)
                     if alias.generics.params.is_empty() && !self.aliases.contains(&id) =>
                 {
-                    self.aliases.push(id);
+                    if let Some(known) = self.known_errors.get(&id) {
+                        return Ok(Some(*known));
+                    }
+                    self.aliases.insert(id);
                     let error = self.read_error_type(id.0, &alias.ty);
-                    self.aliases.pop();
+                    self.aliases.remove(&id);
+                    self.known_errors.extend(error?.map(|number| (id, number)));
                     error
                 }
                 _ => self.not_an_error(module, &path.path),

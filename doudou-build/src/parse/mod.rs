@@ -1,5 +1,6 @@
 //! Parses svc.rs into the model and collects all errors.
 
+mod aliases;
 pub mod attribute_table;
 pub(crate) mod attributes;
 mod body;

@@ -38,7 +38,9 @@ pub(crate) struct Types<'a> {
     /// Whether the current field is base64-encoded and may therefore be `Bytes`.
     pub(super) as_base64: bool,
     /// The aliases being expanded, for cycle detection.
-    pub(super) aliases: Vec<ItemId>,
+    pub(super) aliases: BTreeSet<ItemId>,
+    /// For each valid alias, the last alias of its chain `type A = B; type B = C; …`.
+    pub(super) alias_ends: BTreeMap<ItemId, ItemId>,
     /// The type arguments of the current generic type, by parameter name.
     pub(super) bound: BTreeMap<String, TypeRef>,
     /// Type ids by declaration and type arguments.
@@ -63,6 +65,7 @@ pub(crate) struct Types<'a> {
     pub(super) settled: usize,
     /// The source of each field's default, by field span.
     pub(super) defaults: BTreeMap<Span, defaults::DefaultSource>,
+    /// Indices into `errors`, by enum or alias.
     pub(super) known_errors: BTreeMap<ItemId, usize>,
     /// Spans of newtype variant values that have `#[garde(dive)]`.
     pub(super) dives: BTreeSet<Span>,
@@ -70,6 +73,8 @@ pub(crate) struct Types<'a> {
     pub(super) impls: Option<Impls>,
     /// The paths that `extern_type` could give for the types that were read.
     pub(super) seen_paths: BTreeSet<String>,
+    /// Whether each used type is a reply. Finding that out reads all its fields or variants.
+    replies: BTreeMap<ItemId, bool>,
     steps: usize,
 }
 
@@ -93,7 +98,8 @@ impl<'a> Types<'a> {
             errors: Vec::new(),
             in_signature: true,
             as_base64: false,
-            aliases: Vec::new(),
+            aliases: BTreeSet::new(),
+            alias_ends: BTreeMap::new(),
             bound: BTreeMap::new(),
             known: BTreeMap::new(),
             origins: Vec::new(),
@@ -110,6 +116,7 @@ impl<'a> Types<'a> {
             dives: BTreeSet::new(),
             impls: None,
             seen_paths: BTreeSet::new(),
+            replies: BTreeMap::new(),
             steps: 0,
         }
     }
@@ -294,7 +301,7 @@ impl<'a> Types<'a> {
             let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
             return Some(TypeRef::new(ty, rust, span));
         }
-        if let Item::Type(alias) = &*item {
+        if matches!(*item, Item::Type(_)) {
             if self.aliases.contains(&id) {
                 let message = format!("`{name}` is an alias of itself");
                 return self.refuse(
@@ -304,13 +311,11 @@ impl<'a> Types<'a> {
                     Some("use a struct, an enum or a standard type".into()),
                 );
             }
-            self.aliases.push(id);
             let bound = std::mem::replace(&mut self.bound, arguments.bound);
             let previous = std::mem::replace(&mut self.in_signature, false);
-            let target = self.read_any(id.0, &alias.ty);
+            let target = self.read_alias(id);
             self.in_signature = previous;
             self.bound = bound;
-            self.aliases.pop();
             return target.map(|target| TypeRef { rust, span, ..target });
         }
         let ty = self.instance(module, id, path, &item, arguments, &rust)?;
@@ -328,7 +333,7 @@ impl<'a> Types<'a> {
         rust: &str,
     ) -> Option<TypeId> {
         // Generated code names the field types of a reply, so `Box<str>` and `String` differ there.
-        let is_reply = super::reply::is_reply(item);
+        let is_reply = *self.replies.entry(id).or_insert_with(|| super::reply::is_reply(item));
         let key = (id, if is_reply { arguments.text() } else { arguments.key() });
         if let Some(known) = self.known.get(&key) {
             return Some(*known);

@@ -87,6 +87,42 @@ pub const DIMENSIONS: &[Dimension] = &[
         EACH_TYPE,
         "«pub use m§::*; mod m§ { use super::*; pub use inner::*; mod inner { @ pub struct T§ {} } }»",
     ),
+    valid(
+        "glob-exported modules",
+        EACH_TYPE,
+        "«pub use m§::*; mod m§ { pub use inner::*; pub mod inner { @ pub struct T§ {} } }»",
+    ),
+    valid(
+        "re-exporting modules",
+        "«async fn post_a§(&self, a: p§::T) -> Result<()>;»",
+        "«pub mod p§ { pub use super::m§::*; } mod m§ { @ pub struct T {} }»",
+    ),
+    valid("renamed imports", EACH_TYPE, "«pub use m§::T as T§; mod m§ { @ pub struct T {} }»"),
+    valid("chained aliases", EACH_TYPE, "«pub type T§ = T¶;» @ pub struct T§ {}"),
+    valid(
+        "chained error aliases",
+        "«async fn a§(&self) -> Result<(), E§>;»",
+        "#[derive(thiserror::Error)] pub enum E0 { #[status(404)] A } «pub type E¶ = E§;»",
+    ),
+    valid(
+        "uses of a large enum",
+        r#"async fn post_b(&self, b: T) -> Result<()>;
+            «#[post("/a§/{p}")] async fn a§(&self, p: E, #[query] q: Vec<E>,
+                #[header] h: Option<E>, #[body] b: E) -> Result<E>;»"#,
+        r#"@ #[derive(Default)] pub enum E { «V§,» #[default] Z }
+            @ pub struct T { «#[serde(default)] #[example("Z")] pub f§: E, pub o§: Option<E>,» }"#,
+    ),
+    valid(
+        "uses of a large union",
+        "«async fn post_a§(&self, a: Option<Tagged>) -> Result<Option<Untagged>>;»",
+        r#"@ #[serde(tag = "t")] pub enum Tagged { «V§ { f: u8 },» }
+            @ #[serde(untagged)] pub enum Untagged { «V§ { f§: u8 },» }"#,
+    ),
+    valid(
+        "uses of a large struct",
+        "«async fn post_a§(&self, a: T) -> Result<Option<T>>;»",
+        "@ pub struct T { «pub f§: u8,» }",
+    ),
     Dimension { error: "unknown type", ..valid("unknown names", EACH_TYPE, "«pub struct U§;»") },
     Dimension {
         error: "is private",

@@ -1,4 +1,4 @@
-//! Compatibility with the released versions, commits ae7735b and 3a76ae0.
+//! Compatibility with the released versions, commits ae7735b, 3a76ae0 and f39240e.
 //!
 //! The crates that own a stored format test that they still read its released files.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]

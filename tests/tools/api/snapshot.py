@@ -90,6 +90,8 @@ class Crate:
             return name if name in PRELUDE.split() else f"std::{modules[0]}::{name}"
         if crate == "tokio" and modules[0] == "sync":
             return f"tokio::sync::{modules[1]}::{name}"
+        if crate == "garde" and modules[:1] == ["rules"]:
+            return "::".join(summary["path"])
         short = f"{FACADES.get(crate, crate)}::{name}"
         return FOREIGN.get(short, short)
 

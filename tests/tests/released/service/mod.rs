@@ -1,4 +1,4 @@
-//! A service as the released generator wrote it, running on the current runtime.
+//! A service as the released generators wrote it, running on the current runtime.
 #![allow(unreachable_pub, reason = "the files are those of a library")]
 
 mod svc;
@@ -8,8 +8,14 @@ mod generated {
     include!("generated.rs.in");
 }
 
+/// The server of f39240e. It shares the document and the error conversion with `generated`.
+#[allow(warnings, clippy::all, clippy::pedantic, clippy::nursery, reason = "generated code")]
+mod routed {
+    include!("routed.rs.in");
+}
+
 use doudou_rt::client::ClientError;
-use doudou_rt::{Authenticate, Caller, Credentials, Error, Result};
+use doudou_rt::{Authenticate, Caller, Config, Credentials, Error, Result, Server};
 
 use self::generated::{UsersvcClient, UsersvcServer};
 use self::svc::{PageQuery, User, UserError, Usersvc};
@@ -41,7 +47,19 @@ impl Authenticate for Users {
 
 #[tokio::test]
 async fn released_generated_code_serves_and_calls() {
-    let client = UsersvcClient::from(doudou_rt::testing::client(UsersvcServer::new(Users)));
+    call_each_method(doudou_rt::testing::client(UsersvcServer::new(Users)).into()).await;
+}
+
+#[tokio::test]
+async fn released_generated_code_serves_routed_requests() {
+    let server = Server::new(routed::UsersvcServer::new(Users)).config(Config::default());
+    let bound = server.listen("127.0.0.1:0").bind().await.unwrap();
+    let client = UsersvcClient::new(&format!("http://{}", bound.local_addr())).unwrap();
+    tokio::spawn(bound.serve(std::future::pending()));
+    call_each_method(client).await;
+}
+
+async fn call_each_method(client: UsersvcClient) {
     assert_eq!(client.page_users(PageQuery { page: 1, size: 3 }).await.unwrap().len(), 3);
     client.rename(7, "Grace".into(), Some("navy".into())).await.unwrap();
     let error = client.get_user(9).await.unwrap_err();

@@ -219,14 +219,15 @@ where
     fn call_routed(
         &self,
         route: ::core::option::Option<usize>,
-        mut parts: ::doudou_rt::http::request::Parts,
-        mut body: ::doudou_rt::Body,
+        parts: ::doudou_rt::http::request::Parts,
+        body: ::doudou_rt::Body,
     ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response> {
-        let server = ::core::clone::Clone::clone(self);
-        ::doudou_rt::tower::allocate().pin(async move {
-            let answer = serve(&server, route, &mut parts, &mut body).await;
-            answer.unwrap_or_else(::doudou_rt::codec::Rejection::into_response)
-        })
+        let route = route.or_else(|| LOOKUP.route(&parts.method, parts.uri.path()));
+        // Any group can refuse a request without a route.
+        match route.unwrap_or(0) / 16 {
+            0 => serve_0(self, route, parts, body),
+            _ => serve_1(self, route, parts, body),
+        }
     }
 }
 
@@ -273,27 +274,6 @@ const BODY_KINDS: [::doudou_rt::codec::BodyKind; 17] = [
     ::doudou_rt::codec::BodyKind::NOTHING,
     ::doudou_rt::codec::BodyKind::NOTHING,
 ];
-
-/// Calls the method of a request. `route` is its index, if that is already known.
-async fn serve<S, A>(
-    server: &ShopServer<S, A>,
-    route: ::core::option::Option<usize>,
-    parts: &mut ::doudou_rt::http::request::Parts,
-    body: &mut ::doudou_rt::Body,
-) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
-where
-    S: crate::cases::kitchen_sink::svc::Shop,
-    A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
-{
-    let mut path = None;
-    let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
-    let route = &ROUTES[operation];
-    let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
-    match operation / 16 {
-        0 => serve_0::<S, A>(&*server.service, caller, operation, captures, parts, body).await,
-        _ => serve_1::<S, A>(&*server.service, caller, operation, captures, parts, body).await,
-    }
-}
 
 /// Wire names of the validated fields of `PictureDetails`.
 static NAMES_11: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
@@ -362,179 +342,195 @@ static NAMES_0: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
 
 /// Calls one of the methods from `get_goods` to `get_me`.
 #[allow(deprecated)]
-async fn serve_0<S, A>(
-    service: &S,
-    caller: ::core::option::Option<A::Principal>,
-    operation: usize,
-    captures: [&str; 2],
-    parts: &mut ::doudou_rt::http::request::Parts,
-    body: &mut ::doudou_rt::Body,
-) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
+#[inline]
+fn serve_0<S, A>(
+    server: &ShopServer<S, A>,
+    route: ::core::option::Option<usize>,
+    mut head: ::doudou_rt::http::request::Parts,
+    mut body: ::doudou_rt::Body,
+) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
 where
     S: crate::cases::kitchen_sink::svc::Shop,
     A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
 {
-    let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;
-    match operation {
-        operation::GET_GOODS => {
-            let query = decode_get_goods(parts)?;
-            let result = service.get_goods(query).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::GOODS_BY_IDS => {
-            let ids = decode_goods_by_ids(parts)?;
-            let result = service.goods_by_ids(ids).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::GET_GOOD => {
-            let (id, language, currency) = decode_get_good(parts, captures[0])?;
-            let result = service.get_good(id, language, currency).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::POST_GOODS => {
-            let good = decode_post_goods(bytes)?;
-            let context = ::doudou_rt::Context::new(
-                &ROUTES[operation],
-                parts,
-                ::doudou_rt::codec::known(caller)?,
-            );
-            let result = service.post_goods(context, good).await;
-            encode_post_goods(result.map_err(::doudou_rt::codec::failed)?)
-        }
-        operation::CHANGE_PRICE => {
-            let (id, price) = decode_change_price(captures[0], bytes)?;
-            let result = service.change_price(id, price).await;
-            ::doudou_rt::codec::answer_empty(204, result)
-        }
-        operation::RENAME_GOOD => {
-            let (id, name, dry_run) = decode_rename_good(parts, captures[0], bytes)?;
-            let result = service.rename_good(id, name, dry_run).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::REMOVE_GOOD => {
-            let id = ::doudou_rt::codec::path("id", captures[0])?;
-            let result = service.remove_good(id).await;
-            ::doudou_rt::codec::answer_empty(204, result)
-        }
-        operation::DESCRIBE => {
-            let (id, description) = decode_describe(captures[0], bytes)?;
-            let result = service.describe(id, description).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::IMPORT => {
-            let data = decode_import(bytes)?;
-            let result = service.import(data).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::ADD_PICTURES => {
-            let id = decode_add_pictures(captures[0])?;
-            let form = ::doudou_rt::codec::multipart(
-                &parts.headers,
-                ::std::mem::take(body),
-                &[
-                    ::doudou_rt::codec::Part {
-                        name: "cover",
-                        kind: ::doudou_rt::codec::PartKind::File,
-                        limit: Some(1048576),
-                    },
-                    ::doudou_rt::codec::Part {
-                        name: "more",
-                        kind: ::doudou_rt::codec::PartKind::File,
-                        limit: Some(1048576),
-                    },
-                    ::doudou_rt::codec::Part {
-                        name: "licence",
-                        kind: ::doudou_rt::codec::PartKind::File,
-                        limit: None,
-                    },
-                    ::doudou_rt::codec::Part {
-                        name: "caption",
-                        kind: ::doudou_rt::codec::PartKind::Text,
-                        limit: None,
-                    },
-                    ::doudou_rt::codec::Part {
-                        name: "details",
-                        kind: ::doudou_rt::codec::PartKind::Json,
-                        limit: None,
-                    },
-                ],
-            ).await?;
-            let (cover, more, licence, caption, details) = multipart_add_pictures(form)?;
-            let result = service.add_pictures(id, cover, more, licence, caption, details).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::GET_PICTURE => {
-            let (id, name) = decode_get_picture(captures[0], captures[1])?;
-            let result = service.get_picture(id, name).await;
-            ::doudou_rt::codec::download(
-                &parts.method,
-                &parts.headers,
-                200,
-                result.map_err(::doudou_rt::codec::failed)?,
-            )
-        }
-        operation::WATCH => {
-            let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
-                return Ok(::doudou_rt::codec::Subscriber::finished());
-            };
-            let count = decode_watch(parts)?;
-            let result = service.watch(count).await;
-            subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?)
-        }
-        operation::POST_PAYMENT => {
-            let payment = ::doudou_rt::codec::from_json(&bytes)?;
-            let result = service.post_payment(payment).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::POST_SHAPES => {
-            let shapes =
-                ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
-            let result = service.post_shapes(shapes).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::GET_STAFF => {
-            let context = ::doudou_rt::Context::new(
-                &ROUTES[operation],
-                parts,
-                ::doudou_rt::codec::known(caller)?,
-            );
-            let result = service.get_staff(context).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        operation::GET_ME => {
-            let context = ::doudou_rt::Context::new(
-                &ROUTES[operation],
-                parts,
-                ::doudou_rt::codec::known(caller)?,
-            );
-            let result = service.get_me(context).await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
-    }
+    let server = ::core::clone::Clone::clone(server);
+    ::doudou_rt::tower::allocate().respond(None, async move {
+        let (service, parts, body) = (&*server.service, &mut head, &mut body);
+        let mut path = None;
+        let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
+        let route = &ROUTES[operation];
+        let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
+        let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;
+        let answer = match operation {
+            operation::GET_GOODS => {
+                let query = decode_get_goods(parts)?;
+                let result = service.get_goods(query).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::GOODS_BY_IDS => {
+                let ids = decode_goods_by_ids(parts)?;
+                let result = service.goods_by_ids(ids).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::GET_GOOD => {
+                let (id, language, currency) = decode_get_good(parts, captures[0])?;
+                let result = service.get_good(id, language, currency).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::POST_GOODS => {
+                let good = decode_post_goods(bytes)?;
+                let context = ::doudou_rt::Context::new(
+                    &ROUTES[operation],
+                    parts,
+                    ::doudou_rt::codec::known(caller)?,
+                );
+                let result = service.post_goods(context, good).await;
+                return encode_post_goods(result.map_err(::doudou_rt::codec::failed)?);
+            }
+            operation::CHANGE_PRICE => {
+                let (id, price) = decode_change_price(captures[0], bytes)?;
+                let result = service.change_price(id, price).await;
+                ::doudou_rt::codec::Answer::empty(204, result)
+            }
+            operation::RENAME_GOOD => {
+                let (id, name, dry_run) = decode_rename_good(parts, captures[0], bytes)?;
+                let result = service.rename_good(id, name, dry_run).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::REMOVE_GOOD => {
+                let id = ::doudou_rt::codec::path("id", captures[0])?;
+                let result = service.remove_good(id).await;
+                ::doudou_rt::codec::Answer::empty(204, result)
+            }
+            operation::DESCRIBE => {
+                let (id, description) = decode_describe(captures[0], bytes)?;
+                let result = service.describe(id, description).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::IMPORT => {
+                let data = decode_import(bytes)?;
+                let result = service.import(data).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::ADD_PICTURES => {
+                let id = decode_add_pictures(captures[0])?;
+                let form = ::doudou_rt::codec::multipart(
+                    &parts.headers,
+                    ::std::mem::take(body),
+                    &[
+                        ::doudou_rt::codec::Part {
+                            name: "cover",
+                            kind: ::doudou_rt::codec::PartKind::File,
+                            limit: Some(1048576),
+                        },
+                        ::doudou_rt::codec::Part {
+                            name: "more",
+                            kind: ::doudou_rt::codec::PartKind::File,
+                            limit: Some(1048576),
+                        },
+                        ::doudou_rt::codec::Part {
+                            name: "licence",
+                            kind: ::doudou_rt::codec::PartKind::File,
+                            limit: None,
+                        },
+                        ::doudou_rt::codec::Part {
+                            name: "caption",
+                            kind: ::doudou_rt::codec::PartKind::Text,
+                            limit: None,
+                        },
+                        ::doudou_rt::codec::Part {
+                            name: "details",
+                            kind: ::doudou_rt::codec::PartKind::Json,
+                            limit: None,
+                        },
+                    ],
+                ).await?;
+                let (cover, more, licence, caption, details) = multipart_add_pictures(form)?;
+                let result = service.add_pictures(id, cover, more, licence, caption, details).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::GET_PICTURE => {
+                let (id, name) = decode_get_picture(captures[0], captures[1])?;
+                let result = service.get_picture(id, name).await;
+                return ::doudou_rt::codec::download(
+                    &parts.method,
+                    &parts.headers,
+                    200,
+                    result.map_err(::doudou_rt::codec::failed)?,
+                );
+            }
+            operation::WATCH => {
+                let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
+                    return Ok(::doudou_rt::codec::Subscriber::finished());
+                };
+                let count = decode_watch(parts)?;
+                let result = service.watch(count).await;
+                return subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?);
+            }
+            operation::POST_PAYMENT => {
+                let payment = ::doudou_rt::codec::from_json(&bytes)?;
+                let result = service.post_payment(payment).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::POST_SHAPES => {
+                let shapes =
+                    ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
+                let result = service.post_shapes(shapes).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::GET_STAFF => {
+                let context = ::doudou_rt::Context::new(
+                    &ROUTES[operation],
+                    parts,
+                    ::doudou_rt::codec::known(caller)?,
+                );
+                let result = service.get_staff(context).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            operation::GET_ME => {
+                let context = ::doudou_rt::Context::new(
+                    &ROUTES[operation],
+                    parts,
+                    ::doudou_rt::codec::known(caller)?,
+                );
+                let result = service.get_me(context).await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
+        };
+        Ok(answer?.into_response(head.headers))
+    })
 }
 
 /// Calls one of the methods from `old_goods` to `old_goods`.
 #[allow(deprecated)]
-async fn serve_1<S, A>(
-    service: &S,
-    _caller: ::core::option::Option<A::Principal>,
-    operation: usize,
-    _captures: [&str; 2],
-    parts: &mut ::doudou_rt::http::request::Parts,
-    _body: &mut ::doudou_rt::Body,
-) -> ::core::result::Result<::doudou_rt::Response, ::doudou_rt::codec::Rejection>
+#[inline]
+fn serve_1<S, A>(
+    server: &ShopServer<S, A>,
+    route: ::core::option::Option<usize>,
+    mut head: ::doudou_rt::http::request::Parts,
+    mut body: ::doudou_rt::Body,
+) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
 where
     S: crate::cases::kitchen_sink::svc::Shop,
     A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
 {
-    match operation {
-        operation::OLD_GOODS => {
-            let result = service.old_goods().await;
-            ::doudou_rt::codec::answer(200, result, &mut parts.headers)
-        }
-        _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
-    }
+    let server = ::core::clone::Clone::clone(server);
+    ::doudou_rt::tower::allocate().respond(None, async move {
+        let (service, parts, _body) = (&*server.service, &mut head, &mut body);
+        let mut path = None;
+        let (operation, _captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
+        let route = &ROUTES[operation];
+        let _caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
+        let answer = match operation {
+            operation::OLD_GOODS => {
+                let result = service.old_goods().await;
+                ::doudou_rt::codec::Answer::json(200, result)
+            }
+            _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
+        };
+        Ok(answer?.into_response(head.headers))
+    })
 }
 
 /// Decodes the arguments of `GET /goods`.

@@ -1,6 +1,6 @@
 //! Unusual names of methods, parameters, types and API keys.
 
-use doudou_rt::{Authenticate, Caller, Credentials, Result, Upload};
+use doudou_rt::{Authenticate, Body, Caller, Credentials, Result, Service, Upload};
 use serde_json::Value;
 
 use crate::generated::names::{api, svc};
@@ -33,6 +33,7 @@ async fn every_argument_reaches_its_parameter() {
     let locals = client.locals(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11).await.unwrap();
     assert_eq!(locals, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     assert_eq!(client.file(1, 2, 3, 4, None).await.unwrap().r#mod, [1, 2, 3, 4]);
+    assert_eq!(client.answer(1, 2, 3, 4, 5).await.unwrap(), [1, 2, 3, 4, 5]);
     let calls = [
         client.file_header_0(),
         client.from(),
@@ -42,6 +43,7 @@ async fn every_argument_reaches_its_parameter() {
         client.with_seed(),
         client.grösse(),
         client.form_of_file(7),
+        client.server(8),
     ];
     for (expected, call) in (0..).zip(calls) {
         assert_eq!(call.await.unwrap(), expected);
@@ -75,4 +77,17 @@ async fn routes_on_one_path_may_name_its_parameters_differently() {
     assert_eq!(call.send::<[u8; 2], doudou_rt::Error>().await.unwrap(), [2, 1]);
     assert_eq!(client().swapped_pair(1, 2).await.unwrap(), [1, 2]);
     assert!(api::OPENAPI.contains("/pairs/{a}/{b}") && !api::OPENAPI.contains("/pairs/{b}/{a}"));
+}
+
+/// The response is built in the request's header map.
+#[tokio::test]
+async fn no_request_header_appears_in_a_response() {
+    for (path, status, expected) in [("/call", 200, &["content-type"][..]), ("/head", 204, &[])] {
+        let request = http::Request::post(path).header("content-type", "text/plain");
+        let request = request.header("cookie", "a=1").header("cookie", "b=2").body(Body::empty());
+        let response = api::服务Server::new(Defaults, AnyKey).call(request.unwrap()).await;
+        assert_eq!(response.status(), status);
+        assert_eq!(response.headers().keys().collect::<Vec<_>>(), expected);
+        assert!(response.headers().values().all(|value| value == "application/json"));
+    }
 }

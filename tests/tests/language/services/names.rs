@@ -54,6 +54,13 @@ pub trait 服务 {
     #[put("/pairs/{b}/{a}")]
     async fn swapped_pair(&self, a: u8, b: u8) -> Result<[u8; 2]> { Ok([a, b]) }
 
+    async fn answer(&self, head: u8, answer: u8, server: u8, route: u8, path: u8) -> Result<[u8; 5]> {
+        Ok([head, answer, server, route, path])
+    }
+    #[post("/head")]
+    async fn head(&self) -> Result<()> { Ok(()) }
+    async fn server(&self, serve_0: u8) -> Result<u8> { Ok(serve_0) }
+
     async fn file_header_0(&self) -> Result<u8> { Ok(0) }
     async fn form_of_file(&self, client: u8) -> Result<u8> { Ok(client) }
     async fn from(&self) -> Result<u8> { Ok(1) }

@@ -291,4 +291,22 @@ mod tests {
         assert_eq!(second.loggable("first"), "first");
         assert!(second.0.as_ref().unwrap().target.capacity() >= "/?token=first".len());
     }
+
+    #[test]
+    fn overlapping_inputs_are_all_reused_without_their_secrets() {
+        const TEXT: &str = "first second third";
+        let names = Arc::new(SecretNames::new(&["token".to_owned()], &[]));
+        let inputs = |target| [(); 3].map(|()| Input::new(&names, target));
+        for mut input in inputs("/?token=first") {
+            input.add_header("token", b"second");
+            input.swap();
+            keep_part("token", "third");
+            input.swap();
+            assert_eq!(input.loggable(TEXT), "*** *** ***");
+        }
+        for input in inputs("/") {
+            assert_eq!(input.loggable(TEXT), TEXT);
+            assert!(input.0.as_ref().unwrap().headers.capacity() > 0);
+        }
+    }
 }

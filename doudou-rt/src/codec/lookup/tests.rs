@@ -245,3 +245,17 @@ fn the_tree_is_skipped_for_ordinary_routes_and_does_not_grow_with_the_request() 
     assert!(visits(&"/a/b".repeat(3)) > 0);
     assert_eq!(visits(&"/a/b".repeat(3)), visits(&"/a/b".repeat(3000)));
 }
+
+#[test]
+fn texts_are_the_same_only_if_their_lengths_and_all_bytes_are() {
+    for length in 0..=25 {
+        let text = "a".repeat(length);
+        for other in 0..=25 {
+            assert_eq!(is_same(&text, &"a".repeat(other)), length == other, "{length}, {other}");
+        }
+        for at in 0..length {
+            let other = format!("{}b{}", &text[..at], &text[at + 1..]);
+            assert!(!is_same(&text, &other), "{other}");
+        }
+    }
+}

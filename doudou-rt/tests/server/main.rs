@@ -2,12 +2,15 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod answers;
+mod direct;
 mod exposition;
 mod fallback;
 mod http2;
 mod limits;
 mod listed;
 mod listen;
+#[path = "../layers/log.rs"]
+mod log;
 mod management;
 mod manual;
 mod panics;

@@ -44,9 +44,10 @@ async fn a_panic_of_an_error_conversion_is_a_plain_500() {
 }
 
 #[tokio::test]
-async fn a_refused_request_is_answered_although_its_routing_panics() {
+async fn a_request_is_answered_although_its_routing_panics() {
     let server = Running::serve(Faulty, config()).await;
     let mut wire = Wire::connect(&server.address).await;
+    assert!(is_problem(&wire.get("/route").await, 404));
     wire.request("GET", "/route", "Host: second\r\n").await;
     assert!(is_problem(&wire.answer().await.unwrap(), 400));
 }

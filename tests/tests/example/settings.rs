@@ -110,3 +110,11 @@ fn health_checks_have_their_own_switch() {
         }
     }
 }
+
+/// Unlike the fault tests' server, the example has only generated services.
+#[test]
+fn cors_applies_to_a_generated_service() {
+    let example = Example::start_with(&[("GDD_CORS_ORIGINS", "*")]);
+    let answer = Wire::connect(&example.address).get("/users");
+    assert_eq!((answer.status, answer.header("access-control-allow-origin")), (200, Some("*")));
+}

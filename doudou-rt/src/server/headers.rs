@@ -5,8 +5,7 @@ use http::HeaderMap;
 use crate::context::input::Input;
 
 /// The headers that are not copied for redaction, unless `GDD_LOG_REDACT` lists one of them.
-pub(super) const PUBLIC: [&str; 6] =
-    ["host", "content-length", "accept", "accept-encoding", "accept-language", "connection"];
+pub(super) const PUBLIC: [&str; 2] = ["host", "content-length"];
 
 /// Which of the headers that the server reads are present. One pass is cheaper than a lookup for
 /// each.

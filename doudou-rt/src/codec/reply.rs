@@ -65,6 +65,7 @@ impl Answer {
     }
 }
 
+/// Leaves only the content type. Inlined, this would make the compiler copy the map field by field.
 #[inline(never)]
 fn reset(headers: &mut HeaderMap, is_json: bool) {
     headers.clear();

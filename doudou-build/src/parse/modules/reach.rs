@@ -55,12 +55,13 @@ impl Modules {
         };
         let ancestors: Vec<ModuleId> = self.ancestors(home).collect();
         let path = ancestors.into_iter().find_map(|module| through(self, module)).or_else(|| {
-            let mut others = self.importers(&names);
-            // Any visible glob may re-export an item.
-            if matches!(target, Target::Item(_)) {
-                others.extend(self.exporters([&others[..], &[home]].concat(), viewer));
+            let importers = self.importers(&names);
+            let imported = importers.iter().find_map(|module| through(self, *module));
+            if imported.is_some() || !matches!(target, Target::Item(_)) {
+                return imported;
             }
-            others.into_iter().find_map(|module| through(self, module))
+            // Any visible glob may re-export an item.
+            self.find_in_exporters([&importers[..], &[home]].concat(), viewer, through)
         });
         self.paths.insert(key, path.clone());
         path

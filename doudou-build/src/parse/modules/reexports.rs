@@ -94,19 +94,38 @@ impl Modules {
         }
     }
 
-    /// Lists the modules in which `viewer` may see a name of `sources` through a glob.
-    pub(super) fn exporters(
-        &self,
-        mut sources: Vec<ModuleId>,
+    /// Tries in order the modules in which `viewer` may see a name of `sources` through a glob.
+    pub(super) fn find_in_exporters(
+        &mut self,
+        sources: Vec<ModuleId>,
         viewer: &[String],
-    ) -> BTreeSet<ModuleId> {
+        find: impl Fn(&mut Self, ModuleId) -> Option<String>,
+    ) -> Option<String> {
+        let resolved = self.exporters(sources, viewer);
+        let mut rest = ModuleId(0)..ModuleId(self.modules.len());
+        loop {
+            // Merging the two sets would take time for all pending modules, for each item.
+            let sets = [&resolved, &self.pending_exporters];
+            let next = *sets.iter().filter_map(|set| set.range(rest.clone()).next()).min()?;
+            let found = find(self, next);
+            if self.modules[next.0].pending_globs.is_empty() {
+                self.pending_exporters.remove(&next);
+            }
+            if found.is_some() {
+                return found;
+            }
+            rest.start = ModuleId(next.0 + 1);
+        }
+    }
+
+    /// Lists the modules in which `viewer` may see a name of `sources` through a resolved glob.
+    fn exporters(&self, mut sources: Vec<ModuleId>, viewer: &[String]) -> BTreeSet<ModuleId> {
         let mut found: BTreeSet<ModuleId> = self.enclosing(viewer).collect();
         sources.extend(&found);
         while let Some(source) = sources.pop() {
             let exporters = self.modules[source.0].exported_by.iter();
             sources.extend(exporters.filter(|module| found.insert(**module)));
         }
-        found.extend(&self.pending_exporters);
         found
     }
 }

@@ -282,7 +282,6 @@ impl Modules {
             let mut unresolved = VecDeque::new();
             loop {
                 while let Some(next) = self.glob_queue.as_mut().and_then(Vec::pop) {
-                    self.pending_exporters.remove(&next);
                     let globs = std::mem::take(&mut self.modules[next.0].pending_globs);
                     pending.extend(globs.into_iter().map(|(path, vis)| (next, path, vis)));
                 }

@@ -139,7 +139,7 @@ pub struct Modules {
     pub(super) imports: BTreeMap<(ModuleId, Vec<String>, Namespace), Option<Target>>,
     /// While globs are being resolved: modules whose globs must be resolved too.
     pub(super) glob_queue: Option<Vec<ModuleId>>,
-    /// The modules with an unresolved glob import that isn't private.
+    /// The modules with a glob import that isn't private and may be unresolved.
     pub(super) pending_exporters: BTreeSet<ModuleId>,
     pub(super) reexports: Reexports,
     /// The modules whose files wait to be parsed. `None` if files are parsed at once.

@@ -55,13 +55,20 @@ impl Modules {
         };
         let ancestors: Vec<ModuleId> = self.ancestors(home).collect();
         let path = ancestors.into_iter().find_map(|module| through(self, module)).or_else(|| {
-            let importers = self.importers(&names);
-            let imported = importers.iter().find_map(|module| through(self, *module));
-            if imported.is_some() || !matches!(target, Target::Item(_)) {
-                return imported;
+            let mut sources = vec![home];
+            for name in &*names {
+                let query = Query { name, namespace: Namespace::Types, viewer, depth: 0 };
+                let earlier = sources.len();
+                while let Some(module) = self.binder(target, query, sources.len() - earlier) {
+                    if let Some(path) = through(self, module) {
+                        return Some(path);
+                    }
+                    sources.push(module);
+                }
             }
             // Any visible glob may re-export an item.
-            self.find_in_exporters([&importers[..], &[home]].concat(), viewer, through)
+            matches!(target, Target::Item(_))
+                .then(|| self.find_in_exporters(sources, viewer, through))?
         });
         self.paths.insert(key, path.clone());
         path

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::resolve::Query;
-use super::tree::{Binding, Module, ModuleId, Modules, Namespace, Target};
+use super::tree::{ModuleId, Modules, Namespace, Target};
 
 /// Search results that all items of one name share.
 #[derive(Default)]
@@ -13,8 +13,17 @@ pub(super) struct Reexports {
     names: BTreeMap<String, Rc<[String]>>,
     /// The searches by module, original name, number of names and depth of the viewer.
     searches: BTreeMap<(ModuleId, String, usize, usize), NameSearch>,
-    /// For each name, the number of examined modules, and those of them that may import it.
-    importers: BTreeMap<String, (usize, Vec<ModuleId>)>,
+    /// The searches by name and depth of the viewer.
+    binders: BTreeMap<(String, usize), BinderSearch>,
+}
+
+/// A resumable search through the modules that declare or import one name.
+#[derive(Default)]
+struct BinderSearch {
+    /// The index of the first module that wasn't tried.
+    next: usize,
+    /// The modules in which the name refers to each target.
+    found: BTreeMap<Target, Vec<ModuleId>>,
 }
 
 /// A resumable search. It stops at a match, because a lookup can read files and report errors.
@@ -70,28 +79,28 @@ impl Modules {
         name
     }
 
-    /// Lists the modules that may import an item by one of its names.
-    pub(super) fn importers(&mut self, names: &[String]) -> Vec<ModuleId> {
-        let binders = names.iter().filter_map(|name| self.by_name.get(name));
-        let [name] = names else { return binders.flatten().copied().collect() };
-        let (examined, mut importers) = self.reexports.importers.remove(name).unwrap_or_default();
-        importers.extend(binders.flat_map(|all| all.range(ModuleId(examined)..)));
-        importers.retain(|module| !self.has_own(*module, name));
-        self.reexports.importers.insert(name.clone(), (self.modules.len(), importers.clone()));
-        importers
-    }
-
-    /// Whether a name is a module's own type or child, with nothing left to read or report.
-    fn has_own(&self, module: ModuleId, name: &str) -> bool {
-        let Module { path, bindings, warnings, .. } = &self.modules[module.0];
-        match bindings.get(name).map(Vec::as_slice) {
-            _ if warnings.contains_key(name) => false,
-            Some([(Binding::Item(Namespace::Types, _), _)]) => true,
-            Some([(Binding::Module(_), _)]) => {
-                self.by_path.contains_key(&[&path[..], &[name.to_owned()]].concat())
+    /// Returns the `nth` module that declares or imports `target` under the query's name.
+    pub(super) fn binder(
+        &mut self,
+        target: &Target,
+        query: Query<'_>,
+        nth: usize,
+    ) -> Option<ModuleId> {
+        let key = (query.name.to_owned(), query.viewer.len());
+        let mut search = self.reexports.binders.remove(&key).unwrap_or_default();
+        let answer = |search: &BinderSearch| search.found.get(target)?.get(nth).copied();
+        while answer(&search).is_none()
+            && let Some(all) = self.by_name.get(query.name)
+            && let Some(&module) = all.range(ModuleId(search.next)..).next()
+        {
+            if let Some(found) = self.lookup(module, query) {
+                search.found.entry(found).or_default().push(module);
             }
-            _ => false,
+            search.next = module.0 + 1;
         }
+        let module = answer(&search);
+        self.reexports.binders.insert(key, search);
+        module
     }
 
     /// Tries in order the modules in which `viewer` may see a name of `sources` through a glob.

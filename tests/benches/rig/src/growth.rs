@@ -12,7 +12,9 @@ pub struct Dimension {
     items: &'static str,
 }
 
-const fn valid(name: &'static str, methods: &'static str, items: &'static str) -> Dimension {
+/// Describes a service without errors by the body of its trait and the items after it.
+#[must_use]
+pub const fn valid(name: &'static str, methods: &'static str, items: &'static str) -> Dimension {
     Dimension { name, error: "", methods, items }
 }
 
@@ -97,6 +99,11 @@ pub const DIMENSIONS: &[Dimension] = &[
         "«async fn post_a§(&self, a: p§::T) -> Result<()>;»",
         "«pub mod p§ { pub use super::m§::*; } mod m§ { @ pub struct T {} }»",
     ),
+    valid(
+        "re-exports by name",
+        "«async fn post_a§(&self, a: p§::T) -> Result<()>;»",
+        "«pub mod p§ { pub use super::m§::T; } mod m§ { @ pub struct T {} }»",
+    ),
     valid("renamed imports", EACH_TYPE, "«pub use m§::T as T§; mod m§ { @ pub struct T {} }»"),
     valid("chained aliases", EACH_TYPE, "«pub type T§ = T¶;» @ pub struct T§ {}"),
     valid(
@@ -117,6 +124,12 @@ pub const DIMENSIONS: &[Dimension] = &[
         "«async fn post_a§(&self, a: Option<Tagged>) -> Result<Option<Untagged>>;»",
         r#"@ #[serde(tag = "t")] pub enum Tagged { «V§ { f: u8 },» }
             @ #[serde(untagged)] pub enum Untagged { «V§ { f§: u8 },» }"#,
+    ),
+    valid(
+        "unions around a large union",
+        EACH_TYPE,
+        r"@ #[serde(untagged)] pub enum Inner { «V§ { f§: u8 },» }
+            «@ #[serde(untagged)] pub enum T§ { A(Inner), B(u8) }»",
     ),
     valid(
         "uses of a large struct",

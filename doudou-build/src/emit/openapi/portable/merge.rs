@@ -90,12 +90,32 @@ impl Object {
 pub(super) struct Objects<'a> {
     pub(super) components: &'a Components,
     known: BTreeMap<String, Object>,
+    types: BTreeMap<String, BTreeSet<&'a str>>,
     depth: usize,
 }
 
 impl<'a> Objects<'a> {
     pub(super) fn new(components: &'a Components) -> Self {
-        Self { components, known: BTreeMap::new(), depth: 0 }
+        Self { components, known: BTreeMap::new(), types: BTreeMap::new(), depth: 0 }
+    }
+
+    /// Like [`Components::json_types`], but reads a union once for all its uses.
+    pub(super) fn json_types<'b>(&mut self, schema: &'b Node) -> BTreeSet<&'b str>
+    where
+        'a: 'b,
+    {
+        let components = self.components;
+        let inner = match schema.items_of("allOf") {
+            [only] if !schema.has("type") => only,
+            _ => schema,
+        };
+        match inner.target().and_then(|name| Some((name, components.get(name)?))) {
+            Some((name, named)) => {
+                let known = self.types.entry(name.to_owned());
+                known.or_insert_with(|| components.json_types(named)).clone()
+            }
+            None => components.json_types(schema),
+        }
     }
 
     pub(super) fn read(&mut self, schema: &Node) -> Object {

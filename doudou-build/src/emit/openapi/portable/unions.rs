@@ -111,8 +111,8 @@ fn external(
 fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, schema: &mut Node) {
     let mut groups: Vec<(Option<String>, Vec<Node>)> = Vec::new();
     let mut positions = BTreeMap::new();
-    for variant in &flat_variants(objects.components, schema) {
-        let kinds = components.json_types(variant);
+    for variant in &flat_variants(objects, schema) {
+        let kinds = objects.json_types(variant);
         let kind = kinds.first().filter(|_| kinds.len() == 1).map(|kind| (*kind).to_owned());
         let position = kind.clone().map(|kind| *positions.entry(kind).or_insert(groups.len()));
         match position.and_then(|position| groups.get_mut(position)) {
@@ -123,7 +123,8 @@ fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, 
     let is_one_group = groups.len() == 1;
     let mut variants = Vec::new();
     for (kind, mut group) in groups {
-        let read: Vec<Object> = group.iter().map(|variant| objects.read(variant)).collect();
+        let merged = group.iter().filter(|_| group.len() > 1);
+        let read: Vec<Object> = merged.map(|variant| objects.read(variant)).collect();
         for variant in &mut group {
             if let Some(title) = variant.extract("title") {
                 let title = title.string().unwrap_or_default().trim_start_matches("r#");
@@ -155,12 +156,12 @@ fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, 
 }
 
 /// Returns the members of `anyOf`. A union of several JSON types is replaced with its own members.
-fn flat_variants(components: &Components, schema: &Node) -> Vec<Node> {
+fn flat_variants(objects: &mut Objects<'_>, schema: &Node) -> Vec<Node> {
     let (mut flat, mut seen) = (Vec::new(), BTreeSet::new());
     let mut pending: Vec<&Node> = schema.items_of("anyOf").iter().rev().collect();
     while let Some(variant) = pending.pop() {
-        let union = components.resolve(variant);
-        if union.variants().is_empty() || components.json_types(union).len() < 2 {
+        let union = objects.components.resolve(variant);
+        if union.variants().is_empty() || objects.json_types(variant).len() < 2 {
             flat.push(variant.clone());
         } else if seen.insert(std::ptr::from_ref(union)) {
             pending.extend(union.variants().iter().rev());

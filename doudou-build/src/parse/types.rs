@@ -23,6 +23,9 @@ use crate::model::{
 /// aliases can grow exponentially.
 const MAX_STEPS: usize = 300_000;
 
+/// Maximum depth of a type with its aliases expanded. Protects the stack.
+const MAX_DEPTH: usize = 256;
+
 /// Length of the longest array for which serde implements its traits.
 const MAX_ARRAY_LENGTH: usize = 32;
 
@@ -76,6 +79,7 @@ pub(crate) struct Types<'a> {
     /// Whether each used type is a reply. Finding that out reads all its fields or variants.
     replies: BTreeMap<ItemId, bool>,
     steps: usize,
+    depth: usize,
 }
 
 /// The trait implementations found in the user's crate.
@@ -118,6 +122,7 @@ impl<'a> Types<'a> {
             seen_paths: BTreeSet::new(),
             replies: BTreeMap::new(),
             steps: 0,
+            depth: 0,
         }
     }
 
@@ -178,18 +183,23 @@ impl<'a> Types<'a> {
 
     pub(super) fn read_any(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         self.steps += 1;
-        if self.steps > MAX_STEPS {
-            // Report the limit only once.
-            return match self.steps == MAX_STEPS + 1 {
-                true => self.refuse(
-                    module,
-                    ty.span(),
-                    "this type expands to too many types",
-                    Some("reduce the nesting of aliases and generics".into()),
-                ),
-                false => None,
-            };
+        if self.steps <= MAX_STEPS && self.depth < MAX_DEPTH {
+            self.depth += 1;
+            let read = self.read_syntax(module, ty);
+            self.depth -= 1;
+            return read;
         }
+        let message = match self.steps.saturating_sub(MAX_STEPS) {
+            0 => format!("aliases and generics are nested more than {MAX_DEPTH} levels deep here"),
+            1 => "this type expands to too many types".to_owned(),
+            // The work limit is reported only once.
+            _ => return None,
+        };
+        let help = "reduce the nesting of aliases and generics";
+        self.refuse(module, ty.span(), message, Some(help.into()))
+    }
+
+    fn read_syntax(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         let span = self.modules.span(module, ty.span());
         match ty {
             syn::Type::Paren(inner) => self.read_any(module, &inner.elem),

@@ -34,6 +34,22 @@ fn no_function_of_the_generator_grows_quadratically() {
     assert!(quadratic.is_empty(), "{quadratic:#?}");
 }
 
+#[test]
+fn deep_aliases_are_refused_before_the_stack_overflows() {
+    for (items, is_limited) in [
+        ("«pub type T§ = T¶;» pub type T§ = u8;", false),
+        ("«pub type T§ = Box<T¶>;» pub type T§ = u8;", true),
+        ("pub type T0 = G0<u8>; «pub type G§<X> = G¶<X>;» pub type G§<X> = X;", true),
+    ] {
+        let mut chain = services::valid(items, "async fn a(&self) -> Result<T0>;", items);
+        chain.generate(100, &Scratch::new("aliases").0).unwrap();
+        if is_limited {
+            chain.error = "nested more than 256 levels";
+        }
+        chain.generate(5_000, &Scratch::new("aliases").0).unwrap();
+    }
+}
+
 /// Counts the instructions of the generator and of its diagnostics renderer, by function.
 fn instructions(size: usize) -> BTreeMap<String, u64> {
     let folder = Scratch::new("profile");

@@ -36,6 +36,12 @@ fn no_function_of_the_generator_grows_quadratically() {
 
 #[test]
 fn deep_aliases_are_refused_before_the_stack_overflows() {
+    // A build script has this much stack on Linux and macOS, and a test only 2 MiB.
+    let thread = std::thread::Builder::new().stack_size(8 << 20);
+    thread.spawn(generate_deep_aliases).unwrap().join().unwrap();
+}
+
+fn generate_deep_aliases() {
     for (items, is_limited) in [
         ("«pub type T§ = T¶;» pub type T§ = u8;", false),
         ("«pub type T§ = Box<T¶>;» pub type T§ = u8;", true),

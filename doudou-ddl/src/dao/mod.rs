@@ -86,8 +86,9 @@ fn generate(bindings: &Bindings) -> String {
         code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
     }
     code.push("]);");
+    let structs = bindings.tables.iter().map(|it| (&*it.table.name, &*it.layout.path)).collect();
     for table in &bindings.tables {
-        table::write(&mut code, table, &bindings.tables);
+        table::write(&mut code, table, &structs);
     }
     for value in &bindings.values {
         value::write(&mut code, value);

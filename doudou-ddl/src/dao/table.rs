@@ -1,11 +1,16 @@
 //! Writes the module of one table.
 
+use std::collections::BTreeMap;
+
 use doudou_build::syntax::Code;
 
 use crate::model::{Column, IndexKind, same_name};
 use crate::parse::bindings::{Conversion, FieldBinding, Layout, PREFIX, Source, TableBinding};
 
-pub(super) fn write(code: &mut Code, binding: &TableBinding, all: &[TableBinding]) {
+/// The path of each table's struct, by table name.
+pub(super) type Structs<'a> = BTreeMap<&'a str, &'a str>;
+
+pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'_>) {
     let name = binding.table.name.replace(PREFIX, "");
     let path = &binding.layout.path;
     let ident = path.rsplit("::").next().unwrap_or(path);
@@ -22,7 +27,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, all: &[TableBinding
     for (index, (field, column)) in columns(binding).enumerate() {
         summary(code, &field.docs, &format!("The column `{}`.", column.name));
         let target =
-            target(binding, column, all).map(|path| format!(", {path}")).unwrap_or_default();
+            target(binding, column, structs).map(|path| format!(", {path}")).unwrap_or_default();
         let FieldBinding { constant, ty, .. } = field;
         code.push(&format!(
             "pub const {constant}: db::Column<{row}, {ty}{target}> = db::Column::new({index});"
@@ -73,11 +78,10 @@ fn escape(name: &str) -> String {
 }
 
 /// Returns the struct that a single-column foreign key refers to.
-fn target<'a>(binding: &TableBinding, column: &Column, all: &'a [TableBinding]) -> Option<&'a str> {
+fn target<'a>(binding: &TableBinding, column: &Column, structs: &Structs<'a>) -> Option<&'a str> {
     let keys = binding.table.foreign_keys.iter();
     keys.filter(|key| key.database.is_none() && key.columns == [&*column.name])
-        .find_map(|key| all.iter().find(|other| other.table.name == key.table))
-        .map(|other| &*other.layout.path)
+        .find_map(|key| structs.get(&*key.table).copied())
 }
 
 fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {

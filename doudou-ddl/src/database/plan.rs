@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Connection, Error, error, inspect, link::Row, preflight, trial};
+use crate::model::by_name;
 use crate::{
     diff::{self, diff_understood},
     model::{Schema, Server, Table},
@@ -68,7 +69,8 @@ pub async fn plan(
     }
     // A table that differed only in spelling needs no statement, so its rejection doesn't matter.
     let tables = changed(&plan, &declared, &server);
-    refusals.retain(|refusal| tables.iter().any(|table| table.name == refusal.table));
+    let names = by_name(&tables);
+    refusals.retain(|refusal| names.contains_key(&*refusal.table));
     if refusals.is_empty() {
         refusals = trial::check_omitted_parts(connection, &tables).await?;
     }

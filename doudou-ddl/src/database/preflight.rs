@@ -34,8 +34,8 @@ pub(super) fn check(
     let changes =
         |table: &str, object: &str| changed.get(table).is_some_and(|it| it.contains(object));
     let changes_storage = |table: &str| changes(table, "engine") || changes(table, "partitions");
-    let is_unreadable =
-        |name: &str| inspected.inexpressible.iter().any(|it| server.table_key(&it.table) == name);
+    let unreadable: BTreeSet<_> =
+        inspected.inexpressible.iter().map(|it| server.table_key(&it.table)).collect();
 
     // MariaDB scopes check names to their table, and from 12.1 on foreign key names too.
     let key_owners = owners(&tables, !server.mariadb(12, 1, 0), |table| {
@@ -78,7 +78,9 @@ pub(super) fn check(
             let is_added = is_new || changes(name, &object);
             let problem = match tables.get(&key.table) {
                 _ if !is_added && !changes_storage(&key.table) => None,
-                _ if key.database.is_some() || is_unreadable(&key.table) => storage_problem(table),
+                _ if key.database.is_some() || unreadable.contains(&key.table) => {
+                    storage_problem(table)
+                }
                 None => Some(format!(
                     "the table `{}` does not exist: create it, or remove the key",
                     key.table

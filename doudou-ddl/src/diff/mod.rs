@@ -6,6 +6,7 @@
 mod columns;
 mod computed;
 mod counts;
+mod drops;
 mod keys;
 mod loss;
 mod options;
@@ -21,7 +22,7 @@ mod undeclared;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::{Schema, Server, Table};
+use crate::model::{Schema, Server, Table, by_name};
 use crate::normalise::{canonical, keep_former_collations, unsupported};
 use crate::parallel;
 use crate::plan::Plan;
@@ -86,9 +87,9 @@ pub fn diff_understood(
         None => Cow::Borrowed(table),
     });
     let declared: Vec<Cow<'_, Table>> = declared.collect();
-    let understood: BTreeMap<_, _> = understood.iter().rev().map(|it| (&it.name, it)).collect();
+    let understood = by_name(understood);
     let to_canonical = |declared: &Cow<'_, Table>| {
-        let Some(&respelled) = understood.get(&declared.name) else {
+        let Some(&respelled) = understood.get(&*declared.name) else {
             return canonical(declared, server);
         };
         let mut table = respelled.clone();

@@ -5,9 +5,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::counts::{Parent, orphans};
+use super::drops::Dropped;
 use super::keys::{describe, same_foreign_key};
 use super::renames::{self, Rename};
-use super::statements::{add_key, create, drop_key, drop_keys_to, drops, object, rename_table};
+use super::statements::{add_key, create, drop_key, object, rename_table};
 use super::table::{self, Clause, Delta, Group, Pair};
 use super::{Conflict, Options, undeclared};
 use crate::model::{ForeignKey, Index, Server, Table, same_name};
@@ -114,6 +115,7 @@ pub(super) fn plan(
             plan.kept.push(Kept { table: current.name.clone(), reason });
         }
     }
+    let dropped = Dropped::new(dropped);
     conflicts.extend(external_conflicts(&tables, &outside, &dropped));
     let mut moves = key_moves(&tables);
 
@@ -121,8 +123,7 @@ pub(super) fn plan(
         if let TablePlan::Existing(pair, delta) = entry
             && !delta.clauses.is_empty()
         {
-            let name = &pair.desired.name;
-            plan.statements.extend(dropped.iter().filter_map(|gone| drop_keys_to(gone, name)));
+            plan.statements.extend(dropped.drop_keys_to(&pair.desired.name));
         }
     }
     for entry in &tables {
@@ -164,7 +165,7 @@ pub(super) fn plan(
         late.extend(table::alter(&name, moves.late));
     }
     plan.statements.extend(late);
-    plan.statements.extend(drops(&dropped));
+    plan.statements.extend(dropped.into_statements());
     plan
 }
 
@@ -195,10 +196,8 @@ fn under_new_names<'a>(
     renamed: &[Rename],
     server: &Server,
 ) -> BTreeMap<String, (Cow<'a, Table>, &'a Table)> {
-    let new_name = |name: &str| {
-        let rename = renamed.iter().find(|rename| rename.from == name);
-        rename.map_or_else(|| name.to_owned(), |rename| rename.to.clone())
-    };
+    let new_names: BTreeMap<_, _> = renamed.iter().rev().map(|it| (&*it.from, &*it.to)).collect();
+    let new_name = |name: &str| new_names.get(name).copied().unwrap_or(name).to_owned();
     let renamed = |table: &'a Table| {
         if renamed.is_empty() {
             return (table.name.clone(), (Cow::Borrowed(table), table));
@@ -429,11 +428,11 @@ fn parents_first(tables: &[TablePlan<'_>]) -> Vec<usize> {
 fn external_conflicts(
     tables: &[TablePlan<'_>],
     outside: &[&Table],
-    dropped: &[&Table],
+    dropped: &Dropped<'_>,
 ) -> Vec<Conflict> {
     let touched = touched(tables);
     let mut conflicts = Vec::new();
-    for table in outside.iter().filter(|table| !dropped.contains(table)) {
+    for table in outside.iter().filter(|table| !dropped.contains(&table.name)) {
         for key in &table.foreign_keys {
             let (name, other) = (&key.name, &table.name);
             if uses_any(&touched, "", key) {
@@ -445,7 +444,7 @@ fn external_conflicts(
                     ),
                 });
             }
-            if dropped.iter().any(|gone| gone.name == key.table) {
+            if dropped.contains(&key.table) {
                 conflicts.push(Conflict {
                     table: key.table.clone(),
                     message: format!(

@@ -1,5 +1,7 @@
 //! Finds pending renames and applies them to the model.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::Conflict;
 use super::columns::sequence;
 use crate::model::{IndexKey, Table, same_name};
@@ -25,7 +27,7 @@ pub(super) fn of_columns(
         let old = column.renamed_from.as_ref().and_then(|name| actual.column(name));
         requested.extend(old.map(|old| Rename { from: old.name.clone(), to: column.name.clone() }));
     }
-    let mut pending = free(&requested, |name| actual.column(name).is_some());
+    let mut pending = free(&requested, |name| actual.column(name).is_some(), str::to_lowercase);
     let mut rest = requested;
     rest.retain(|rename| !pending.contains(rename));
     let mut done = None;
@@ -52,36 +54,37 @@ pub(super) fn of_columns(
 
 /// Returns the pending table renames, in execution order.
 pub(super) fn of_tables(desired: &[Table], actual: &[Table]) -> Vec<Rename> {
-    let there = |name: &str| actual.iter().any(|table| table.name == name);
+    let names: BTreeSet<&str> = actual.iter().map(|table| &*table.name).collect();
+    let exists = |name: &str| names.contains(name);
     let mut requested = Vec::new();
     for table in desired {
-        let old = table.renamed_from.as_ref().filter(|name| there(name));
+        let old = table.renamed_from.as_ref().filter(|name| exists(name));
         requested.extend(old.map(|old| Rename { from: old.clone(), to: table.name.clone() }));
     }
-    // A rename that frees a name runs before the one that takes it.
-    let mut ordered = Vec::new();
-    let mut waiting = free(&requested, there);
-    while !waiting.is_empty() {
-        let taken = |rename: &Rename| waiting.iter().any(|other| other.from == rename.to);
-        let Some(next) = waiting.iter().position(|rename| !taken(rename)) else { break };
-        ordered.push(waiting.remove(next));
-    }
-    ordered
+    free(&requested, exists, str::to_owned)
 }
 
-/// Returns the renames whose new name is unused or freed by another of them.
-fn free(requested: &[Rename], there: impl Fn(&str) -> bool) -> Vec<Rename> {
-    let mut pending: Vec<Rename> = Vec::new();
-    loop {
-        let gives_way = |name: &str| pending.iter().any(|other| same_name(&other.from, name));
-        let next = requested.iter().find(|rename| {
-            !pending.contains(rename) && (!there(&rename.to) || gives_way(&rename.to))
-        });
-        match next.cloned() {
-            Some(rename) => pending.push(rename),
-            None => return pending,
+/// Returns the renames whose new name is unused or freed by an earlier one of the result. `key`
+/// gives the form in which names are compared.
+fn free(
+    requested: &[Rename],
+    exists: impl Fn(&str) -> bool,
+    key: fn(&str) -> String,
+) -> Vec<Rename> {
+    let (mut ready, mut waiting) = (BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
+    for (at, rename) in requested.iter().enumerate() {
+        if exists(&rename.to) {
+            waiting.entry(key(&rename.to)).or_default().push(at);
+        } else {
+            ready.insert(at);
         }
     }
+    let mut pending = Vec::new();
+    while let Some(at) = ready.pop_first() {
+        ready.extend(waiting.remove(&key(&requested[at].from)).unwrap_or_default());
+        pending.push(requested[at].clone());
+    }
+    pending
 }
 
 /// Removes and returns one cycle of renames.
@@ -220,6 +223,19 @@ mod tests {
         let desired = [("b", Some("a")), ("c", Some("b"))];
         assert_eq!(pending(&desired, &["a", "b"]), [pair("b", "c"), pair("a", "b")]);
         assert_eq!(pending(&desired, &["b", "c"]), []);
+    }
+
+    #[test]
+    fn a_table_rename_waits_until_exactly_its_new_name_is_free() {
+        let table = |name: &str, from: Option<&str>| Table {
+            name: name.to_owned(),
+            renamed_from: from.map(str::to_owned),
+            ..Table::default()
+        };
+        let actual = ["a", "b", "c", "A", "d"].map(|name| table(name, None));
+        let desired = [("b", "a"), ("c", "b"), ("x", "c"), ("A", "d")];
+        let renames = of_tables(&desired.map(|(to, from)| table(to, Some(from))), &actual);
+        assert_eq!(renames.iter().map(|it| &it.to).collect::<Vec<_>>(), ["x", "c", "b"]);
     }
 
     #[test]

@@ -7,28 +7,6 @@ use crate::model::{ForeignKey, Server, Table};
 use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
 use crate::sql::{self, identifier};
 
-/// Drops tables, referencing tables first.
-pub(super) fn drops(dropped: &[&Table]) -> Vec<Statement> {
-    let mut statements = Vec::new();
-    let mut left: Vec<&Table> = dropped.to_vec();
-    while !left.is_empty() {
-        let referred = |table: &Table| {
-            let others = left.iter().filter(|other| other.name != table.name);
-            others.flat_map(|other| &other.foreign_keys).any(|key| key.table == table.name)
-        };
-        let next = left.iter().position(|table| !referred(table));
-        if next.is_none()
-            && let Some(table) = left.first()
-        {
-            // Break a cycle by dropping the keys that reference one of its tables.
-            statements.extend(left.iter().filter_map(|other| drop_keys_to(other, &table.name)));
-        }
-        let table = left.remove(next.unwrap_or(0));
-        statements.push(drop_table(table));
-    }
-    statements
-}
-
 /// Drops the foreign keys of `table` that reference `other`.
 pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
     let keys = table.foreign_keys.iter().filter(|key| key.table == other && table.name != other);
@@ -39,7 +17,7 @@ pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
     table::alter(&table.name, keys.map(drop).collect())
 }
 
-fn drop_table(table: &Table) -> Statement {
+pub(super) fn drop_table(table: &Table) -> Statement {
     let name = identifier(&table.name);
     let query = format!("SELECT COUNT(*) FROM {name}");
     let reason = match table.triggers.is_empty() {

@@ -1,7 +1,7 @@
 //! Table names on servers that ignore their case.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::{Schema, Server, Table};
 
@@ -19,13 +19,14 @@ pub(super) fn as_declared<'a>(
     // A later entry replaces an earlier one, so the declared spelling wins.
     let tables = actual.tables.iter().chain(declared);
     let names: BTreeMap<_, _> = tables.map(|it| (server.table_key(&it.name), &it.name)).collect();
+    let declared: BTreeSet<&String> = declared.iter().map(|table| &table.name).collect();
     let respell = |name: &mut String| {
         if let Some(known) = names.get(&server.table_key(name)) {
             name.clone_from(known);
         }
         if server.has_prefix(name, prefix)
             && name.is_char_boundary(prefix.len())
-            && !declared.iter().any(|table| table.name == *name)
+            && !declared.contains(name)
         {
             name.replace_range(..prefix.len(), prefix);
         }

@@ -40,6 +40,17 @@ impl Schema {
     }
 }
 
+/// Indexes tables by their exact names. Of two with the same name, the first wins.
+pub(crate) fn by_name<'a>(
+    tables: impl IntoIterator<Item = &'a Table>,
+) -> BTreeMap<&'a str, &'a Table> {
+    let mut index = BTreeMap::new();
+    for table in tables {
+        index.entry(&*table.name).or_insert(table);
+    }
+    index
+}
+
 /// A table.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]

@@ -1,5 +1,7 @@
 //! Compares declared tables with the catalog.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::catalog::{Actual, Catalog};
 use super::convert::{convert, zero};
 use super::error::{Error, conflict};
@@ -54,15 +56,22 @@ pub(super) fn reject_rename_cycles(desired: &Schema) -> Result<(), Error> {
     fn cycle<'a>(
         names: impl Iterator<Item = (&'a String, &'a Option<String>)>,
     ) -> Option<&'a String> {
-        let renames: Vec<_> = names
-            .filter_map(|(new, old)| Some((new, old.as_ref()?)))
+        let mut previous: BTreeMap<_, _> = names
+            .filter_map(|(new, old)| Some((new.to_ascii_lowercase(), old.as_ref()?)))
             .filter(|(new, old)| !new.eq_ignore_ascii_case(old))
             .collect();
-        let previous = |name: &&String| {
-            renames.iter().find(|(new, _)| new.eq_ignore_ascii_case(name)).map(|(_, old)| *old)
-        };
-        let endless = |new| std::iter::successors(Some(new), previous).nth(renames.len() + 1);
-        renames.iter().find_map(|(new, _)| endless(*new))
+        // Each rename is followed once: a chain ends where an earlier one has passed.
+        while let Some((first, mut old)) = previous.pop_first() {
+            let mut chain = BTreeSet::from([first]);
+            while let Some((new, older)) = previous.remove_entry(&old.to_ascii_lowercase()) {
+                chain.insert(new);
+                old = older;
+            }
+            if chain.contains(&old.to_ascii_lowercase()) {
+                return Some(old);
+            }
+        }
+        None
     }
     let tables = cycle(desired.tables.iter().map(|table| (&table.name, &table.renamed_from)));
     let columns = desired.tables.iter().find(|table| {
@@ -97,9 +106,10 @@ pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Re
     }
     // A renamed table gives up its index names before a new table takes them.
     plan.statements.append(&mut created);
-    for Actual { name, kind, .. } in catalog.values() {
-        let is_declared = desired.tables.iter().any(|table| table.name.eq_ignore_ascii_case(name));
-        if is_declared || kind != "table" || !name.starts_with(&options.prefix) {
+    let declared: BTreeSet<_> =
+        desired.tables.iter().map(|it| it.name.to_ascii_lowercase()).collect();
+    for (key, Actual { name, kind, .. }) in catalog {
+        if declared.contains(key) || kind != "table" || !name.starts_with(&options.prefix) {
             continue;
         }
         if options.prune {

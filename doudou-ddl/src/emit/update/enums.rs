@@ -47,9 +47,9 @@ pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: 
 /// Finds the enum that `ty` names, if it is defined in the same file.
 fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     let Type::Path(path) = ty else { return None };
-    let name = &path.path.segments.last()?.ident;
-    source.syntax.items.iter().find_map(|item| match item {
-        SynItem::Enum(item) if item.ident == *name => Some(item.clone()),
+    let name = path.path.segments.last()?.ident.to_string();
+    source.index.named(&source.syntax, &name).find_map(|item| match item {
+        SynItem::Enum(item) => Some(item.clone()),
         _ => None,
     })
 }

@@ -34,27 +34,21 @@ pub(super) fn add(source: &mut Source, ty: &RustType) -> String {
 }
 
 fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
-    for item in &source.syntax.items {
-        let declared = match item {
-            Item::Struct(item) => Some(&item.ident),
-            Item::Enum(item) => Some(&item.ident),
-            Item::Type(item) => Some(&item.ident),
-            Item::Trait(item) => Some(&item.ident),
-            _ => None,
-        };
-        if declared.is_some_and(|ident| ident == name) {
-            return Meaning::Other;
-        }
-        let Item::Use(item) = item else { continue };
-        let mut leaves = Vec::new();
-        collect(&item.tree, &mut Vec::new(), &mut leaves);
-        if let Some((path, _)) = leaves.iter().find(|(_, leaf)| leaf == name) {
-            let right =
-                path.last().is_some_and(|last| last == name) && path.iter().any(|it| it == from);
-            return if right { Meaning::Right } else { Meaning::Other };
-        }
+    let is_right = |(path, leaf): &(Vec<String>, String)| {
+        leaf == name && path.last() == Some(leaf) && path.iter().any(|it| it == from)
+    };
+    match source.index.named(&source.syntax, name).next() {
+        None => Meaning::Free,
+        Some(Item::Use(item)) if leaves(item).iter().any(is_right) => Meaning::Right,
+        Some(_) => Meaning::Other,
     }
-    Meaning::Free
+}
+
+/// Returns each path of a `use` item, with the name under which it is imported.
+pub(super) fn leaves(item: &syn::ItemUse) -> Vec<(Vec<String>, String)> {
+    let mut leaves = Vec::new();
+    collect(&item.tree, &mut Vec::new(), &mut leaves);
+    leaves
 }
 
 /// Appends each path of a `use` tree to `leaves`, with the name under which it is imported.

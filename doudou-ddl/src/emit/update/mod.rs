@@ -4,6 +4,7 @@ mod attributes;
 mod differences;
 mod enums;
 mod imports;
+mod index;
 mod root;
 mod source;
 mod structs;
@@ -21,7 +22,7 @@ use super::fresh::{claimed, of_module, types};
 use super::names::Names;
 use super::{File, case, emit, render};
 use crate::diff::{Options, diff};
-use crate::model::{Schema, Server, Table};
+use crate::model::{Schema, Server, Table, by_name};
 use crate::normalise::keep_former_collations;
 use crate::parse::{Diagnostics, ParseError, Parsed, Site, parse};
 
@@ -129,7 +130,8 @@ pub fn update_understood(
     let run = Run {
         domain,
         parsed: &parsed,
-        understood,
+        declared: by_name(&parsed.schema.tables),
+        understood: by_name(understood),
         naming: NamingContext::new(prefix, server),
         sources: BTreeMap::new(),
     };
@@ -150,7 +152,8 @@ fn new_file(path: PathBuf, after: String) -> FileEdit {
 struct Run<'a> {
     domain: &'a Path,
     parsed: &'a Parsed,
-    understood: &'a [Table],
+    declared: BTreeMap<&'a str, &'a Table>,
+    understood: BTreeMap<&'a str, &'a Table>,
     naming: NamingContext<'a>,
     sources: BTreeMap<PathBuf, Source>,
 }
@@ -193,17 +196,17 @@ impl Run<'_> {
 
     /// Returns the files that declare only `known` tables, each with its tables.
     fn whole_files<'t>(&self, known: &[&'t Table]) -> BTreeMap<PathBuf, Vec<&'t Table>> {
-        let mut files: BTreeMap<PathBuf, Vec<&Table>> = BTreeMap::new();
+        let known = by_name(known.iter().copied());
+        let mut files: BTreeMap<&PathBuf, Vec<Option<&Table>>> = BTreeMap::new();
         for (name, site) in &self.parsed.sites {
-            let table = known.iter().find(|table| table.name == *name);
-            files.entry(site.file.clone()).or_default().extend(table);
+            files.entry(&site.file).or_default().push(known.get(&**name).copied());
         }
         let root = root::file(self.domain).and_then(|root| std::path::absolute(root).ok());
-        files.retain(|path, tables| {
-            let here = self.parsed.sites.values().filter(|site| site.file == *path).count();
-            root.as_ref() != Some(path) && here == tables.len()
-        });
         files
+            .into_iter()
+            .filter(|(path, _)| root.as_ref() != Some(path))
+            .filter_map(|(path, tables)| Some((path.clone(), Option::from_iter(tables)?)))
+            .collect()
     }
 
     /// Reserves all type names, except those in files that are regenerated.
@@ -250,8 +253,8 @@ impl Run<'_> {
     }
 
     fn edit(&mut self, site: &Site, actual: &Table) -> Result<(), EmitError> {
-        let Some(declared) = self.parsed.schema.table(&actual.name) else { return Ok(()) };
-        let respelled = self.understood.iter().find(|table| table.name == actual.name);
+        let Some(&declared) = self.declared.get(&*actual.name) else { return Ok(()) };
+        let respelled = self.understood.get(&*actual.name).copied();
         let declared =
             &*keep_former_collations(respelled.unwrap_or(declared), actual, self.naming.server);
         if in_other_order(declared, actual) {
@@ -302,8 +305,10 @@ impl Run<'_> {
 
     /// Adds a note for each struct whose table doesn't exist.
     fn note_missing_tables(&mut self, actual: &Schema) -> Result<(), EmitError> {
-        let parsed = self.parsed;
-        for (table, site) in parsed.sites.iter().filter(|(name, _)| actual.table(name).is_none()) {
+        let (parsed, actual) = (self.parsed, by_name(&actual.tables));
+        for (table, site) in
+            parsed.sites.iter().filter(|(name, _)| !actual.contains_key(name.as_str()))
+        {
             let line = format!("! struct `{}`: there is no table `{table}`", site.ident);
             self.source(&site.file)?.changes.push(line);
         }

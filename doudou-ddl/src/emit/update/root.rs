@@ -56,10 +56,13 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
     let gap = if first.is_some() { "\n\n" } else { "\n" };
     let last_mod = mods.last().map(|last| bytes(*last).end);
     let mut lines = Vec::new();
+    // The new names ascend, so each search continues where the last one ended.
+    let mut later = mods.iter().peekable();
     for (name, _) in &new {
         source.changes.push(format!("+ module `{name}`"));
         let line = format!("{how}mod {name};");
-        match mods.iter().find(|item| *item.ident.to_string() > **name) {
+        while later.next_if(|item| *item.ident.to_string() <= **name).is_some() {}
+        match later.peek() {
             Some(later) => source.insert(start(&later.attrs, bytes(*later).start), line + "\n"),
             None => lines.push(line),
         }
@@ -73,10 +76,11 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
         _ => String::new(),
     };
     new.sort_by(|(one, _), (other, _)| module::order(one, other));
-    let mut lines = Vec::new();
+    let (mut lines, mut later) = (Vec::new(), shown.iter().peekable());
     for (name, types) in new {
         let line = render::import("pub ", name, &types.iter().map(String::as_str).collect());
-        match shown.iter().find(|item| module::order(&module_of(item), name).is_gt()) {
+        while later.next_if(|item| module::order(&module_of(item), name).is_le()).is_some() {}
+        match later.peek() {
             Some(later) => source.insert(start(&later.attrs, bytes(*later).start), line + "\n"),
             None => lines.push(line),
         }

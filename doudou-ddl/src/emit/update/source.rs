@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use proc_macro2::Span;
 use syn::spanned::Spanned;
 
+use super::index::Index;
 use super::{EmitError, FileEdit, imports};
 
 /// A parsed file with its pending edits.
@@ -16,6 +17,7 @@ pub(super) struct Source {
     mark: &'static str,
     pub(super) text: String,
     pub(super) syntax: syn::File,
+    pub(super) index: Index,
     edits: Vec<(Range<usize>, String)>,
     /// Descriptions of the changes, shown to the user.
     pub(super) changes: Vec<String>,
@@ -44,6 +46,7 @@ impl Source {
             path: path.to_owned(),
             mark,
             text,
+            index: Index::new(&syntax),
             syntax,
             edits: Vec::new(),
             changes: Vec::new(),

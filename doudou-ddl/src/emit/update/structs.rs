@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use syn::punctuated::Pair;
-use syn::{Attribute, Fields, Item as SynItem, ItemStruct, Meta, Type};
+use syn::{Attribute, Fields, ItemStruct, Meta, Type};
 
 use super::attributes::{self, Changes};
 use super::differences::{self, Keys};
@@ -39,7 +39,7 @@ struct Columns<'a> {
 
 /// Edits a struct.
 pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut NamingContext<'_>) {
-    let Some(item) = find(&source.syntax.items, task.site).cloned() else { return };
+    let Some(item) = source.index.structure(&source.syntax, task.site).cloned() else { return };
     let server = naming.server;
     let actual = canonical(task.actual, server);
     let options = canonical(task.declared, server);
@@ -101,19 +101,6 @@ pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut NamingCont
         edit_field(source, field, &columns, &keys, add, naming);
     }
     note_lost_columns(source, task, &declared, &actual);
-}
-
-/// Finds the struct declared at `site`, including in inline modules.
-fn find<'a>(items: &'a [SynItem], site: &Site) -> Option<&'a ItemStruct> {
-    items.iter().find_map(|item| match item {
-        SynItem::Struct(item)
-            if item.ident.span().byte_range().start == site.at && item.ident == site.ident =>
-        {
-            Some(item)
-        }
-        SynItem::Mod(module) => find(&module.content.as_ref()?.1, site),
-        _ => None,
-    })
 }
 
 /// Returns the column name of a field that is not embedded.

@@ -1,5 +1,7 @@
 //! Reads keys and indexes, and fits them into the limits of the model.
 
+use std::collections::BTreeMap;
+
 use sqlx::SqliteConnection;
 
 use super::columns::Described;
@@ -76,13 +78,17 @@ pub(super) async fn add_foreign_keys(
 ) -> sqlx::Result<()> {
     let query = "SELECT id, \"table\", \"from\", \"to\", on_delete, on_update \
                  FROM pragma_foreign_key_list(?) ORDER BY id DESC, seq";
+    let names = schema.tables.iter().map(|table| table.name.to_ascii_lowercase());
+    let positions: BTreeMap<_, usize> = names.zip(0..).collect();
     let mut number = 0;
     for at in 0..schema.tables.len() {
         let parts: Vec<Reference> =
             sqlx::query_as(query).bind(&schema.tables[at].name).fetch_all(&mut *connection).await?;
         for parts in parts.chunk_by(|one, other| one.0 == other.0) {
             number += 1;
-            let Some(key) = foreign_key(schema, &schema.tables[at], parts, number) else {
+            let Some(&parent) = positions.get(&parts[0].1.to_ascii_lowercase()) else { continue };
+            let Some(key) = foreign_key(&schema.tables[at], &schema.tables[parent], parts, number)
+            else {
                 continue;
             };
             let table = &mut schema.tables[at];
@@ -98,14 +104,13 @@ pub(super) async fn add_foreign_keys(
 /// Builds a foreign key from its rows of `foreign_key_list`. Returns `None` unless the columns
 /// reference a key with compatible types.
 fn foreign_key(
-    schema: &Schema,
     table: &Table,
+    parent: &Table,
     parts: &[Reference],
     number: u32,
 ) -> Option<ForeignKey> {
     use Action::{Cascade, Restrict, SetNull};
-    let (_, parent, _, _, on_delete, on_update) = parts.first()?;
-    let parent = schema.tables.iter().find(|it| it.name.eq_ignore_ascii_case(parent))?;
+    let (.., on_delete, on_update) = parts.first()?;
     let mut implied = parent.primary_key.iter().flat_map(Index::columns);
     let (mut columns, mut references, mut nullable) = (Vec::new(), Vec::new(), true);
     for (_, _, from, to, ..) in parts {

@@ -1,37 +1,20 @@
-//! Checks that the generator's work grows linearly.
-//!
-//! Valgrind counts the instructions of each function. A quadratic loop shows there at a size where
-//! it is still invisible in the total.
+//! Checks that the work of the generators and of doudou-ddl grows linearly.
 
+mod profile;
 #[path = "../../benches/rig/src/growth.rs"]
 #[allow(unreachable_pub, reason = "shared with the benchmarks")]
 mod services;
-
-use std::collections::BTreeMap;
-use std::process::Command;
+mod tables;
 
 use crate::Scratch;
 
-/// The size of the services, set for the process that Valgrind runs.
-const SIZE: &str = "DOUDOU_GROWTH_SIZE";
-
 #[test]
 fn no_function_of_the_generator_grows_quadratically() {
-    if let Ok(size) = std::env::var(SIZE) {
+    profile::assert_linear(|size| {
         for dimension in services::DIMENSIONS {
-            dimension.generate(size.parse().unwrap(), &Scratch::new("growth").0).unwrap();
+            dimension.generate(size, &Scratch::new("growth").0).unwrap();
         }
-        return;
-    }
-    let (small, large) = (instructions(10), instructions(40));
-    assert!(small.len() > 500, "the profile has no function names");
-    // Linear work grows 4 times and quadratic work 16 times.
-    let grows = |(name, count): &(&String, &u64)| {
-        **count > 5_000 && small.get(*name).is_some_and(|small| **count > 8 * small)
-    };
-    let quadratic: Vec<_> =
-        large.iter().filter(grows).map(|(it, n)| format!("{it}: {} to {n}", small[it])).collect();
-    assert!(quadratic.is_empty(), "{quadratic:#?}");
+    });
 }
 
 #[test]
@@ -54,33 +37,4 @@ fn generate_deep_aliases() {
         }
         chain.generate(5_000, &Scratch::new("aliases").0).unwrap();
     }
-}
-
-/// Counts the instructions of the generator and of its diagnostics renderer, by function.
-fn instructions(size: usize) -> BTreeMap<String, u64> {
-    let folder = Scratch::new("profile");
-    let output = Command::new("valgrind")
-        .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=profile"])
-        // Mangled names tell the closures of a function apart.
-        .arg("--demangle=no")
-        .arg(std::env::current_exe().unwrap())
-        .arg("no_function_of_the_generator")
-        .env(SIZE, size.to_string())
-        .current_dir(&folder.0)
-        .output()
-        .expect("this test needs valgrind");
-    assert!(output.status.success(), "{output:?}");
-    let (mut counts, mut function) = (BTreeMap::new(), "");
-    for line in std::fs::read_to_string(folder.0.join("profile")).unwrap().lines() {
-        if let Some(name) = line.strip_prefix("fn=") {
-            function = name;
-        } else if line.starts_with(|c: char| c.is_ascii_digit()) {
-            let count: u64 = line.split(' ').nth(1).unwrap().parse().unwrap();
-            *counts.entry(function.to_owned()).or_default() += count;
-        }
-    }
-    // At these sizes, sorting and B-trees use linear searches.
-    let is_ours = |name: &str| name.contains("doudou_") || name.contains("annotate_snippets");
-    counts.retain(|name, _| is_ours(name) && !name.contains("Ord"));
-    counts
 }

@@ -160,14 +160,7 @@ impl Dimension {
     #[must_use]
     pub fn service(&self, count: usize) -> String {
         let Self { methods, items, .. } = self;
-        let template = format!("#[doudou_rt::service] pub trait Many {{\n{methods}}}\n{items}");
-        let fill = |part: &str, n: usize| {
-            part.replace('§', &n.to_string()).replace('¶', &(n + 1).to_string()) + "\n"
-        };
-        let parts = template.split(['«', '»']).enumerate().flat_map(|(at, part)| {
-            if at % 2 == 1 { 0..count } else { count..count + 1 }.map(move |n| fill(part, n))
-        });
-        parts.collect::<String>().replace('@', "#[derive(serde::Serialize, serde::Deserialize)]")
+        expand(&format!("#[doudou_rt::service] pub trait Many {{\n{methods}}}\n{items}"), 0..count)
     }
 
     /// Writes the service into `folder` and generates all outputs there.
@@ -188,4 +181,17 @@ impl Dimension {
             false => Err(std::io::Error::other(format!("{}: {found:.600}", self.name))),
         }
     }
+}
+
+/// Repeats the parts of a template for each of the numbers, as described for [`Dimension`].
+#[must_use]
+pub fn expand(template: &str, numbers: std::ops::Range<usize>) -> String {
+    let fill = |part: &str, n: usize| {
+        part.replace('§', &n.to_string()).replace('¶', &(n + 1).to_string()) + "\n"
+    };
+    let parts = template.split(['«', '»']).enumerate().flat_map(|(at, part)| {
+        if at % 2 == 1 { numbers.clone() } else { numbers.end..numbers.end + 1 }
+            .map(move |n| fill(part, n))
+    });
+    parts.collect::<String>().replace('@', "#[derive(serde::Serialize, serde::Deserialize)]")
 }

@@ -1,0 +1,58 @@
+//! Counts the instructions of each function with Valgrind. A quadratic loop shows there at a size
+//! where it is still invisible in the total.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use crate::Scratch;
+
+/// The size of the input, set for the process that Valgrind runs.
+const SIZE: &str = "DOUDOU_GROWTH_SIZE";
+
+/// Runs the current test at two sizes, and fails if a function of this project grows quadratically.
+pub(super) fn assert_linear(work: impl Fn(usize)) {
+    if let Ok(size) = std::env::var(SIZE) {
+        return work(size.parse().unwrap());
+    }
+    let (small, large) = (instructions(10), instructions(40));
+    assert!(small.len() > 500, "the profile has no function names");
+    // Linear work grows 4 times and quadratic work 16 times.
+    let grows = |(name, count): &(&String, &u64)| {
+        **count > 5_000 && small.get(*name).is_some_and(|small| **count > 8 * small)
+    };
+    let quadratic: Vec<_> =
+        large.iter().filter(grows).map(|(it, n)| format!("{it}: {} to {n}", small[it])).collect();
+    assert!(quadratic.is_empty(), "{quadratic:#?}");
+}
+
+/// Counts the instructions of this project and of its diagnostics renderer, by function.
+fn instructions(size: usize) -> BTreeMap<String, u64> {
+    let folder = Scratch::new("profile");
+    let output = Command::new("valgrind")
+        .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=profile"])
+        // Mangled names tell the closures of a function apart.
+        .arg("--demangle=no")
+        .arg(std::env::current_exe().unwrap())
+        .args(["--exact", std::thread::current().name().unwrap()])
+        .env(SIZE, size.to_string())
+        // The data layer is written there.
+        .env("OUT_DIR", &folder.0)
+        .current_dir(&folder.0)
+        .output()
+        .expect("this test needs valgrind");
+    let [out, error] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    assert!(output.status.success(), "{out}{error}");
+    let (mut counts, mut function) = (BTreeMap::new(), "");
+    for line in std::fs::read_to_string(folder.0.join("profile")).unwrap().lines() {
+        if let Some(name) = line.strip_prefix("fn=") {
+            function = name;
+        } else if line.starts_with(|c: char| c.is_ascii_digit()) {
+            let count: u64 = line.split(' ').nth(1).unwrap().parse().unwrap();
+            *counts.entry(function.to_owned()).or_default() += count;
+        }
+    }
+    // At these sizes, sorting and B-trees use linear searches.
+    let is_ours = |name: &str| name.contains("doudou_") || name.contains("annotate_snippets");
+    counts.retain(|name, _| is_ours(name) && !name.contains("Ord"));
+    counts
+}

@@ -32,8 +32,9 @@ fn root() -> &'static Path {
 
 fn cargo(dir: &Path, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO"))
-        .args(arguments)
+        .arg(arguments[0])
         .args(["--offline", "--color", "never"])
+        .args(&arguments[1..])
         // `cargo test` sets it, and a package without a build script must not inherit it.
         .env_remove("OUT_DIR")
         .env_remove("DOUDOU_BUILD_INDEX")
@@ -130,7 +131,7 @@ impl Package {
         let target = self.dir.parent().unwrap().join("target");
         let target = target.to_str().unwrap();
         let arguments = ["-v", "--message-format", "json", "--target-dir", target];
-        let output = cargo(&self.dir, &[command, &arguments].concat());
+        let output = cargo(&self.dir, &[&command[..1], &arguments, &command[1..]].concat());
         let lines = output.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         Check {
             success: output.status.success(),

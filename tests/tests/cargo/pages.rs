@@ -19,9 +19,9 @@ fn the_service_of_the_readme_builds() {
     package.check_ok();
 }
 
-#[test]
-fn the_package_of_the_manual_setup_builds_without_warnings() {
-    let package = Package::new("users");
+/// Returns the package that the manual setup page describes.
+fn manual_setup(folder: &str) -> Package {
+    let package = Package::new(folder);
     let page = write_files(&package, "docs/manual-setup.md");
     let block = page.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
     let manifest = format!("[package]\nname = \"users\"\nedition = \"2024\"\n[workspace]\n{block}");
@@ -30,6 +30,28 @@ fn the_package_of_the_manual_setup_builds_without_warnings() {
         let git = format!("{name} = {{ git = \"https://github.com/doudou-rs/doudou\" }}");
         package.edit("Cargo.toml", &git, &format!("{name} = {{ path = {:?} }}", root().join(name)));
     }
-    let check = package.run(&["check", "--all-targets"]);
+    package
+}
+
+#[test]
+fn the_package_of_the_manual_setup_builds_without_warnings() {
+    let check = manual_setup("users").run(&["check", "--all-targets"]);
     assert!(check.success && check.rendered().is_empty(), "{}{}", check.errors, check.rendered());
+}
+
+#[test]
+fn a_debug_build_of_a_program_compiles_neither_hyper_nor_the_tasks_of_the_server() {
+    let package = manual_setup("compiled-once");
+    let check = package.run(&["rustc", "--bin", "users", "--", "--emit=llvm-ir=program.ll"]);
+    assert!(check.success, "{}{}", check.errors, check.rendered());
+    let code = std::fs::read_to_string(package.dir.join("program.ll")).unwrap();
+    // A comment with its name precedes each function.
+    let functions = code.split("\n\n; ").filter(|function| function.contains("\ndefine "));
+    let names: Vec<&str> = functions.filter_map(|function| function.lines().next()).collect();
+    assert!(names.iter().any(|name| name.starts_with("users::usersvc::serve_0")), "{names:#?}");
+    let shared =
+        ["hyper::", "h2::", "tokio::runtime::task::", "server::connection", "server::worker"];
+    let again: Vec<_> =
+        names.iter().filter(|name| shared.iter().any(|it| name.contains(it))).collect();
+    assert!(again.is_empty(), "{again:#?}");
 }

@@ -10,6 +10,7 @@ mod files;
 mod numbers;
 mod properties;
 mod random_types;
+mod requests;
 mod support;
 mod svc;
 mod trees;

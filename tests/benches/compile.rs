@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use doudou_bench_rig::Error;
 use doudou_bench_rig::endpoints::Framework;
 use doudou_bench_rig::package::{self, Cost, Package};
-use doudou_bench_rig::table::{goal, median, table};
+use doudou_bench_rig::table::{goal, table};
 
 /// Numbers of endpoints per service.
 const SIZES: [usize; 2] = [100, 500];
@@ -20,15 +20,8 @@ const COMMANDS: [(&str, &[&str]); 3] =
 /// Number of repetitions. The shortest time is reported, because noise only adds time.
 const RUNS: usize = 3;
 
-/// The debug build, the same up to earlier stages, and with the profile that `doudou new` writes.
-const DEBUG_BUILDS: [(&str, &[&str]); 4] = [
-    ("cargo build", &["build"]),
-    ("without linking", &["rustc", "--", "-Clinker=true"]),
-    ("cargo check", &["check"]),
-    ("line tables only", &["build", "--config", "profile.dev.debug='line-tables-only'"]),
-];
-/// Number of runs of each of these. Differences of times need more runs than the times do.
-const ROUNDS: usize = 11;
+/// Number of runs of each build beside axum. Differences of times need more runs than the times do.
+const ROUNDS: usize = 9;
 
 fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -38,7 +31,7 @@ fn main() -> Result<(), Error> {
         return smoke();
     }
     if asked("goals") {
-        println!("Debug build of 100 endpoints: CPU seconds, medians of {ROUNDS} rounds\n");
+        println!("Debug build of 100 endpoints: CPU seconds, shortest of {ROUNDS}\n");
         println!("{}", beside_axum()?);
         return Ok(());
     }
@@ -105,27 +98,65 @@ fn measure(command: &[&str], sizes: &[usize]) -> Result<String, Error> {
     Ok(table(&header, &rows))
 }
 
-/// Compares the time that doudou's server and axum add to serde's derives.
+/// Compares the time that doudou's server and axum add to serde's derives, stage by stage.
 fn beside_axum() -> Result<String, Error> {
-    let [serde, axum, server] =
-        [Framework::Serde, Framework::Axum, Framework::Server].map(|it| package(it, 100));
-    let packages = [serde?, axum?, server?];
-    let (mut rows, mut shares) = (Vec::new(), Vec::new());
-    for (name, command) in DEBUG_BUILDS {
-        let mut rounds = [[0.0; 3]; 1 + ROUNDS];
-        for (package, seconds) in rounds.iter_mut().flat_map(|round| packages.iter().zip(round)) {
-            package.touch("src/main.rs")?;
-            *seconds = package.cargo(command)?.time().as_secs_f64();
-        }
-        // The first round builds the dependencies.
-        let middle = |of: fn(&[f64; 3]) -> f64| median(rounds[1..].iter().map(of).collect());
-        let (axum, ours) = (middle(|it| it[1] - it[0]), middle(|it| it[2] - it[0]));
-        let cells = [middle(|it| it[0]), axum, ours, ours / axum].map(|it| format!("{it:.2}"));
-        rows.push([name.to_owned()].into_iter().chain(cells).collect());
-        shares.push(ours / axum);
+    let mut packages = Vec::new();
+    for framework in [Framework::Serde, Framework::Axum, Framework::Server] {
+        packages.push((package(framework, 100)?, package(framework, 1)?));
     }
-    let table = table(&["", "serde's derives", "axum adds", "doudou adds", "ratio"], &rows);
-    Ok(table + "\n" + &goal("debug build beside axum", [shares[0]], 1.0 / 3.0))
+    let mut shortest = [[f64::MAX; 6]; 3];
+    // The first round also builds the dependencies, so it is never the shortest.
+    for _ in 0..=ROUNDS {
+        for ((large, small), shortest) in packages.iter().zip(&mut shortest) {
+            for (shortest, seconds) in shortest.iter_mut().zip(debug_builds(large, small)?) {
+                *shortest = shortest.min(seconds);
+            }
+        }
+    }
+    let [serde, axum, ours] = shortest.map(|[full, fresh, check, unlinked, lines, one]| {
+        [full, fresh, check - fresh, unlinked - check, full - unlinked, one, full - one, lines]
+    });
+    let names = [
+        "cargo build",
+        "- cargo checks the dependencies",
+        "- generator and type checks",
+        "- machine code",
+        "- linker",
+        "one endpoint",
+        "the other 99",
+        "with line tables only",
+    ];
+    let added = |at: usize| [axum[at] - serde[at], ours[at] - serde[at]];
+    let rows = names.iter().enumerate().map(|(at, name)| {
+        let [axum, ours] = added(at);
+        let cells = [serde[at], axum, ours].map(|seconds| format!("{seconds:.2}"));
+        // A ratio of two stages says nothing about the goal.
+        let ratio =
+            if name.starts_with('-') { String::new() } else { format!("{:.2}", ours / axum) };
+        [(*name).to_owned()].into_iter().chain(cells).chain([ratio]).collect()
+    });
+    let header = ["", "serde's derives", "axum adds", "doudou adds", "ratio"];
+    let [axum, ours] = added(0);
+    let goal = goal("debug build beside axum", [ours / axum], 1.0 / 3.0);
+    Ok(table(&header, &rows.collect::<Vec<_>>()) + "\n" + &goal)
+}
+
+/// Returns the seconds for `large` to build, to build without a change, to check, to build without
+/// linking and to build with the profile of `doudou new`; and for `small` to build.
+fn debug_builds(large: &Package, small: &Package) -> Result<[f64; 6], Error> {
+    let rebuild = |package: &Package, command: &[&str]| {
+        package.touch("src/main.rs")?;
+        package.cargo(command)
+    };
+    let costs = [
+        rebuild(large, &["build"])?,
+        large.cargo(&["build"])?,
+        rebuild(large, &["check"])?,
+        rebuild(large, &["rustc", "--", "-Clinker=true"])?,
+        rebuild(large, &["build", "--config", "profile.dev.debug='line-tables-only'"])?,
+        rebuild(small, &["build"])?,
+    ];
+    Ok(costs.map(|cost| cost.time().as_secs_f64()))
 }
 
 /// Checks that the doudou service compiles and that the other sources can be generated.

@@ -6,15 +6,10 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::serve::ListenerExt;
 use axum::{Json, Router};
+use doudou_bench_rig::peers::{self, UserQuery};
 use doudou_bench_rig::svc::{PageQuery, User, UserPage};
 use doudou_bench_rig::{Error, process, users};
-use serde::Deserialize;
 use tokio::net::TcpListener;
-
-#[derive(Deserialize)]
-struct UserQuery {
-    id: u64,
-}
 
 // Rejects an invalid body with 400 like the other servers, instead of axum's 422.
 async fn page_users(
@@ -36,19 +31,17 @@ async fn get_ping() -> Json<String> {
 
 fn main() -> Result<(), Error> {
     let address = process::address()?;
-    let more = std::env::args().nth(2).map_or(Ok(0), |number| number.parse())?;
     let mut router = Router::new()
         .route("/page/users", post(page_users))
         .route("/user", get(get_user))
         .route("/ping", get(get_ping));
-    for number in 0..more {
-        router = router.route(&format!("/extra{number}"), get(get_ping));
+    for path in peers::extra_paths()? {
+        router = router.route(path, get(get_ping));
     }
-    process::runtime()?.block_on(async {
+    process::run_on_worker(async move {
         let listener = TcpListener::bind(address).await?.tap_io(|stream| {
             let _ = stream.set_nodelay(true);
         });
         axum::serve(listener, router).await
-    })?;
-    Ok(())
+    })
 }

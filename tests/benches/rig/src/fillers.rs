@@ -16,9 +16,6 @@ static TABLES: LazyLock<[(&[Route], Lookup); 63]> = LazyLock::new(|| {
     })
 });
 
-/// The response of every filler, for measuring large bodies.
-static LARGE: LazyLock<Vec<u8>> = LazyLock::new(|| vec![b'x'; 400 * 1024]);
-
 /// A service that routes as a generated one does.
 #[derive(Clone)]
 struct Filler<const N: usize>;
@@ -41,7 +38,7 @@ impl<const N: usize> Service for Filler<N> {
     }
 
     fn call(self, _: Request<Body>) -> impl Future<Output = Response> + Send {
-        ready(Response::new(Body::from(LARGE.as_slice())))
+        ready(Response::new(Body::empty()))
     }
 }
 

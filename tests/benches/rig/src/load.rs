@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use crate::Error;
@@ -73,8 +74,15 @@ pub const HEADERS: Scenario = Scenario {
     ..SCENARIOS[1]
 };
 
-/// A response of 400 KiB from one of the [`fillers`](crate::fillers).
-pub const LARGE: Scenario = Scenario { name: "400 KiB", path: "/page/s0", ..SCENARIOS[2] };
+/// Returns the request for a page of 400 KiB: 100 users with long names.
+#[must_use]
+pub fn large() -> Scenario {
+    static BODY: LazyLock<String> = LazyLock::new(|| {
+        let filter = format!(r#"{{"name":"{}","dept":10}}"#, "x".repeat(4016));
+        format!(r#"{{"filter":{filter},"page":{{"orders":[],"pageNo":1,"size":100}}}}"#)
+    });
+    Scenario { name: "400 KiB of JSON", body: &BODY, ..SCENARIOS[0] }
+}
 
 /// Unmeasured requests on which the servers must also agree: other pages and invalid requests.
 const OTHERS: [Scenario; 6] = [

@@ -2,6 +2,7 @@
 //! which keeps their dependencies out of this workspace.
 
 use std::path::Path;
+use std::time::Duration;
 
 use crate::Error;
 use crate::package::{Package, ours};
@@ -9,10 +10,41 @@ use crate::process::Program;
 use crate::routes::RELEASE;
 
 /// Display name, file name and source of each program.
-const PROGRAMS: [(&str, &str, &str); 2] = [
+const PROGRAMS: [(&str, &str, &str); 5] = [
     ("axum 0.8", "axum", include_str!("../peers/axum.rs")),
     ("actix-web 4", "actix", include_str!("../peers/actix.rs")),
+    ("xitca-web 0.8", "xitca", include_str!("../peers/xitca.rs")),
+    ("ntex 3", "ntex", include_str!("../peers/ntex.rs")),
+    ("volo-http 0.5", "volo", include_str!("../peers/volo.rs")),
 ];
+
+const DEPENDENCIES: &str = r#"
+actix-web = { version = "4", default-features = false }
+axum = { version = "0.8", default-features = false, features = ["http1", "json", "query", "tokio"] }
+ntex = { version = "3", default-features = false, features = ["tokio"] }
+tokio = { version = "1", features = ["rt-multi-thread", "net"] }
+volo-http = { version = "0.5", default-features = false, features = ["server", "http1", "json", "query"] }
+xitca-web = { version = "0.8", default-features = false, features = ["http1", "json", "urlencoded"] }
+"#;
+
+/// Keeps idle connections open during the memory measurement, as doudou's default does.
+pub const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The query of `GET /user`.
+#[derive(Debug, serde::Deserialize)]
+pub struct UserQuery {
+    /// The user's id.
+    pub id: u64,
+}
+
+/// Returns the paths of as many extra routes as the second command-line argument asks for.
+///
+/// # Errors
+/// Fails if the argument isn't a number.
+pub fn extra_paths() -> Result<Vec<&'static str>, Error> {
+    let count = std::env::args().nth(2).map_or(Ok(0), |number| number.parse())?;
+    Ok((0..count).map(|number| &*format!("/extra{number}").leak()).collect())
+}
 
 /// Builds the programs under `folder`. Each takes the number of extra routes as an argument.
 ///
@@ -35,16 +67,8 @@ pub fn programs(folder: &Path) -> Result<Vec<Program>, Error> {
 /// # Errors
 /// The files can't be written.
 pub fn package(folder: &Path, target: &Path) -> Result<Package, Error> {
-    let manifest = format!(
-        "[dependencies]\n\
-         actix-web = {{ version = \"4\", default-features = false }}\n\
-         serde = {{ version = \"1\", features = [\"derive\"] }}\n\
-         tokio = {{ version = \"1\", features = [\"rt-multi-thread\", \"net\"] }}\n\
-         {}{RELEASE}\
-         [dependencies.axum]\nversion = \"0.8\"\ndefault-features = false\n\
-         features = [\"http1\", \"json\", \"query\", \"tokio\"]\n",
-        ours("doudou-bench-rig", "tests/benches/rig"),
-    );
+    let rig = ours("doudou-bench-rig", "tests/benches/rig");
+    let manifest = format!("[dependencies]{DEPENDENCIES}{rig}{RELEASE}");
     let package = Package::new("peers", folder, target, &manifest)?;
     std::fs::create_dir_all(folder.join("src/bin"))?;
     for (_, file, source) in PROGRAMS {

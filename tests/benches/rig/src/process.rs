@@ -34,6 +34,18 @@ pub fn runtime() -> io::Result<Runtime> {
     tokio::runtime::Builder::new_multi_thread().worker_threads(WORKERS).enable_all().build()
 }
 
+/// Runs a server as a task of a new [`runtime`]. Accepting on the main thread would wake the worker
+/// for each connection, which doudou avoids too.
+///
+/// # Errors
+/// Fails if the runtime cannot be created, or if the server fails or panics.
+pub fn run_on_worker<E: Into<Error> + Send + 'static>(
+    server: impl Future<Output = Result<(), E>> + Send + 'static,
+) -> Result<(), Error> {
+    let runtime = runtime()?;
+    runtime.block_on(runtime.spawn(server))?.map_err(Into::into)
+}
+
 /// Returns a local address with a free port.
 ///
 /// # Errors
@@ -117,12 +129,17 @@ impl Server {
         self.process.id()
     }
 
-    /// Returns the resident memory in bytes, if the OS reports it.
+    /// Returns a size from `/proc/PID/status` in bytes, such as `VmRSS`, if the OS reports it.
     #[must_use]
-    pub fn memory(&self) -> Option<u64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.id())).ok()?;
-        let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-        resident.split_whitespace().next()?.parse().ok().map(|kibibytes: u64| kibibytes * 1024)
+    pub fn memory(&self, field: &str) -> Option<u64> {
+        status(format!("/proc/{}", self.id()).as_ref(), field).map(|kibibytes| kibibytes * 1024)
+    }
+
+    /// Returns how often the live threads have waited, if the OS reports it.
+    #[must_use]
+    pub fn context_switches(&self) -> Option<u64> {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.id())).ok()?;
+        threads.map(|thread| status(&thread.ok()?.path(), "voluntary_ctxt_switches")).sum()
     }
 
     /// Returns the CPU time, if the OS reports it.
@@ -130,6 +147,13 @@ impl Server {
     pub fn cpu_time(&self) -> Option<Duration> {
         cpu::of_process(self.id())
     }
+}
+
+/// Reads a number from the `status` file of a process or thread.
+fn status(folder: &Path, field: &str) -> Option<u64> {
+    let status = fs::read_to_string(folder.join("status")).ok()?;
+    let value = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
+    value.split_whitespace().next()?.parse().ok()
 }
 
 impl Drop for Server {

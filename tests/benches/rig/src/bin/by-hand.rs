@@ -6,8 +6,10 @@ use tokio::runtime::Builder;
 
 fn main() -> Result<(), Error> {
     let tuned = std::env::args().nth(2).is_some_and(|form| form == "tuned");
-    let runtime =
-        if tuned { Builder::new_current_thread().enable_io().build() } else { process::runtime() };
-    runtime?.block_on(by_hand::serve(process::address()?, tuned))?;
+    let server = by_hand::serve(process::address()?, tuned);
+    if !tuned {
+        return process::run_on_worker(server);
+    }
+    Builder::new_current_thread().enable_io().build()?.block_on(server)?;
     Ok(())
 }

@@ -92,11 +92,11 @@ impl Body {
         matches!(self.0, Kind::Full(_) | Kind::Buffer(_))
     }
 
-    /// Creates a body from the result of [`buffer::take`]. A small buffer is reused afterwards.
+    /// Creates a body from the result of [`buffer::take`]. The buffer is usually reused afterwards.
     #[inline]
     pub(crate) fn from_buffer(bytes: Vec<u8>) -> Self {
-        if bytes.capacity() > buffer::MAX_REUSED {
-            bytes.into()
+        if bytes.capacity() > buffer::SMALL {
+            buffer::freeze_large(bytes).into()
         } else {
             Self(Kind::Buffer(Buffer(bytes)))
         }

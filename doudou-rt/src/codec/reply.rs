@@ -143,7 +143,7 @@ pub(super) fn with_status(status: u16, body: Body) -> Result<Response, Rejection
 #[cfg(test)]
 mod tests {
     use super::*;
-    use buffer::{Buffer, MAX_REUSED};
+    use buffer::{Buffer, SMALL};
     use http_body_util::BodyExt;
     use std::collections::HashMap;
 
@@ -157,14 +157,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_small_buffers_are_reused_and_without_their_content() {
+    async fn buffers_are_reused_without_their_content() {
         reply(200, &("partial", HashMap::from([(vec![1], 1)]))).unwrap_err();
-        for length in [5000, 1, MAX_REUSED, 6000] {
+        for length in [5000, 1, SMALL, 6000] {
             let text = "x".repeat(length);
             let body = reply(200, &text).unwrap().into_body().collect().await.unwrap();
             assert_eq!(body.to_bytes(), format!("{text:?}"));
             let kept = Buffer(buffer::take());
-            assert_eq!(kept.0.capacity() >= 5000, length < MAX_REUSED);
+            assert_eq!(kept.0.capacity() >= 5000, length < SMALL);
         }
     }
 

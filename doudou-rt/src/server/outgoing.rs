@@ -11,10 +11,10 @@ use http_body::{Body, Frame, SizeHint};
 use super::connection::Connection;
 use super::event_streams::StreamStop;
 use super::panic::catch_panic_now;
-use super::pieces::{Pieces, SMALL};
+use super::pieces::Pieces;
 use super::pipeline::{Front, Record, Watch};
 use crate::BoxError;
-use crate::body::buffer::Buffer;
+use crate::body::buffer::{Buffer, SMALL};
 use crate::context::Current;
 use crate::context::input::Input;
 

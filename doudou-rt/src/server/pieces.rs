@@ -7,10 +7,7 @@
 use bytes::Bytes;
 
 use super::activity::Activity;
-use crate::body::buffer::MAX_REUSED;
-
-/// Size in bytes above which a body counts as large.
-pub(super) const SMALL: usize = MAX_REUSED;
+use crate::body::buffer::SMALL;
 
 /// Number of bytes after which a body waits until hyper's buffer is empty.
 const PIECE: usize = 64 * 1024;

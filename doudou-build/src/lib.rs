@@ -50,7 +50,7 @@ pub mod syntax {
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
     };
     pub use crate::project::dependency_names;
-    pub use crate::source::{Sources, Unreadable};
+    pub use crate::source::{Prefetched, Sources, Unreadable};
     pub use crate::write::write_if_changed;
 }
 

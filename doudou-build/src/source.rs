@@ -1,6 +1,7 @@
 //! Source files with their text, and locations in them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -42,7 +43,13 @@ pub struct Sources {
     files: Vec<File>,
     /// The files that the result depends on. Some may be repeated or may not exist.
     watched: Vec<PathBuf>,
+    /// The files that [`read`](Self::read) needn't open, by their exact path.
+    prefetched: HashMap<OsString, File>,
 }
+
+/// A file that was read before it is needed.
+#[derive(Debug)]
+pub struct Prefetched(File);
 
 #[derive(Debug, Clone)]
 struct File {
@@ -77,29 +84,50 @@ impl Sources {
 
     /// Reads a file and returns its index.
     pub fn read(&mut self, path: &Path) -> Result<usize, Unreadable> {
-        let bytes = std::fs::read(path).map_err(Unreadable::Io)?;
+        let (content, invalid) = match self.prefetched.remove(path.as_os_str()) {
+            Some(content) => (content, None),
+            None => self.open(path).map_err(Unreadable::Io)?,
+        };
         self.watch(path);
         let file = self.files.len();
-        let (text, bad) = match String::from_utf8(bytes) {
+        self.files.push(content);
+        invalid.map_or(Ok(file), |bytes| Err(Unreadable::Encoding(Span::new(file, bytes))))
+    }
+
+    /// Reads a file on any thread. Returns `None` after an error, which [`read`](Self::read) will
+    /// report.
+    pub fn prefetch(&self, path: &Path) -> Option<Prefetched> {
+        let (file, invalid) = self.open(path).ok()?;
+        invalid.is_none().then_some(Prefetched(file))
+    }
+
+    /// Keeps the files until they are [read](Self::read).
+    pub fn add_prefetched(&mut self, files: impl Iterator<Item = Prefetched>) {
+        self.prefetched.extend(files.map(|Prefetched(file)| (file.path.clone().into(), file)));
+    }
+
+    /// Returns a file, and the range of its first character that replaces invalid UTF-8.
+    fn open(&self, path: &Path) -> std::io::Result<(File, Option<Range<usize>>)> {
+        let (text, invalid) = match String::from_utf8(std::fs::read(path)?) {
             // The parser skips a byte order mark, so offsets must not count it.
             Ok(text) => (text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text), None),
             Err(error) => {
                 let good = error.utf8_error().valid_up_to();
                 let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
-                let end = good + '\u{fffd}'.len_utf8();
-                (text, Some(Span { file, start: good, end }))
+                (text, Some(good..good + '\u{fffd}'.len_utf8()))
             }
         };
         let name = self.relative(path);
         let lines = [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        self.files.push(File { path: path.to_owned(), name, text, lines });
-        bad.map_or(Ok(file), |span| Err(Unreadable::Encoding(span)))
+        Ok((File { path: path.to_owned(), name, text, lines }, invalid))
     }
 
     /// Returns the first candidate that exists. If none does, watches all of them, so that the
     /// build script runs again when one appears.
     pub fn find(&mut self, candidates: [PathBuf; 2]) -> Option<PathBuf> {
-        let found = candidates.iter().find(|path| path.is_file()).cloned();
+        let exists =
+            |path: &&PathBuf| self.prefetched.contains_key(path.as_os_str()) || path.is_file();
+        let found = candidates.iter().find(exists).cloned();
         if found.is_none() {
             self.watched.extend(candidates);
         }

@@ -12,6 +12,7 @@ use super::statements::{add_key, create, drop_key, object, rename_table};
 use super::table::{self, Clause, Delta, Group, Pair};
 use super::{Conflict, Options, undeclared};
 use crate::model::{ForeignKey, Index, Server, Table, same_name};
+use crate::parallel;
 use crate::plan::{Change, Kept, Plan, Risk, Sign};
 
 /// The planned work for one declared table.
@@ -34,6 +35,13 @@ impl TablePlan<'_> {
         match self {
             Self::New(_, desired) => desired,
             Self::Existing(pair, _) => &pair.desired,
+        }
+    }
+
+    fn into_desired(self) -> Table {
+        match self {
+            Self::New(_, desired) => *desired,
+            Self::Existing(pair, _) => pair.desired,
         }
     }
 }
@@ -90,9 +98,17 @@ pub(super) fn plan(
                 if options.keep_undeclared {
                     undeclared::keep_checks(&mut pair, &mut plan.kept);
                 }
-                let delta = table::delta(&pair, options);
-                tables.push(TablePlan::Existing(Box::new(pair), delta));
+                tables.push(TablePlan::Existing(Box::new(pair), Delta::default()));
             }
+        }
+    }
+    let deltas = parallel::map(&tables, |entry| match entry {
+        TablePlan::Existing(pair, _) => table::delta(pair, options),
+        TablePlan::New(..) => Delta::default(),
+    });
+    for (entry, found) in tables.iter_mut().zip(deltas) {
+        if let TablePlan::Existing(_, delta) = entry {
+            *delta = found;
         }
     }
     follow_column_renames(&mut tables);
@@ -166,6 +182,7 @@ pub(super) fn plan(
     }
     plan.statements.extend(late);
     plan.statements.extend(dropped.into_statements());
+    parallel::discard(tables.into_iter().map(TablePlan::into_desired).collect());
     plan
 }
 

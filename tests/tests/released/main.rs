@@ -1,4 +1,4 @@
-//! Compatibility with the released versions, commits ae7735b, 3a76ae0, f39240e and ee6759e.
+//! Compatibility with the released versions, which the changelog lists.
 //!
 //! The crates that own a stored format test that they still read its released files.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]

@@ -1,7 +1,9 @@
 //! Updates enums whose `ENUM` columns have changed.
 
+use doudou_build::syntax::segments_of;
 use syn::{Attribute, Item as SynItem, ItemEnum, Type};
 
+use super::index;
 use super::source::{Source, bytes};
 use crate::emit::describe::{self, Enum};
 use crate::emit::names::Names;
@@ -22,7 +24,7 @@ pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: 
     let order: Vec<_> = actual.iter().filter(|member| members.contains(member)).collect();
     let follows = gone.is_empty() && kept.eq(order);
     // Several columns may share the enum.
-    if !source.extended.insert(item.ident.to_string()) {
+    if !source.extended.insert(bytes(&item.ident).start) {
         return follows;
     }
     let mut names = Names::default();
@@ -47,11 +49,14 @@ pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: 
 /// Finds the enum that `ty` names, if it is defined in the same file.
 fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     let Type::Path(path) = ty else { return None };
-    let name = path.path.segments.last()?.ident.to_string();
-    source.index.named(&source.syntax, &name).find_map(|item| match item {
-        SynItem::Enum(item) => Some(item.clone()),
-        _ => None,
-    })
+    let path = segments_of(&path.path);
+    let found = match &path[..] {
+        [first, .., module, name] if first == "crate" && source.module_name() == Some(module) => {
+            source.index.enumeration(&source.syntax, &[], std::slice::from_ref(name))
+        }
+        _ => source.index.enumeration(&source.syntax, &source.module, &path),
+    };
+    found.cloned()
 }
 
 /// Returns the `ENUM` member of each variant. These are the declared members, unless the field
@@ -136,10 +141,18 @@ fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, member: &s
     ));
 }
 
-/// Appends an enum to the file.
+/// Appends an enum to the current module.
 pub(super) fn append(source: &mut Source, described: &Enum) {
-    let end = source.text.len();
-    let gap = if source.text.ends_with('\n') { "\n" } else { "\n\n" };
     source.changes.push(format!("+ enum `{}`", described.name));
-    source.insert(end, format!("{gap}{}", render::of_enum(described)));
+    let text = render::of_enum(described);
+    if let Some(SynItem::Mod(module)) = index::item(&source.syntax, &source.module)
+        && let Some((braces, _)) = &module.content
+    {
+        let end = source.snippet(0..braces.span.close().byte_range().start).trim_end().len();
+        let indent = "    ".repeat(source.module.len());
+        let lines: String = text.lines().map(|line| format!("\n{indent}{line}")).collect();
+        return source.insert(end, format!("\n{lines}"));
+    }
+    let gap = if source.text.ends_with('\n') { "\n" } else { "\n\n" };
+    source.insert(source.text.len(), format!("{gap}{text}"));
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use proc_macro2::{TokenStream, TokenTree};
 use syn::{Item, UseTree};
 
+use super::index;
 use super::source::{Source, bytes};
 use crate::emit::types::RustType;
 use crate::emit::{module, render};
@@ -16,7 +17,7 @@ enum Meaning {
     Right,
     /// The name is not used in the file.
     Free,
-    /// Bound to a different item.
+    /// Bound to a different item, or missing in an inline module, which gets no new imports.
     Other,
 }
 
@@ -37,10 +38,11 @@ fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
     let is_right = |(path, leaf): &(Vec<String>, String)| {
         leaf == name && path.last() == Some(leaf) && path.iter().any(|it| it == from)
     };
-    match source.index.named(&source.syntax, name).next() {
-        None => Meaning::Free,
+    let address = source.index.named(&source.module, name);
+    match address.and_then(|address| index::item(&source.syntax, &address)) {
+        None if source.module.is_empty() => Meaning::Free,
         Some(Item::Use(item)) if leaves(item).iter().any(is_right) => Meaning::Right,
-        Some(_) => Meaning::Other,
+        _ => Meaning::Other,
     }
 }
 

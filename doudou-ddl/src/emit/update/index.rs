@@ -2,72 +2,104 @@
 
 use std::collections::BTreeMap;
 
-use syn::{Item, ItemStruct};
+use syn::{Item, ItemEnum, ItemMod};
 
 use super::imports;
-use crate::parse::Site;
 
-/// The positions of a file's items.
+/// The positions of an item's inline modules, followed by its own. Empty for the file itself.
+pub(super) type Address = Vec<usize>;
+
+/// The addresses of a file's items.
 #[derive(Default)]
 pub(super) struct Index {
-    /// For the byte offset of each struct's name, the positions of its inline modules and itself.
-    structs: BTreeMap<usize, Vec<usize>>,
-    /// The top-level items that declare or import each type name, in their order.
-    names: BTreeMap<String, Vec<usize>>,
+    /// The structs, by the byte offset of their name.
+    structs: BTreeMap<usize, Address>,
+    /// For a module and a name, the position of the first item that declares or imports it there.
+    names: BTreeMap<(Address, String), usize>,
 }
 
 impl Index {
     pub(super) fn new(file: &syn::File) -> Self {
         let mut index = Self::default();
-        index.add_structs(&file.items, &[]);
-        for (at, item) in file.items.iter().enumerate() {
+        index.add(&file.items, &[]);
+        index
+    }
+
+    fn add(&mut self, items: &[Item], module: &[usize]) {
+        for (at, item) in items.iter().enumerate() {
+            let address = || [module, &[at]].concat();
             let names = match item {
-                Item::Struct(item) => vec![item.ident.to_string()],
+                Item::Struct(item) => {
+                    self.structs.insert(item.ident.span().byte_range().start, address());
+                    vec![item.ident.to_string()]
+                }
+                Item::Mod(ItemMod { ident, content: Some((_, items)), .. }) => {
+                    self.add(items, &address());
+                    vec![ident.to_string()]
+                }
                 Item::Enum(item) => vec![item.ident.to_string()],
                 Item::Type(item) => vec![item.ident.to_string()],
                 Item::Trait(item) => vec![item.ident.to_string()],
                 Item::Use(item) => imports::leaves(item).into_iter().map(|leaf| leaf.1).collect(),
                 _ => continue,
             };
-            names.into_iter().for_each(|name| index.names.entry(name).or_default().push(at));
-        }
-        index
-    }
-
-    fn add_structs(&mut self, items: &[Item], modules: &[usize]) {
-        for (at, item) in items.iter().enumerate() {
-            let path = || [modules, &[at]].concat();
-            match item {
-                Item::Struct(item) => {
-                    self.structs.insert(item.ident.span().byte_range().start, path());
-                }
-                Item::Mod(module) if let Some((_, items)) = &module.content => {
-                    self.add_structs(items, &path());
-                }
-                _ => {}
+            for name in names {
+                self.names.entry((module.to_vec(), name)).or_insert(at);
             }
         }
     }
 
-    /// Finds the struct declared at `site`, including in inline modules.
-    pub(super) fn structure<'a>(&self, file: &'a syn::File, site: &Site) -> Option<&'a ItemStruct> {
-        let mut items = &file.items;
-        for at in self.structs.get(&site.at)? {
-            match items.get(*at)? {
-                Item::Struct(item) if item.ident == site.ident => return Some(item),
-                Item::Mod(module) => items = &module.content.as_ref()?.1,
-                _ => break,
+    /// Returns the address of the struct whose name begins at a byte offset.
+    pub(super) fn structure(&self, offset: usize) -> Option<&Address> {
+        self.structs.get(&offset)
+    }
+
+    /// Returns the address of the first item that declares or imports `name` in a module.
+    pub(super) fn named(&self, module: &[usize], name: &str) -> Option<Address> {
+        let at = self.names.get(&(module.to_vec(), name.to_owned()))?;
+        Some([module, &[*at]].concat())
+    }
+
+    /// Finds the enum that a path in `module` names, if this file defines it.
+    pub(super) fn enumeration<'a>(
+        &self,
+        file: &'a syn::File,
+        module: &[usize],
+        path: &[String],
+    ) -> Option<&'a ItemEnum> {
+        /// Imports may be cyclic.
+        const MAX_IMPORTS: usize = 8;
+        let (mut module, mut path) = (module.to_vec(), path.to_vec());
+        for _ in 0..MAX_IMPORTS {
+            let (name, outer) = path.split_last()?;
+            for segment in outer {
+                match &**segment {
+                    "self" => {}
+                    "super" => drop(module.pop()?),
+                    _ => module = self.named(&module, segment)?,
+                }
+            }
+            // A name that the module lacks may come from `use super::*`.
+            let mut modules = (0..=module.len()).rev().map(|length| &module[..length]);
+            let address = modules.find_map(|module| self.named(module, name))?;
+            match item(file, &address)? {
+                Item::Enum(item) => return Some(item),
+                Item::Use(item) => {
+                    path = imports::leaves(item).into_iter().find(|leaf| leaf.1 == *name)?.0;
+                    module = address[..address.len() - 1].to_vec();
+                }
+                _ => return None,
             }
         }
         None
     }
+}
 
-    /// Lists the top-level items that declare or import a type of this name.
-    pub(super) fn named<'a>(
-        &self,
-        file: &'a syn::File,
-        name: &str,
-    ) -> impl Iterator<Item = &'a Item> {
-        self.names.get(name).into_iter().flatten().filter_map(|at| file.items.get(*at))
-    }
+/// Returns the item at an address.
+pub(super) fn item<'a>(file: &'a syn::File, address: &[usize]) -> Option<&'a Item> {
+    let (first, inner) = address.split_first()?;
+    inner.iter().try_fold(file.items.get(*first)?, |outer, at| match outer {
+        Item::Mod(module) => module.content.as_ref()?.1.get(*at),
+        _ => None,
+    })
 }

@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 
 use proc_macro2::Span;
 use syn::spanned::Spanned;
+use syn::{Item, ItemStruct};
 
-use super::index::Index;
+use super::index::{self, Address, Index};
 use super::{EmitError, FileEdit, imports};
+use crate::parse::Site;
 
 /// A parsed file with its pending edits.
 pub(super) struct Source {
@@ -18,6 +20,8 @@ pub(super) struct Source {
     pub(super) text: String,
     pub(super) syntax: syn::File,
     pub(super) index: Index,
+    /// The inline module of the struct that is being edited.
+    pub(super) module: Address,
     edits: Vec<(Range<usize>, String)>,
     /// Descriptions of the changes, shown to the user.
     pub(super) changes: Vec<String>,
@@ -25,8 +29,8 @@ pub(super) struct Source {
     pub(super) needed: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// Names used by replaced types, whose imports may now be unused.
     pub(super) lost: BTreeSet<String>,
-    /// The enums that were extended.
-    pub(super) extended: BTreeSet<String>,
+    /// The byte offsets of the enums that were extended.
+    pub(super) extended: BTreeSet<usize>,
 }
 
 impl Source {
@@ -47,6 +51,7 @@ impl Source {
             mark,
             text,
             index: Index::new(&syntax),
+            module: Address::new(),
             syntax,
             edits: Vec::new(),
             changes: Vec::new(),
@@ -54,6 +59,22 @@ impl Source {
             lost: BTreeSet::new(),
             extended: BTreeSet::new(),
         })
+    }
+
+    /// Returns the struct declared at `site`, and makes its module the current one.
+    pub(super) fn enter(&mut self, site: &Site) -> Option<ItemStruct> {
+        let address = self.index.structure(site.at)?;
+        self.module = address.split_last()?.1.to_vec();
+        match index::item(&self.syntax, address)? {
+            Item::Struct(item) if item.ident == site.ident => Some(item.clone()),
+            _ => None,
+        }
+    }
+
+    /// Returns the name of the file's module: `user` for `user.rs` and for `user/mod.rs`.
+    pub(super) fn module_name(&self) -> Option<&str> {
+        let named = if self.path.ends_with("mod.rs") { self.path.parent()? } else { &self.path };
+        named.file_stem()?.to_str()
     }
 
     /// Records a required import.

@@ -39,7 +39,7 @@ struct Columns<'a> {
 
 /// Edits a struct.
 pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut NamingContext<'_>) {
-    let Some(item) = source.index.structure(&source.syntax, task.site).cloned() else { return };
+    let Some(item) = source.enter(task.site) else { return };
     let server = naming.server;
     let actual = canonical(task.actual, server);
     let options = canonical(task.declared, server);

@@ -1,0 +1,54 @@
+use doudou_ddl::Table;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
+pub enum Kind {
+    A,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
+pub enum Size {
+    Small,
+    Large,
+}
+
+#[derive(Table)]
+pub struct Top {
+    pub kind: Kind,
+    pub level: inner::Level,
+}
+
+pub mod inner {
+    use super::Size;
+    use chrono::NaiveDateTime;
+    use doudou_ddl::Table;
+
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
+    pub enum Kind {
+        X,
+        Y,
+    }
+
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
+    pub enum Level {
+        Low,
+        High,
+    }
+
+    #[derive(Table)]
+    pub struct Low {
+        pub kind: Kind,
+        pub size: Size,
+        pub seen: NaiveDateTime,
+        pub left: NaiveDateTime,
+        pub born: chrono::NaiveDate,
+        pub shade: LowShade,
+    }
+
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
+    pub enum LowShade {
+        #[sqlx(rename = "dark")]
+        Dark,
+        #[sqlx(rename = "light")]
+        Light,
+    }
+}

@@ -24,10 +24,8 @@ pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
 pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failure> {
     let parsed = parse(folder, &session.prefix).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;
-    if diagnostics.has_errors() || !session.common.quiet {
-        for found in diagnostics.iter() {
-            output::tell(&format!("{}\n", output::tame(&diagnostics.render(found))));
-        }
+    for found in diagnostics.iter() {
+        output::tell(&format!("{}\n", output::tame(&diagnostics.render(found))));
     }
     if diagnostics.has_errors() {
         return Err(Failure::new("the structs have errors; nothing was changed"));

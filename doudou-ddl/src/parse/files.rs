@@ -179,8 +179,11 @@ fn warn_of_unreached<'a>(modules: &mut Modules, files: impl Iterator<Item = &'a 
     for file in files {
         let stem = file.file_stem().map(|stem| stem.to_string_lossy().into_owned());
         let name = stem.unwrap_or_default();
-        let Ok(number) = modules.sources.read(file) else { continue };
-        let span = modules.sources.begin(number);
+        let span = match modules.sources.read(file) {
+            Ok(number) => modules.sources.begin(number),
+            Err(Unreadable::Encoding(span)) => span,
+            Err(Unreadable::Io(_)) => continue,
+        };
         modules.diagnostics.push(
             Diagnostic::warning(
                 "this file has no `mod` declaration, so its tables are ignored",

@@ -90,6 +90,30 @@ fn a_bare_prefix_needs_its_variable() {
 }
 
 #[test]
+fn quiet_does_not_hide_that_a_file_is_ignored() {
+    for text in [&b"pub struct A;"[..], b"// caf\xe9"] {
+        let folder = Folder::new().with("domain/mod.rs", STRUCT);
+        std::fs::write(folder.0.join("domain/forgotten.rs"), text).unwrap();
+        let run = folder.run("-q sync", &[]);
+        assert!(run.err.contains("write `mod forgotten;`"), "{run:?}");
+    }
+}
+
+#[test]
+fn a_table_that_cannot_be_renamed_is_not_pruned_on_sqlite() {
+    let url = [("DATABASE_URL", "sqlite://db?mode=rwc")];
+    let table = |name| STRUCT.replace("User", name);
+    let folder = Folder::new().with("domain/mod.rs", &(table("A") + &table("B")));
+    assert_eq!(folder.run("sync", &url).code, Some(0));
+    folder.write("domain/mod.rs", &format!("#[dd(rename_from = \"a\")] {}", table("B")));
+    for (arguments, code) in [("sync --prune --allow-drop", 2), ("plan", 0)] {
+        let run = folder.run(arguments, &url);
+        assert_eq!(run.code, Some(code), "{run:?}");
+        assert!((run.out + &run.err).contains("it can't be renamed to `b`, which exists"));
+    }
+}
+
+#[test]
 fn missing_settings_are_named() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
     let none = folder.run("sync", &[]);

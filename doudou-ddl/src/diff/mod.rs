@@ -12,12 +12,12 @@ mod loss;
 mod options;
 mod order;
 mod partitions;
-mod renames;
+pub(crate) mod renames;
 mod statements;
 mod table;
 #[cfg(test)]
 mod tests;
-mod undeclared;
+pub(crate) mod undeclared;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

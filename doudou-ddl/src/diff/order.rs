@@ -70,6 +70,7 @@ pub(super) fn plan(
     let mut plan = Plan::default();
     let renamed = renames::of_tables(&desired, actual);
     plan.statements.extend(renamed.iter().map(rename_table));
+    let swapped = renames::swapped_tables(&desired);
     let mut actual = under_new_names(actual, &renamed, server);
 
     let mut tables = Vec::with_capacity(desired.len());
@@ -120,18 +121,8 @@ pub(super) fn plan(
 
     // The remaining tables have no struct.
     let outside: Vec<&Table> = actual.values().map(|(current, _)| &**current).collect();
-    let mut dropped = Vec::new();
-    for current in
-        outside.iter().filter(|current| server.has_prefix(&current.name, &options.prefix))
-    {
-        if options.prune {
-            dropped.push(*current);
-        } else {
-            let reason = "no struct declares it; `--prune` would drop it".to_owned();
-            plan.kept.push(Kept { table: current.name.clone(), reason });
-        }
-    }
-    let dropped = Dropped::new(dropped);
+    let dropped =
+        Dropped::new(to_drop(&tables, &outside, server, options, &mut plan.kept, conflicts));
     conflicts.extend(external_conflicts(&tables, &outside, &dropped));
     let mut moves = key_moves(&tables);
 
@@ -182,8 +173,32 @@ pub(super) fn plan(
     }
     plan.statements.extend(late);
     plan.statements.extend(dropped.into_statements());
+    renames::report_swaps(&swapped, &mut plan, conflicts);
     parallel::discard(tables.into_iter().map(TablePlan::into_desired).collect());
     plan
+}
+
+/// Returns the tables without a struct that are dropped, and reports the other managed ones.
+fn to_drop<'a>(
+    tables: &[TablePlan<'_>],
+    outside: &[&'a Table],
+    server: &Server,
+    options: &Options,
+    kept: &mut Vec<Kept>,
+    conflicts: &mut Vec<Conflict>,
+) -> Vec<&'a Table> {
+    let desired = tables.iter().map(TablePlan::desired);
+    let new_names: BTreeMap<_, _> =
+        desired.filter_map(|it| Some((it.renamed_from.as_ref()?, &it.name))).collect();
+    let mut dropped = Vec::new();
+    for current in outside.iter().filter(|it| server.has_prefix(&it.name, &options.prefix)) {
+        let new_name = new_names.get(&current.name).map(|name| name.as_str());
+        match undeclared::is_dropped(&current.name, new_name, options, kept) {
+            Ok(is_dropped) => dropped.extend(is_dropped.then_some(*current)),
+            Err(conflict) => conflicts.push(conflict),
+        }
+    }
+    dropped
 }
 
 /// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the

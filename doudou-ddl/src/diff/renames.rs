@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Conflict;
 use super::columns::sequence;
 use crate::model::{IndexKey, Table, same_name};
+use crate::plan::{Kept, Plan, Statement};
 use crate::sql::{identifier, replace_names};
 
 /// A rename of a table or column.
@@ -62,6 +63,48 @@ pub(super) fn of_tables(desired: &[Table], actual: &[Table]) -> Vec<Rename> {
         requested.extend(old.map(|old| Rename { from: old.clone(), to: table.name.clone() }));
     }
     free(&requested, exists, str::to_owned)
+}
+
+/// Returns the names that trade places. `previous` maps each new name to a different old one.
+pub(crate) fn in_cycles(mut previous: BTreeMap<String, String>) -> BTreeSet<String> {
+    let mut members = BTreeSet::new();
+    // Each rename is followed once: a chain ends where an earlier one has passed.
+    while let Some((first, mut old)) = previous.pop_first() {
+        let mut chain = vec![first];
+        while let Some((new, older)) = previous.remove_entry(&old) {
+            chain.push(new);
+            old = older;
+        }
+        members.extend(chain.into_iter().skip_while(|name| *name != old));
+    }
+    members
+}
+
+/// Returns the tables whose `rename_from` names form cycles.
+pub(super) fn swapped_tables(desired: &[Table]) -> BTreeSet<String> {
+    let renames = desired.iter().filter_map(|it| Some((it.name.clone(), it.renamed_from.clone()?)));
+    in_cycles(renames.filter(|(new, old)| new != old).collect())
+}
+
+/// Notes that the `swapped` tables count as renamed already, because nothing shows whether they
+/// are. If they aren't, the plan changes the wrong tables, so it must not lose values.
+pub(super) fn report_swaps(
+    swapped: &BTreeSet<String>,
+    plan: &mut Plan,
+    conflicts: &mut Vec<Conflict>,
+) {
+    const ADVICE: &str = "tables aren't swapped in one run: rename through a third name, or remove \
+                          the `rename_from` if that is done";
+    let is_lossy = |it: &&Statement| it.changes.iter().any(|change| change.allow.is_some());
+    let lossy: BTreeSet<&String> =
+        plan.statements.iter().filter(is_lossy).map(|it| &it.table).collect();
+    for table in swapped.iter().cloned() {
+        if lossy.contains(&table) {
+            conflicts.push(Conflict { table, message: ADVICE.to_owned() });
+        } else {
+            plan.kept.push(Kept { table, reason: ADVICE.to_owned() });
+        }
+    }
 }
 
 /// Returns the renames whose new name is unused or freed by an earlier one of the result. `key`
@@ -236,6 +279,13 @@ mod tests {
         let desired = [("b", "a"), ("c", "b"), ("x", "c"), ("A", "d")];
         let renames = of_tables(&desired.map(|(to, from)| table(to, Some(from))), &actual);
         assert_eq!(renames.iter().map(|it| &it.to).collect::<Vec<_>>(), ["x", "c", "b"]);
+    }
+
+    #[test]
+    fn only_the_members_of_a_cycle_trade_places() {
+        let previous = ["ab", "bc", "cb", "dc", "ef", "fg", "xy", "yz", "zx"];
+        let previous = previous.map(|names| pair(&names[..1], &names[1..]));
+        assert_eq!(String::from_iter(in_cycles(previous.into())), "bcxyz");
     }
 
     #[test]

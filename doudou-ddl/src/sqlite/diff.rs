@@ -7,6 +7,8 @@ use super::convert::{convert, zero};
 use super::error::{Error, conflict};
 use super::tokens::{clauses, identifier, string, tokens};
 use super::{undeclared, write};
+use crate::diff::renames::in_cycles;
+use crate::diff::undeclared::is_dropped;
 use crate::model::{Column, Index, IndexKind, Schema, Table};
 use crate::{Allow, AtStake, Change, Kept, Options, Plan, Risk, Sign, Statement};
 
@@ -53,25 +55,11 @@ pub(super) fn next_rename(desired: &Schema, catalog: &Catalog) -> Option<Stateme
 
 /// Rejects names that trade places: the database does not show whether the trade has happened.
 pub(super) fn reject_rename_cycles(desired: &Schema) -> Result<(), Error> {
-    fn cycle<'a>(
-        names: impl Iterator<Item = (&'a String, &'a Option<String>)>,
-    ) -> Option<&'a String> {
-        let mut previous: BTreeMap<_, _> = names
-            .filter_map(|(new, old)| Some((new.to_ascii_lowercase(), old.as_ref()?)))
-            .filter(|(new, old)| !new.eq_ignore_ascii_case(old))
-            .collect();
-        // Each rename is followed once: a chain ends where an earlier one has passed.
-        while let Some((first, mut old)) = previous.pop_first() {
-            let mut chain = BTreeSet::from([first]);
-            while let Some((new, older)) = previous.remove_entry(&old.to_ascii_lowercase()) {
-                chain.insert(new);
-                old = older;
-            }
-            if chain.contains(&old.to_ascii_lowercase()) {
-                return Some(old);
-            }
-        }
-        None
+    fn cycle<'a>(names: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> Option<String> {
+        let renames = names.filter_map(|(new, old)| {
+            Some((new.to_ascii_lowercase(), old.as_ref()?.to_ascii_lowercase()))
+        });
+        in_cycles(renames.filter(|(new, old)| new != old).collect()).pop_first()
     }
     let tables = cycle(desired.tables.iter().map(|table| (&table.name, &table.renamed_from)));
     let columns = desired.tables.iter().find(|table| {
@@ -80,8 +68,8 @@ pub(super) fn reject_rename_cycles(desired: &Schema) -> Result<(), Error> {
     let message =
         "on SQLite, `rename_from` cannot swap names in one run; rename through a third name";
     tables
-        .or(columns.map(|table| &table.name))
-        .map_or(Ok(()), |table| Err(conflict(table, message)))
+        .or(columns.map(|table| table.name.clone()))
+        .map_or(Ok(()), |table| Err(conflict(&table, message)))
 }
 
 /// Plans everything but renames, which must have been applied.
@@ -108,11 +96,16 @@ pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Re
     plan.statements.append(&mut created);
     let declared: BTreeSet<_> =
         desired.tables.iter().map(|it| it.name.to_ascii_lowercase()).collect();
+    let new_names: BTreeMap<_, _> = (desired.tables.iter())
+        .filter_map(|it| Some((it.renamed_from.as_ref()?.to_ascii_lowercase(), &*it.name)))
+        .collect();
     for (key, Actual { name, kind, .. }) in catalog {
         if declared.contains(key) || kind != "table" || !name.starts_with(&options.prefix) {
             continue;
         }
-        if options.prune {
+        if is_dropped(name, new_names.get(key).copied(), options, &mut plan.kept)
+            .map_err(Error::Conflict)?
+        {
             let drop = Change {
                 allow: Some(Allow::Drop),
                 at_stake: rows_where(name, "1", "rows"),
@@ -120,9 +113,6 @@ pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Re
             };
             let sql = format!("DROP TABLE {}", identifier(name));
             plan.statements.push(statement(name, &[sql], vec![drop]));
-        } else {
-            let reason = "no struct declares it; `--prune` would drop it".to_owned();
-            plan.kept.push(Kept { table: name.clone(), reason });
         }
     }
     Ok(plan)

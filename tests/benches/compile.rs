@@ -5,7 +5,10 @@
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use doudou_bench_rig::Error;
 use doudou_bench_rig::endpoints::Framework;
@@ -21,7 +24,7 @@ const COMMANDS: [(&str, &[&str]); 3] =
 const RUNS: usize = 3;
 
 /// Number of runs of each build beside axum. Differences of times need more runs than the times do.
-const ROUNDS: usize = 9;
+const ROUNDS: usize = 7;
 
 fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -104,7 +107,7 @@ fn beside_axum() -> Result<String, Error> {
     for framework in [Framework::Serde, Framework::Axum, Framework::Server] {
         packages.push((package(framework, 100)?, package(framework, 1)?));
     }
-    let mut shortest = [[f64::MAX; 6]; 3];
+    let mut shortest = [[f64::MAX; 5]; 3];
     // The first round also builds the dependencies, so it is never the shortest.
     for _ in 0..=ROUNDS {
         for ((large, small), shortest) in packages.iter().zip(&mut shortest) {
@@ -113,15 +116,14 @@ fn beside_axum() -> Result<String, Error> {
             }
         }
     }
-    let [serde, axum, ours] = shortest.map(|[full, fresh, check, unlinked, lines, one]| {
-        [full, fresh, check - fresh, unlinked - check, full - unlinked, one, full - one, lines]
+    let [serde, axum, ours] = shortest.map(|[full, linker, fresh, lines, one]| {
+        [full, fresh, linker, full - fresh - linker, one, full - one, lines]
     });
     let names = [
         "cargo build",
         "- cargo checks the dependencies",
-        "- generator and type checks",
-        "- machine code",
         "- linker",
+        "- generator and compiler",
         "one endpoint",
         "the other 99",
         "with line tables only",
@@ -141,22 +143,35 @@ fn beside_axum() -> Result<String, Error> {
     Ok(table(&header, &rows.collect::<Vec<_>>()) + "\n" + &goal)
 }
 
-/// Returns the seconds for `large` to build, to build without a change, to check, to build without
-/// linking and to build with the profile of `doudou new`; and for `small` to build.
-fn debug_builds(large: &Package, small: &Package) -> Result<[f64; 6], Error> {
+/// Returns the seconds for `large` to build, to link, to build without a change and to build with
+/// the profile of `doudou new`; and for `small` to build.
+fn debug_builds(large: &Package, small: &Package) -> Result<[f64; 5], Error> {
     let rebuild = |package: &Package, command: &[&str]| {
         package.touch("src/main.rs")?;
         package.cargo(command)
     };
-    let costs = [
-        rebuild(large, &["build"])?,
-        large.cargo(&["build"])?,
-        rebuild(large, &["check"])?,
-        rebuild(large, &["rustc", "--", "-Clinker=true"])?,
-        rebuild(large, &["build", "--config", "profile.dev.debug='line-tables-only'"])?,
-        rebuild(small, &["build"])?,
+    // The linker is timed directly: the difference of two builds would be mostly noise.
+    large.write("cc", "#!/bin/sh\ncc \"$@\" && times > linker-times\n")?;
+    fs::set_permissions(large.folder.join("cc"), Permissions::from_mode(0o755))?;
+    let build = ["rustc", "--", "-Clinker=./cc"];
+    let times = [
+        rebuild(large, &build)?.time(),
+        children_time(&fs::read_to_string(large.folder.join("linker-times"))?)?,
+        large.cargo(&build)?.time(),
+        rebuild(large, &["build", "--config", "profile.dev.debug='line-tables-only'"])?.time(),
+        rebuild(small, &["build"])?.time(),
     ];
-    Ok(costs.map(|cost| cost.time().as_secs_f64()))
+    Ok(times.map(|time| time.as_secs_f64()))
+}
+
+/// Adds up the last line that the shell's `times` prints, such as `0m0.42s 0m0.13s`.
+fn children_time(times: &str) -> Result<Duration, Error> {
+    let mut total = 0.0;
+    for time in times.lines().last().unwrap_or_default().split_whitespace() {
+        let (minutes, seconds) = time.trim_end_matches('s').split_once('m').ok_or("no time")?;
+        total += 60.0 * minutes.parse::<f64>()? + seconds.parse::<f64>()?;
+    }
+    Ok(Duration::from_secs_f64(total))
 }
 
 /// Checks that the doudou service compiles and that the other sources can be generated.

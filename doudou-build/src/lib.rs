@@ -19,7 +19,8 @@ mod source;
 pub mod tooling;
 mod write;
 
-#[doc = include_str!("../LANGUAGE.md")]
+/// The language of `svc.rs`. Its reference is `docs/reference/service-language.md` in the
+/// repository, and [`ATTRIBUTES`] lists its attributes.
 pub mod language {}
 
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Compares the generated client with a hand-written reqwest client.
 //!
-//! `cargo bench -p doudou-tests --bench client`; see `docs/performance.md`.
+//! `cargo bench -p doudou-tests --bench client`; see `docs/reference/performance.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

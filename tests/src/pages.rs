@@ -2,19 +2,21 @@
 //!
 //! Pages that show whole packages are built by `tests/cargo` and by the tests of the command.
 
-#[doc = include_str!("../../docs/clients.md")]
+#[doc = include_str!("../../docs/reference/build-script.md")]
+mod build_script {}
+#[doc = include_str!("../../docs/reference/clients.md")]
 mod clients {}
-#[doc = include_str!("../../docs/cluster.md")]
+#[doc = include_str!("../../docs/reference/cluster.md")]
 mod cluster {}
-#[doc = include_str!("../../docs/configuration.md")]
+#[doc = include_str!("../../docs/reference/settings.md")]
 mod configuration {}
-#[doc = include_str!("../../docs/limits.md")]
+#[doc = include_str!("../../docs/reference/limits.md")]
 mod limits {}
-#[doc = include_str!("../../docs/middleware.md")]
+#[doc = include_str!("../../docs/guides/middleware.md")]
 mod middleware {}
-#[doc = include_str!("../../docs/operations.md")]
+#[doc = include_str!("../../docs/reference/server.md")]
 mod operations {}
-#[doc = include_str!("../../docs/typescript.md")]
+#[doc = include_str!("../../docs/guides/typescript.md")]
 mod typescript {}
-#[doc = include_str!("../../docs/web.md")]
+#[doc = include_str!("../../docs/guides/web.md")]
 mod web {}

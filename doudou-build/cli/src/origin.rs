@@ -93,7 +93,7 @@ impl Origin {
         match self {
             Self::Path(root) => root.display().to_string(),
             Self::Git { url, .. } => url.clone(),
-            Self::Registry => env!("CARGO_PKG_REPOSITORY").to_owned(),
+            Self::Registry => "a checkout of doudou".to_owned(),
         }
     }
 

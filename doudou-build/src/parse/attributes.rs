@@ -392,8 +392,8 @@ mod tests {
 
     #[test]
     fn the_reference_has_every_attribute_in_its_table_and_in_an_example() {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("LANGUAGE.md");
-        let page = std::fs::read_to_string(&path).unwrap();
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/service-language.md");
+        let page = std::fs::read_to_string(path).unwrap();
         let (before, rest) = page.split_once(BEGIN).unwrap();
         let (written, after) = rest.split_once(END).unwrap();
         if written != table() {

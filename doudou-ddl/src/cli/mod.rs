@@ -6,11 +6,11 @@ mod document;
 mod domain;
 mod edits;
 mod inspect;
+#[cfg(test)]
+mod manual;
 mod outcome;
 mod output;
 mod progress;
-#[cfg(test)]
-mod readme;
 mod reverse;
 mod script;
 mod session;

@@ -11,7 +11,7 @@
 //! let page = db.page(user::NAME.contains("a").sort(user::NAME.asc()), 1, 20).await?;
 //! ```
 //!
-//! The guide is `docs/data-layer.md` in the repository.
+//! The guide is `docs/guides/data-layer.md` in the repository.
 
 mod db;
 mod driver;

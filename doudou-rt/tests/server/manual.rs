@@ -28,7 +28,7 @@ fn group(name: &str) -> &'static str {
 
 #[test]
 fn the_tables_of_settings_match_the_code() {
-    let path = format!("{DOCS}/configuration.md");
+    let path = format!("{DOCS}/reference/settings.md");
     let page = fs::read_to_string(&path).unwrap();
     let mut expected = page.split_inclusive("-->\n").next().unwrap().to_owned();
     for (heading, _) in GROUPS {
@@ -51,7 +51,7 @@ fn the_tables_of_settings_match_the_code() {
 
 #[tokio::test]
 async fn the_deployment_examples_use_real_settings_and_pages() {
-    let page = fs::read_to_string(format!("{DOCS}/operations.md")).unwrap();
+    let page = fs::read_to_string(format!("{DOCS}/reference/server.md")).unwrap();
     let words = || page.split(|c: char| !c.is_ascii_alphanumeric() && !"_-/.".contains(c));
     for name in words().filter(|word| word.starts_with("GDD_")) {
         assert!(VARIABLES.iter().any(|variable| variable.name == name), "{name}");

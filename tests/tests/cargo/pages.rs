@@ -22,13 +22,13 @@ fn the_service_of_the_readme_builds() {
 /// Returns the package that the manual setup page describes.
 fn manual_setup(folder: &str) -> Package {
     let package = Package::new(folder);
-    let page = write_files(&package, "docs/manual-setup.md");
+    let page = write_files(&package, "docs/guides/existing-crate.md");
     let block = page.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
     let manifest = format!("[package]\nname = \"users\"\nedition = \"2024\"\n[workspace]\n{block}");
     package.write("Cargo.toml", &manifest);
     for name in ["doudou-rt", "doudou-build"] {
-        let git = format!("{name} = {{ git = \"https://github.com/doudou-rs/doudou\" }}");
-        package.edit("Cargo.toml", &git, &format!("{name} = {{ path = {:?} }}", root().join(name)));
+        let shown = format!("\"../doudou/{name}\"");
+        package.edit("Cargo.toml", &shown, &format!("{:?}", root().join(name)));
     }
     package
 }

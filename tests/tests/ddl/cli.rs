@@ -458,7 +458,7 @@ async fn structs_follow_tables_and_back_again() {
 async fn the_readme_shows_what_happens() {
     let database = servers()[0].database("readme").await;
     let project = Project::new(database, "");
-    run_code_blocks(include_str!("../../../doudou-ddl/README.md"), &project).await;
+    run_code_blocks(include_str!("../../../docs/reference/doudou-ddl.md"), &project).await;
 }
 
 /// Runs the code blocks of a README and compares the output.

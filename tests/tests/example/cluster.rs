@@ -1,4 +1,4 @@
-//! The three-node walkthrough of docs/cluster.md.
+//! The three-node walkthrough of docs/reference/cluster.md.
 
 use super::process::Example;
 

@@ -1,4 +1,4 @@
-//! Calls the examples of `LANGUAGE.md`: generated client, generated server, generated mock.
+//! Calls the examples of `docs/reference/service-language.md`: generated client, generated server, generated mock.
 
 use doudou_rt::Upload;
 use futures_util::StreamExt;

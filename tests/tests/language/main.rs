@@ -1,4 +1,4 @@
-//! Checks that the service language does what `LANGUAGE.md` says.
+//! Checks that the service language does what `docs/reference/service-language.md` says.
 //!
 //! The build script generates the services (see `build/`). Diagnostics are golden files in
 //! `cases/`.

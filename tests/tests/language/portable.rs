@@ -1,4 +1,4 @@
-//! The forms of the document that client generators need; see `docs/languages.md`.
+//! The forms of the document that client generators need; see `docs/guides/other-languages.md`.
 
 use doudou_build::OpenApiVersion::{self, V3_0, V3_1};
 use serde_json::{Value, json};

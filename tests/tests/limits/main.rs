@@ -1,4 +1,4 @@
-//! The limits of `docs/limits.md`, tested through generated servers and clients.
+//! The limits of `docs/reference/limits.md`, tested through generated servers and clients.
 //!
 //! This is a program of its own because it replaces the allocator to count work.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]

@@ -1,5 +1,6 @@
 //! Links and repeated facts in the Markdown files.
 
+use std::path::Path;
 use std::process::Command;
 
 use crate::{files, read, root};
@@ -10,14 +11,19 @@ fn anchor(heading: &str) -> String {
     title.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
 }
 
+/// Returns the targets of a page's links and pictures, except URLs.
+fn links(page: impl AsRef<Path>) -> Vec<String> {
+    let prose: String = read(page).split("```").step_by(2).collect();
+    let links = prose.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
+    links.filter(|link| !link.contains(':')).map(str::to_owned).collect()
+}
+
 #[test]
 fn links_lead_to_existing_files_and_headings() {
     let mut broken = Vec::new();
     for page in files(root(), "md") {
-        let prose: String = read(&page).split("```").step_by(2).collect();
-        let links = prose.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
-        for link in links.filter(|link| !link.contains(':')) {
-            let (file, heading) = link.split_once('#').unwrap_or((link, ""));
+        for link in links(&page) {
+            let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
             let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
             let is_heading = |line: &str| line.starts_with('#') && anchor(line) == heading;
             if !target.exists() || !(heading.is_empty() || read(target).lines().any(is_heading)) {
@@ -28,18 +34,45 @@ fn links_lead_to_existing_files_and_headings() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
+/// The book has only the files in `docs`, and renames `README.md` to `index.html`.
 #[test]
-fn both_readmes_are_short_list_every_page_and_show_the_same_code() {
-    let readmes = ["README.md", "README_zh.md"].map(read);
-    for readme in &readmes {
-        assert!(readme.lines().count() <= 120);
-        for page in files(&root().join("docs"), "md") {
-            let link = format!("({})", page.strip_prefix(root()).unwrap().display());
-            assert!(readme.contains(&link), "a README lacks {link}");
+fn the_links_of_the_manual_work_in_the_book() {
+    let docs = root().join("docs").canonicalize().unwrap();
+    for page in files(&docs, "md").iter().filter(|page| !page.ends_with("SUMMARY.md")) {
+        for link in links(page).iter().filter(|link| !link.starts_with('#')) {
+            let target = page.with_file_name(link.split('#').next().unwrap());
+            let target = target.canonicalize().unwrap_or(target);
+            let works = target.starts_with(&docs) && !target.ends_with("README.md");
+            assert!(works, "{}: write the path {link} instead of a link", page.display());
         }
     }
+}
+
+#[test]
+fn the_index_and_the_summary_list_every_page() {
+    let docs = root().join("docs");
+    for list in ["README.md", "SUMMARY.md"] {
+        let links = links(docs.join(list));
+        for page in files(&docs, "md") {
+            let page = page.strip_prefix(&docs).unwrap().to_str().unwrap().to_owned();
+            let is_list = ["README.md", "SUMMARY.md"].contains(&&*page);
+            assert!(is_list || links.contains(&page), "docs/{list} lacks {page}");
+        }
+    }
+}
+
+#[test]
+fn both_readmes_are_short_and_have_the_same_code_and_links() {
+    let readmes = ["README.md", "README_zh.md"].map(read);
+    assert!(readmes.iter().all(|readme| readme.lines().count() <= 120));
     let [english, chinese] = readmes.each_ref().map(|it| it.split("```").skip(1).step_by(2));
     assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
+    let in_english = |link: &String| link.replace("_zh.md", ".md");
+    let [english, chinese] = ["README.md", "README_zh.md"].map(links);
+    assert_eq!(
+        Vec::from_iter(english.iter().map(in_english)),
+        Vec::from_iter(chinese.iter().map(in_english))
+    );
 }
 
 #[test]

@@ -78,7 +78,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         output::line(format_args!("Added {count} to {}; its code is unchanged", names.package));
         if !folder.join("build.rs").exists() {
             output::note(format!(
-                "to make it a service, see docs/manual-setup.md in {}",
+                "to make it a service, see docs/guides/existing-crate.md in {}",
                 origin.location()
             ));
         }

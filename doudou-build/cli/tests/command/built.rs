@@ -12,7 +12,7 @@ use crate::support::{
 
 #[test]
 fn the_getting_started_page_works() {
-    let page = fs::read_to_string(repository().join("docs/getting-started.md")).unwrap();
+    let page = fs::read_to_string(repository().join("docs/tutorial/first-service.md")).unwrap();
     let (mut folder, port) = (Folder::empty(), free_ports(11_000));
     let page = page.replace("6060", &port.to_string());
     let (mut running, mut own_code) = (None::<Running>, String::new());

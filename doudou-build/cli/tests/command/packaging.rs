@@ -98,7 +98,9 @@ fn the_documented_install_commands_do_not_optimise() {
     let manifest = toml_edit::Document::parse(read("Cargo.toml")).unwrap();
     assert_eq!(manifest["profile"]["tool"]["opt-level"].as_integer(), Some(0));
     let advice = Folder::empty().run(2, r#"PATH=/nowhere "$BIN/doudou" ddl"#);
-    for text in [read("docs/getting-started.md"), read("doudou-ddl/README.md"), advice] {
+    for text in
+        [read("docs/tutorial/first-service.md"), read("docs/reference/doudou-ddl.md"), advice]
+    {
         assert_has(&text, &["cargo install"]);
         for command in text.lines().filter(|line| line.contains("cargo install")) {
             assert_has(command, &["--profile tool"]);

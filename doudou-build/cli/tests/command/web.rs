@@ -1,4 +1,4 @@
-//! Follows the single-page application of `docs/web.md`.
+//! Follows the single-page application of `docs/guides/web.md`.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::support::{Folder, assert_has, free_ports, get, repository};
 #[test]
 #[ignore = "needs `tests/run typescript`"]
 fn the_single_page_application_shows_a_book() {
-    let page = fs::read_to_string(repository().join("docs/web.md")).unwrap();
+    let page = fs::read_to_string(repository().join("docs/guides/web.md")).unwrap();
     let section = page.split("\n## ").find(|it| it.starts_with("A single-page")).unwrap();
     let mut folder = Folder::empty();
     section.split("```").skip(1).step_by(2).for_each(|block| follow(&mut folder, block));

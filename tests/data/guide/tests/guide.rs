@@ -7,7 +7,8 @@ use std::process::Command;
 
 #[test]
 fn the_code_of_the_guide_is_this_package() {
-    let blocks = include_str!("../../../../docs/data-layer.md").split("```rust,ignore\n").skip(1);
+    let blocks =
+        include_str!("../../../../docs/guides/data-layer.md").split("```rust,ignore\n").skip(1);
     let shown: Vec<&str> = blocks.filter_map(|block| block.split("```").next()).collect();
     let files = [
         include_str!("../build.rs"),

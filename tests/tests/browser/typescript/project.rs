@@ -31,7 +31,7 @@ pub(super) fn node(folder: &Path, arguments: &[&str]) -> String {
 
 /// Returns the TypeScript blocks of the manual as one script.
 pub(super) fn manual() -> String {
-    let page = fs::read_to_string(in_package("../docs/typescript.md")).unwrap();
+    let page = fs::read_to_string(in_package("../docs/guides/typescript.md")).unwrap();
     page.split("```").filter_map(|block| block.strip_prefix("ts\n")).collect()
 }
 

@@ -15,7 +15,7 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     };
     let fixture = |name: &str| read(&format!("tests/language/services/{name}.rs"));
     let (matrix, calls) = matrix::generate();
-    let mut services = examples(&read("../doudou-build/LANGUAGE.md")?);
+    let mut services = examples(&read("../docs/reference/service-language.md")?);
     services.push(("matrix".to_owned(), fixture("types")? + &matrix));
     for name in ["bodies", "contract", "names", "wire_types"] {
         services.push((name.to_owned(), fixture(name)?));

@@ -53,7 +53,12 @@ impl Target {
         match url.split_once(':') {
             Some(("sqlite", _)) => Ok(Self::Sqlite(url.to_owned())),
             Some(("mysql" | "mariadb", _)) => {
-                url.parse().map(Box::new).map(Self::MySql).map_err(|error| format!("{error}"))
+                let (options, ignored) =
+                    ConnectOptions::parse_url(url).map_err(|error| error.to_string())?;
+                for name in ignored {
+                    tracing::warn!("ignoring the parameter `{name}` of the database URL");
+                }
+                Ok(Self::MySql(Box::new(options)))
             }
             _ => Err(format!("unsupported database URL; use {EXAMPLES}")),
         }

@@ -222,3 +222,39 @@ fn a_sqlite_url_is_planned_checked_and_synced() {
     expect("sync --reverse", 2, "needs MySQL");
     assert!(folder.run("check", &[("DB_HOST", "127.0.0.1")]).error().starts_with("two databases"));
 }
+
+#[test]
+fn the_domain_is_found_where_the_build_script_finds_it() {
+    for (file, flag) in [
+        ("src/domain.rs", ""),
+        ("src/domain/mod.rs", ""),
+        ("src/domain/user.rs", ""),
+        ("domain.rs", ""),
+        ("domain/mod.rs", ""),
+        ("src/tables.rs", "--domain tables"),
+        ("src/tables.rs", "--domain tables.rs"),
+        ("src/tables.rs", "--domain src/tables"),
+        ("src/tables/mod.rs", "--domain tables"),
+    ] {
+        let folder = Folder::new().with(file, STRUCT);
+        if file.starts_with("src/domain") {
+            folder.write("domain/mod.rs", "not Rust");
+        }
+        let plan = folder.run(&format!("plan {flag}"), &[("DATABASE_URL", "sqlite::memory:")]);
+        assert!(plan.out.contains("+ user"), "{file} {flag}: {plan:?}");
+    }
+}
+
+#[test]
+fn mistakes_in_the_manifest_are_reported() {
+    let plan = |setting: &str| {
+        let manifest = format!("[package.metadata.doudou]\n{setting}\n");
+        let folder = Folder::new().with("src/domain.rs", STRUCT).with("Cargo.toml", &manifest);
+        folder.run("plan", &[("DATABASE_URL", "sqlite::memory:")])
+    };
+    let invalid = plan("wide-columns = \"yes\"");
+    assert!(invalid.error().starts_with("`wide-columns` is `yes`"), "{invalid:?}");
+    assert!(invalid.err.contains("Cargo.toml:2:1"), "{invalid:?}");
+    let unknown = plan("wide_columns = true");
+    assert!(unknown.code == Some(0) && unknown.err.contains("unknown setting"), "{unknown:?}");
+}

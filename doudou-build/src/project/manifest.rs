@@ -20,6 +20,16 @@ pub fn dependency_names(dir: &Path, packages: &[&str]) -> Vec<String> {
     packages.iter().filter_map(|it| Some(manifest.dependency(it)?.replace('-', "_"))).collect()
 }
 
+/// Returns the keys and values of `[package.metadata.doudou]` of the package in `dir`.
+#[must_use]
+pub fn package_settings(dir: &Path) -> Vec<(String, String)> {
+    let entries = Manifest::read(dir).entries.into_iter();
+    let own = |(key, value): Entry| {
+        Some((key.join(".").strip_prefix("package.metadata.doudou.")?.to_owned(), value))
+    };
+    entries.filter_map(own).collect()
+}
+
 impl Manifest {
     /// Reads the manifest in `dir`. A missing manifest counts as empty.
     pub(crate) fn read(dir: &Path) -> Self {

@@ -87,7 +87,7 @@ pub(crate) struct Common {
     /// Write `--pre=sync` for a prefix that is also a command name.
     #[arg(long, global = true, value_name = "PREFIX", num_args = 0..=1)]
     pub(crate) pre: Option<Option<String>>,
-    /// Directory of the structs (default: `src/domain` or `domain`).
+    /// Folder or file of the structs (default: `src/domain[.rs]` or `domain[.rs]`).
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) domain: Option<PathBuf>,
     /// Read variables from this file only (default: `.env`, `.env.local` and those of the profile).

@@ -1,4 +1,4 @@
-//! Locates and parses the domain directory.
+//! Locates and parses the domain.
 
 use std::path::{Path, PathBuf};
 
@@ -8,8 +8,6 @@ use doudou_ddl::parse::parse;
 use super::outcome::Failure;
 use super::output;
 use super::session::Session;
-
-const USUAL: [&str; 2] = ["src/domain", "domain"];
 
 /// Parses the structs and prints all diagnostics. Fails if any of them is an error.
 pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
@@ -33,25 +31,33 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
     Ok(parsed)
 }
 
-/// Returns the given directory, or the first default one that exists.
+/// Returns the given domain, or else the default one if it exists.
 fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
-    match named {
-        Some(named) => Ok(named.to_owned()),
-        None => usual().ok_or_else(|| {
-            Failure::new(
-                "there is neither src/domain nor domain here: give the structs' directory with \
-                 --domain, or generate structs with `sync --reverse`",
-            )
-        }),
-    }
+    find(named).or(named.map(Path::to_owned)).ok_or_else(|| {
+        Failure::new(
+            "there is neither src/domain nor domain here, as a folder or a .rs file: name the \
+             structs with --domain, or generate structs with `sync --reverse`",
+        )
+    })
 }
 
-fn usual() -> Option<PathBuf> {
-    USUAL.iter().map(PathBuf::from).find(|folder| folder.is_dir())
+/// Finds a folder or file in the places where `doudou_ddl::compile` does. A given path is first
+/// taken as relative to the working directory.
+fn find(named: Option<&Path>) -> Option<PathBuf> {
+    let places = match named {
+        Some(named) => [named.to_owned(), Path::new("src").join(named)],
+        None => ["src/domain", "domain"].map(PathBuf::from),
+    };
+    let forms = |path: PathBuf| [path.clone(), path.with_added_extension("rs")];
+    let is_domain = |path: &PathBuf| {
+        // A file `domain` may be the user's own program.
+        path.is_dir() || path.is_file() && (named.is_some() || path.extension().is_some())
+    };
+    places.into_iter().flat_map(forms).find(is_domain)
 }
 
-/// Returns the directory to write structs to. It may not exist yet.
+/// Returns the folder or file to write structs to. It may not exist yet.
 pub(crate) fn target(named: Option<&Path>) -> PathBuf {
     let fresh = || PathBuf::from(if Path::new("src").is_dir() { "src/domain" } else { "domain" });
-    named.map(Path::to_owned).or_else(usual).unwrap_or_else(fresh)
+    find(named).or(named.map(Path::to_owned)).unwrap_or_else(fresh)
 }

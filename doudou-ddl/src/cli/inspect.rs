@@ -1,13 +1,15 @@
 //! The `inspect` and `lock-status` commands.
 
 use doudou_ddl::database;
-use doudou_ddl::{Schema, Server, emit};
+use doudou_ddl::emit::{emit, emit_wide};
+use doudou_ddl::parse::has_wide_columns;
+use doudou_ddl::{Schema, Server};
 
 use super::arguments::{Inspect, SchemaFormat};
 use super::compare::managed;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{document, output, script, text};
+use super::{document, domain, output, script, text};
 
 pub(crate) async fn inspect(
     session: &Session<'_>,
@@ -28,10 +30,11 @@ pub(crate) async fn inspect(
                 Failure::new(format!("the schema can't be serialised as JSON: {error}"))
             })?
         }
-        SchemaFormat::Rust => emit(prefix, &schema, server)
-            .iter()
-            .map(|file| format!("// {}\n\n{}\n", file.name, file.text))
-            .collect(),
+        SchemaFormat::Rust => {
+            let is_wide = has_wide_columns(&domain::target(session.common.domain.as_deref()));
+            let files = if is_wide { emit_wide } else { emit }(prefix, &schema, server);
+            files.iter().map(|file| format!("// {}\n\n{}\n", file.name, file.text)).collect()
+        }
     };
     output::print_raw(&shown)?;
     if !inexpressible.is_empty() {

@@ -43,6 +43,12 @@ fn errors_name_their_cause_and_location() {
 }
 
 #[test]
+fn a_change_of_the_manifest_reruns_the_build_script() {
+    let output = generate("manifest", Some(""));
+    assert!(output.lines().any(|line| line.ends_with("Cargo.toml")), "{output}");
+}
+
+#[test]
 fn a_missing_domain_is_named() {
     let output = generate("missing", None);
     assert!(output.starts_with("cargo::error=") && output.contains("domain does not exist"));

@@ -262,7 +262,8 @@ fn fraction(ty: &ColumnType) -> u8 {
 fn of_time(old: &ColumnType, new: &ColumnType, c: &str) -> Effect {
     use ColumnType as T;
     match (old, new) {
-        (T::Date, T::DateTime(_)) => Effect::Fits,
+        // `datetime(6)` is the wide type of an instant. Sessions are in UTC, so no value changes.
+        (T::Date, T::DateTime(_)) | (T::Timestamp(_), T::DateTime(6)) => Effect::Fits,
         (T::Time(_), T::Time(_))
         | (T::DateTime(_), T::DateTime(_))
         | (T::Timestamp(_), T::Timestamp(_)) => {

@@ -6,7 +6,7 @@ use super::attribute::Item;
 use super::names::{self, Names};
 use super::types::{self, RustType};
 use super::{keys, values};
-use crate::model::{Column, ColumnType, Server, Table, TableOptions};
+use crate::model::{Column, ColumnType, Mapping, Server, Table, TableOptions};
 use crate::normalise;
 use crate::parse::{column_name, snake_case};
 
@@ -17,6 +17,8 @@ pub(super) struct NamingContext<'a> {
     pub(super) prefix: &'a str,
     /// The server that the tables come from.
     pub(super) server: &'a Server,
+    /// The default column types of the package.
+    pub(super) mapping: Mapping,
     /// Struct name by table name.
     pub(super) structs: BTreeMap<String, String>,
     /// The type names in use.
@@ -118,7 +120,7 @@ fn field(
         ColumnType::Enum(_) => naming.types.unique(names::of_enum(of_struct, &column.name), ""),
         _ => String::new(),
     };
-    let ty = types::rust_type(&column.ty, &of_enum);
+    let ty = types::rust_type(&column.ty, &of_enum, naming.mapping);
     let (doc, comment) = doc_or_attribute(&column.comment);
     let mut items = column_attributes(column, &ty, &canonical.options, naming.server);
     items.extend(comment);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::describe::{NamingContext, Struct, describe, stripped};
 use super::names::{self, Names};
 use super::{case, module, render};
-use crate::model::{Schema, Server, Table};
+use crate::model::{Mapping, Schema, Server, Table};
 
 /// A generated source file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +22,17 @@ pub struct File {
 /// tables.
 #[must_use]
 pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
-    let mut naming = NamingContext::new(prefix, server);
+    files(prefix, actual, server, Mapping::Narrow)
+}
+
+/// Like [`emit`], for a package with `wide-columns = true`; see [`parse`](mod@crate::parse).
+#[must_use]
+pub fn emit_wide(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
+    files(prefix, actual, server, Mapping::Wide)
+}
+
+pub(super) fn files(prefix: &str, actual: &Schema, server: &Server, mapping: Mapping) -> Vec<File> {
+    let mut naming = NamingContext::new(prefix, server, mapping);
     let actual = case::as_declared(actual, &[], prefix, server);
     let tables = claimed(prefix, &actual);
     naming.name_structs(&tables);
@@ -60,8 +70,8 @@ pub(super) fn types(described: &Struct) -> BTreeSet<&str> {
 
 impl<'a> NamingContext<'a> {
     /// Creates a context without any struct names.
-    pub(super) fn new(prefix: &'a str, server: &'a Server) -> Self {
-        Self { prefix, server, structs: BTreeMap::new(), types: Names::default() }
+    pub(super) fn new(prefix: &'a str, server: &'a Server, mapping: Mapping) -> Self {
+        Self { prefix, server, mapping, structs: BTreeMap::new(), types: Names::default() }
     }
 
     /// Names the structs of these tables.

@@ -15,5 +15,5 @@ mod values;
 #[cfg(test)]
 mod tests;
 
-pub use fresh::{File, emit};
+pub use fresh::{File, emit, emit_wide};
 pub use update::{EmitError, FileEdit, update, update_understood, write};

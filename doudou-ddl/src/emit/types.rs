@@ -1,6 +1,6 @@
 //! Maps column types to Rust types that can hold all their values.
 
-use crate::model::{ColumnType, IntegerKind, Server, Table};
+use crate::model::{ColumnType, IntegerKind, Mapping, Server, Table};
 
 /// A Rust type for a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl RustType {
 }
 
 /// Returns the Rust type for a column type. An `ENUM` maps to the enum named `of_enum`.
-pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
+pub(super) fn rust_type(ty: &ColumnType, of_enum: &str, mapping: Mapping) -> RustType {
     use crate::model::Size::Normal;
     match ty {
         ty if *ty == ColumnType::BOOL => RustType::new("bool", ColumnType::BOOL, &[]),
@@ -40,9 +40,7 @@ pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
         ColumnType::Year => RustType::integer("u16", IntegerKind::Small, true),
         // rust_decimal has a 96-bit mantissa, enough for 28 digits.
         ColumnType::Decimal { precision: ..=28, .. } => {
-            let column =
-                ColumnType::Decimal { precision: 6, scale: 2, unsigned: false, zerofill: false };
-            RustType::new("Decimal", column, &[("rust_decimal", "Decimal")])
+            RustType::new("Decimal", mapping.decimal(), &[("rust_decimal", "Decimal")])
         }
         ColumnType::Decimal { .. } => {
             RustType::new("BigDecimal", None, &[("bigdecimal", "BigDecimal")])
@@ -72,14 +70,14 @@ pub(super) fn rust_type(ty: &ColumnType, of_enum: &str) -> RustType {
         }
         // A MySQL `TIME` may be negative or longer than a day.
         ColumnType::Time(_) => {
-            RustType::new("TimeDelta", ColumnType::Time(0), &[("chrono", "TimeDelta")])
+            RustType::new("TimeDelta", mapping.time(), &[("chrono", "TimeDelta")])
         }
         ColumnType::DateTime(_) => {
-            RustType::new("NaiveDateTime", ColumnType::DateTime(0), &[("chrono", "NaiveDateTime")])
+            RustType::new("NaiveDateTime", mapping.date_time(), &[("chrono", "NaiveDateTime")])
         }
         ColumnType::Timestamp(_) => RustType::new(
             "DateTime<Utc>",
-            ColumnType::Timestamp(0),
+            mapping.instant(),
             &[("chrono", "DateTime"), ("chrono", "Utc")],
         ),
         ColumnType::Json => RustType::new("Value", ColumnType::Json, &[("serde_json", "Value")]),

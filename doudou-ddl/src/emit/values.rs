@@ -21,6 +21,12 @@ pub(super) fn default(value: &DefaultValue, rust: &RustType, ty: &ColumnType) ->
             let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("x'{digits}'")
         }
+        // With wide columns, an omitted precision would mean that of the column.
+        DefaultValue::CurrentTimestamp(0)
+            if matches!(ty, ColumnType::DateTime(1..) | ColumnType::Timestamp(1..)) =>
+        {
+            "CURRENT_TIMESTAMP(0)".to_owned()
+        }
         DefaultValue::CurrentTimestamp(digits) => current_timestamp(*digits),
         DefaultValue::Expression(expression) => format!("({expression})"),
     };

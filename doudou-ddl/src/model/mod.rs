@@ -3,11 +3,13 @@
 //! The model holds only explicit settings: an unspecified engine, charset or name is `None`.
 //! [`normalise`](crate::normalise) fills in the server's defaults.
 
+mod mapping;
 mod server;
 mod types;
 
 use std::collections::BTreeMap;
 
+pub(crate) use mapping::Mapping;
 pub use server::{Charsets, Flavor, Server};
 pub use types::{ColumnType, IntegerKind, Size};
 

@@ -12,7 +12,7 @@ use super::registry::{Target, attribute_items};
 use super::syntax::{Item, Value, text};
 use super::types::{RustType, TypeSyntax};
 use super::{sql, sqlx, types};
-use crate::model::{Column, ColumnType, DefaultValue, Generated};
+use crate::model::{Column, ColumnType, DefaultValue, Generated, Mapping};
 
 /// A field before the names in its type are resolved.
 pub(super) enum MemberSyntax {
@@ -65,6 +65,8 @@ struct Attributes {
     collation: Option<Declared<String>>,
     ty: Option<Declared<String>>,
     default: Option<Declared<Option<DefaultValue>>>,
+    /// Whether the default states the precision 0, as in `CURRENT_TIMESTAMP(0)`.
+    default_in_seconds: bool,
     on_update: Option<Declared<u8>>,
     extra: Option<Declared<String>>,
     generated: Option<Declared<String>>,
@@ -106,7 +108,11 @@ impl Attributes {
             "charset" => self.charset = item.text(problems),
             "collation" => self.collation = item.text(problems),
             "type" => self.ty = item.text(problems),
-            "default" => self.default = default(item, problems),
+            "default" => {
+                self.default = default(item, problems);
+                let sql = item.text(&mut Vec::new());
+                self.default_in_seconds = sql.is_some_and(|sql| sql.value.contains("(0)"));
+            }
             "on_update" => {
                 self.on_update = item.text(problems).and_then(|declared| {
                     let value = sql::on_update(&declared, problems)?;
@@ -252,7 +258,10 @@ pub(super) fn read(
     let (docs, is_json) = (docs(&field.attrs), sqlx.json);
     let syntax = FieldSyntax { ident, name, declared, ty_place, docs, is_json };
     Some(match TypeSyntax::read(module, sqlx.try_from.as_ref().unwrap_or(&field.ty)) {
-        TypeSyntax::Known(rust) => MemberSyntax::Column(syntax.finish(rust, problems)),
+        // Fields of built-in types have the same column in every mapping.
+        TypeSyntax::Known(rust) => {
+            MemberSyntax::Column(syntax.finish(rust, Mapping::Narrow, problems))
+        }
         ty => MemberSyntax::Unresolved(Box::new(syntax), ty),
     })
 }
@@ -273,7 +282,12 @@ impl FieldSyntax {
         self.declared.ty.is_none() && !self.is_json
     }
 
-    pub(super) fn finish(self, rust: RustType, problems: &mut Vec<Problem>) -> Box<Field> {
+    pub(super) fn finish(
+        self,
+        rust: RustType,
+        mapping: Mapping,
+        problems: &mut Vec<Problem>,
+    ) -> Box<Field> {
         let Self { ident, name, declared, ty_place, docs, is_json } = self;
         let ty = match &declared.ty {
             Some(ty) => sql::column_type(ty, problems),
@@ -298,11 +312,25 @@ impl FieldSyntax {
         if let Some(extra) = &declared.extra {
             add_extra(&mut column, &mut places, &mut check, extra, problems);
         }
+        if mapping == Mapping::Wide {
+            follow_precision(&mut column, declared.default_in_seconds);
+        }
         if column.comment.is_empty() && declared.comment.is_none() {
             column.comment = docs;
         }
         let (indexes, references) = (declared.indexes, declared.references);
         Box::new(Field { ident, column, places, indexes, references, check })
+    }
+}
+
+/// Gives `CURRENT_TIMESTAMP` without a precision that of its column.
+fn follow_precision(column: &mut Column, default_in_seconds: bool) {
+    let (ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)) = column.ty else { return };
+    if column.default == Some(DefaultValue::CurrentTimestamp(0)) && !default_in_seconds {
+        column.default = Some(DefaultValue::CurrentTimestamp(digits));
+    }
+    if column.on_update == Some(0) {
+        column.on_update = Some(digits);
     }
 }
 

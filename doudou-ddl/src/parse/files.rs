@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use doudou_build::Diagnostic;
-use doudou_build::syntax::{ItemId, Modules, Sources, Unreadable, dependency_names, encoding};
+use doudou_build::syntax::{ItemId, Modules, Sources, Unreadable, encoding};
 
 use super::definition::{self, Definition};
 use crate::parallel;
@@ -87,10 +87,9 @@ fn definitions(modules: &mut Modules) -> BTreeMap<ItemId, Definition> {
     others.chain(deferred).flatten().collect()
 }
 
-/// Returns the names that the domain's package gives to the crates that export `Table`.
-pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
-    let Ok(whole) = std::path::absolute(domain) else { return Vec::new() };
-    dependency_names(&Location::of(&whole).package, &["doudou-rt", "doudou-ddl", "doudou-macros"])
+/// Returns the folder of the package that contains a domain.
+pub(super) fn package_of(domain: &Path) -> PathBuf {
+    Location::of(&std::path::absolute(domain).unwrap_or_else(|_| domain.to_owned())).package
 }
 
 /// Returns the root file of the domain's module tree.

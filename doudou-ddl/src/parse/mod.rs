@@ -40,6 +40,10 @@
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
 //!
+//! With `wide-columns = true` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
+//! `decimal(18,4)`, a time of day or a duration is `time(6)`, and every date with a time is
+//! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
+//!
 //! Only `Option` fields are nullable. Doc comments become SQL comments.
 
 pub(crate) mod bindings;
@@ -48,6 +52,7 @@ mod definition;
 mod field;
 mod files;
 mod index;
+mod manifest;
 mod names;
 mod problem;
 mod reader;
@@ -68,6 +73,8 @@ use std::path::{Path, PathBuf};
 pub(crate) use check::is_compatible;
 pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
+pub use manifest::has_wide_columns;
+pub(crate) use manifest::mapping;
 pub use names::{column_name, foreign_key_name, index_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 

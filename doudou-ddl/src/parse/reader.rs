@@ -10,8 +10,10 @@ use doudou_build::syntax::{ItemId, ModuleId, Modules, Resolved};
 use super::definition::{self, Body, Definition};
 use super::field::{Member, MemberSyntax};
 use super::files::{self, ParseError, Syntax};
+use super::manifest;
 use super::problem::{Problem, SourceSpan};
 use super::settings::Settings;
+use crate::model::Mapping;
 
 /// The parser state: modules, parsed structs and diagnostics.
 pub(super) struct Reader {
@@ -19,6 +21,7 @@ pub(super) struct Reader {
     /// The domain's definitions, by unqualified name.
     pub(super) named: BTreeMap<String, Vec<ItemId>>,
     pub(super) problems: Vec<Problem>,
+    pub(super) mapping: Mapping,
     definitions: BTreeMap<ItemId, Definition>,
     structs: BTreeMap<ItemId, Arc<Struct>>,
     /// The names of the dependencies that export `Table`, which may be renamed.
@@ -46,16 +49,18 @@ impl Struct {
 
 impl Reader {
     pub(super) fn new(domain: &Path, syntax: Syntax) -> Result<Self, ParseError> {
-        let (modules, definitions) = files::read(domain, syntax)?;
+        let (mut modules, definitions) = files::read(domain, syntax)?;
+        manifest::check(domain, &mut modules);
         let mut named: BTreeMap<String, Vec<ItemId>> = BTreeMap::new();
         for (id, definition) in &definitions {
             named.entry(definition.ident.clone()).or_default().push(*id);
         }
-        let derive_crates = files::derive_crates(domain);
+        let derive_crates = manifest::derive_crates(domain);
         Ok(Self {
             modules,
             named,
             problems: Vec::new(),
+            mapping: manifest::mapping(domain),
             definitions,
             structs: BTreeMap::new(),
             derive_crates,
@@ -115,7 +120,7 @@ impl Reader {
             MemberSyntax::Embed(path, place) => Some(Member::Embed(self.embedded(&path)?, place)),
             MemberSyntax::Unresolved(field, ty) => {
                 let rust = self.rust_type(&ty, field.needs_column_type(), 0);
-                Some(Member::Column(field.finish(rust, &mut self.problems)))
+                Some(Member::Column(field.finish(rust, self.mapping, &mut self.problems)))
             }
         });
         let read = Arc::new(Struct { ident, place, settings, members: members.collect() });

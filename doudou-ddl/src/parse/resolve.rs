@@ -58,7 +58,7 @@ impl Reader {
             return refused(*place, "this type is recursive", "name another type");
         }
         if let Some(Resolved::Extern(full)) = self.modules.resolve(place.module, segments)
-            && let Some(known) = types::foreign(&full, path)
+            && let Some(known) = types::foreign(&full, path, self.mapping)
         {
             return known;
         }

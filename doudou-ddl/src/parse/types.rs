@@ -8,7 +8,7 @@ use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type};
 use super::problem::{Problem, SourceSpan};
 use super::sqlx;
 use super::syntax::{metas, split};
-use crate::model::{ColumnType, IntegerKind};
+use crate::model::{ColumnType, IntegerKind, Mapping};
 
 /// The column type and nullability of a Rust type.
 #[derive(Debug, Clone)]
@@ -199,21 +199,19 @@ fn integer(name: &str) -> Option<ColumnType> {
 }
 
 /// Maps a supported type of another crate by its unqualified name.
-pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
+pub(super) fn foreign(full: &[String], path: &TypePath, mapping: Mapping) -> Option<RustType> {
     let (name, place) = (full.last()?, path.place);
     Some(plain(match &**name {
         "String" => ColumnType::Varchar(255),
-        "Decimal" => {
-            ColumnType::Decimal { precision: 6, scale: 2, unsigned: false, zerofill: false }
-        }
+        "Decimal" => mapping.decimal(),
         "NaiveDate" | "Date" => ColumnType::Date,
-        "NaiveTime" | "Time" | "TimeDelta" | "Duration" | "MySqlTime" => ColumnType::Time(0),
-        "NaiveDateTime" | "PrimitiveDateTime" => ColumnType::DateTime(0),
+        "NaiveTime" | "Time" | "TimeDelta" | "Duration" | "MySqlTime" => mapping.time(),
+        "NaiveDateTime" | "PrimitiveDateTime" => mapping.date_time(),
         "DateTime" if path.has_argument && !path.has_known_zone => {
             let help = "write `DateTime<Utc>`: the server doesn't store time zones";
             return Some(refused(place, "a `DateTime` of this zone can't be a column", help));
         }
-        "DateTime" | "OffsetDateTime" | "UtcDateTime" => ColumnType::Timestamp(0),
+        "DateTime" | "OffsetDateTime" | "UtcDateTime" => mapping.instant(),
         "Uuid" => ColumnType::Binary(16),
         "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => ColumnType::Json,
         "BigDecimal" => {

@@ -18,3 +18,4 @@ mod schemas;
 mod server;
 mod spelling;
 mod sync;
+mod wide;

@@ -61,7 +61,7 @@ pub(super) fn render(
         ("GDD_SHUTDOWN_DELAY", format!("{delay}s")),
         ("GDD_GRACE_TIMEOUT", format!("{grace}s")),
     ];
-    for name in ["DB_SYNC", "DB_PREFIX"] {
+    for name in ["DB_SYNC", "DB_PREFIX", "DB_TIMEOUT_MS"] {
         variables.extend(package.variable(name)?.map(|value| (name, value)));
     }
     let mut environment = Vec::new();

@@ -118,14 +118,14 @@ pub(super) fn project(
     }
     files.extend(application.files);
     if !is_member {
-        files.extend(docker(&names.package, origin));
+        files.extend(docker(&names.package, origin, application.feature));
     }
     formatted(&files).unwrap_or(files)
 }
 
 /// Returns the files that the members of a workspace share.
 pub(super) fn workspace(names: &Names, origin: &Origin) -> Files {
-    let mut files = docker(&names.package, origin);
+    let mut files = docker(&names.package, origin, "db");
     files.insert(".gitignore".into(), template!("project/gitignore").into());
     files
 }
@@ -137,7 +137,8 @@ fn rust_version() -> String {
     stable.unwrap_or_else(|| env!("CARGO_PKG_RUST_VERSION").to_owned())
 }
 
-fn docker(binary: &str, origin: &Origin) -> Files {
+/// Returns the files that build an image. `feature` is that of [`Application`].
+fn docker(binary: &str, origin: &Origin, feature: &str) -> Files {
     let mut checkout = String::new();
     if let Origin::Path(root) = origin {
         checkout += "# The path dependencies on doudou. `doudou push` passes --build-context doudou=PATH.\n";
@@ -147,7 +148,10 @@ fn docker(binary: &str, origin: &Origin) -> Files {
         }
     }
     let rust = rust_version();
-    let values = [("rust", &*rust), ("checkout", &checkout), ("binary", binary)];
+    // The image has no `.env`.
+    let database = if feature.is_empty() { "" } else { " DB_TIMEOUT_MS=30000" };
+    let values =
+        [("rust", &*rust), ("checkout", &checkout), ("binary", binary), ("database", database)];
     Files::from([
         ("Dockerfile".to_owned(), fill(template!("docker/Dockerfile.in"), &values)),
         (".dockerignore".to_owned(), template!("docker/ignore").to_owned()),

@@ -56,7 +56,7 @@ fn manifests_are_valid_and_follow_the_settings() {
     folder.write(
         "shop/.env",
         "GDD_PORT=\"7070\"\nGDD_MANAGE_PORT=7071\nGDD_ROUTE_ROOT_PATH=/api\n\
-        DB_SYNC=off\nGDD_GRACE_TIMEOUT=1m\nGDD_MANAGE_PASS=hunter2\nGDD_SERVICE_NAME='a, b: }'",
+        DB_SYNC=off\nDB_TIMEOUT_MS=500\nGDD_GRACE_TIMEOUT=1m\nGDD_MANAGE_PASS=hunter2\nGDD_SERVICE_NAME='a, b: }'",
     );
     folder.expect(2, PUSH, &["-p: alone, null, shop"]);
     folder.run(0, &format!("{PUSH} -p null && cd shop && {PUSH}"));
@@ -86,6 +86,7 @@ fn manifests_are_valid_and_follow_the_settings() {
             "\"shop-nodes:7946,null-nodes:8000\"",
             "publishNotReadyAddresses: true",
             "status.podIP",
+            "DB_TIMEOUT_MS, value: \"500\"",
             "DB_SYNC, value: \"off\"",
             "\"/api/go-doudou/health/ready\", port: manage",
             "terminationGracePeriodSeconds: 70",

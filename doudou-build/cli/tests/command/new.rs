@@ -10,6 +10,8 @@ fn existing_files_stay() {
     folder.expect(0, "doudou svc init shop", &["kept: .env\n", "14 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
+    assert_has(&folder.read("shop/Cargo.toml"), &["wide-columns = true"]);
+    assert_has(&folder.read("shop/Dockerfile"), &[" DB_TIMEOUT_MS=30000\n"]);
     folder.run(0, r#"grep -F "rust:$(rustc -V | cut -d' ' -f2 | grep -v -e -)" shop/Dockerfile"#);
     folder.write("shop/.gitignore", "/target");
     folder.expect(
@@ -34,6 +36,7 @@ fn names_are_checked() {
                 "doudou new {name} && cd {name} && cargo fmt --check && doudou generate --check"
             ),
         );
+        assert_has(&folder.read(&format!("{name}/.env")), &["\nDB_TIMEOUT_MS=30000\n"]);
         assert_has(&folder.read(&format!("{name}/src/svc.rs")), &[&format!("trait {service} ")]);
     }
 }

@@ -18,13 +18,13 @@ use source::Source;
 use structs::Task;
 
 use super::describe::{NamingContext, describe};
-use super::fresh::{claimed, of_module, types};
+use super::fresh::{claimed, files, of_module, types};
 use super::names::Names;
-use super::{File, case, emit, render};
+use super::{File, case, render};
 use crate::diff::{Options, diff};
 use crate::model::{Schema, Server, Table, by_name};
 use crate::normalise::keep_former_collations;
-use crate::parse::{Diagnostics, ParseError, Parsed, Site, parse};
+use crate::parse::{Diagnostics, ParseError, Parsed, Site, mapping, parse};
 
 /// A planned change to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,7 +86,7 @@ fn rendered(diagnostics: &Diagnostics) -> String {
 /// position of their columns, and types and `#[dd(…)]` items are updated. Obsolete fields and
 /// variants are marked by a comment. Imports and new files are added. Methods, derives, comments
 /// and field order are preserved. With `overwrite`, the files of all structs that have a table are
-/// regenerated as by [`emit`].
+/// regenerated as by [`emit`](super::emit()).
 ///
 /// # Errors
 ///
@@ -132,7 +132,7 @@ pub fn update_understood(
         parsed: &parsed,
         declared: by_name(&parsed.schema.tables),
         understood: by_name(understood),
-        naming: NamingContext::new(prefix, server),
+        naming: NamingContext::new(prefix, server, mapping(domain)),
         sources: BTreeMap::new(),
     };
     run.edits(&case::as_declared(actual, &parsed.schema.tables, prefix, server), overwrite)
@@ -141,7 +141,7 @@ pub fn update_understood(
 /// Generates all files of a domain that doesn't exist yet.
 fn generate_all(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<FileEdit> {
     let file = |File { name, text }: File| new_file(domain.join(name), text);
-    emit(prefix, actual, server).into_iter().map(file).collect()
+    files(prefix, actual, server, mapping(domain)).into_iter().map(file).collect()
 }
 
 fn new_file(path: PathBuf, after: String) -> FileEdit {

@@ -296,7 +296,7 @@ fn edit_type(
     let mut name = written.clone();
     if columns.declared.ty != columns.actual.ty {
         let fresh = &columns.fresh.ty;
-        let before = types::rust_type(&columns.declared.ty, "");
+        let before = types::rust_type(&columns.declared.ty, "", naming.mapping);
         let is_enum = |ty: &ColumnType| matches!(ty, ColumnType::Enum(_));
         if is_enum(&columns.actual.ty) && is_enum(&columns.declared.ty) {
             let follows = enums::extend(source, inner, columns.declared, columns.actual);
@@ -430,7 +430,7 @@ fn add_field(source: &mut Source, item: &ItemStruct, task: &Task<'_>, fresh: &St
     let Some(new) = fresh.fields.get(at) else { return };
     let Fields::Named(named) = &item.fields else { return };
     let before = fresh.fields.iter().take(at).rev().map(|field| &*field.column);
-    let anchor = before.into_iter().find_map(|column| {
+    let anchor = before.clone().find_map(|column| {
         named.named.pairs().find(|pair| column_of(pair.value(), task.site) == Some(column))
     });
     let mut new = new.clone();
@@ -444,7 +444,13 @@ fn add_field(source: &mut Source, item: &ItemStruct, task: &Task<'_>, fresh: &St
             let at = source.end_of_line(bytes(comma).end);
             source.insert(at, text);
         }
-        Some(Pair::End(field)) => source.insert(bytes(field).end, format!(",{text}")),
+        Some(Pair::End(field)) => {
+            // A new field between the two has already added the comma.
+            let last = column_of(field, task.site);
+            let mut between = before.take_while(|column| Some(*column) != last);
+            let has_comma = between.any(|column| task.declared.column(column).is_none());
+            source.insert(bytes(field).end, if has_comma { text } else { format!(",{text}") });
+        }
         None => {
             let open = named.brace_token.span.open().byte_range().end;
             let end = if named.named.is_empty() { "\n" } else { "" };

@@ -54,8 +54,8 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
         }
     }
 
-    // `emit` returns one file per table in the same order, and then mod.rs.
-    let structs = doudou_ddl::emit("", &schema, &server);
+    // `emit_wide` returns one file per table in the same order, and then mod.rs.
+    let structs = doudou_ddl::emit::emit_wide("", &schema, &server);
     let mut resources = Vec::new();
     for (table, file) in schema.tables.iter().zip(&structs).filter(|it| wanted.contains(&it.0.name))
     {

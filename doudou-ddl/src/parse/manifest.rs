@@ -1,0 +1,50 @@
+//! The settings of a domain in its package's `Cargo.toml`.
+
+use std::path::Path;
+
+use doudou_build::Diagnostic;
+use doudou_build::syntax::{Modules, dependency_names, package_settings};
+
+use super::files::package_of;
+use crate::model::Mapping;
+
+const WIDE_COLUMNS: &str = "wide-columns";
+
+/// Returns the names that the domain's package gives to the crates that export `Table`.
+pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
+    dependency_names(&package_of(domain), &["doudou-rt", "doudou-ddl", "doudou-macros"])
+}
+
+/// Returns the mapping that the domain's package chooses.
+pub(crate) fn mapping(domain: &Path) -> Mapping {
+    if has_wide_columns(domain) { Mapping::Wide } else { Mapping::Narrow }
+}
+
+/// Whether the package of a domain sets `wide-columns = true`. The domain need not exist.
+#[must_use]
+pub fn has_wide_columns(domain: &Path) -> bool {
+    let settings = package_settings(&package_of(domain));
+    settings.iter().any(|(key, value)| key == WIDE_COLUMNS && value == "true")
+}
+
+/// Reports invalid settings, and records the manifest as an input of the build script.
+pub(super) fn check(domain: &Path, modules: &mut Modules) {
+    let package = package_of(domain);
+    let Ok(file) = modules.sources.read(&package.join("Cargo.toml")) else { return };
+    for (key, value) in package_settings(&package) {
+        let text = modules.sources.text(file);
+        let table = text.find("metadata").unwrap_or(0);
+        let start = text[table..].find(&key).map(|at| table + at);
+        let span = modules.sources.begin(file).part(start.map_or(0..0, |at| at..at + key.len()));
+        modules.diagnostics.push(match (&*key, &*value) {
+            (WIDE_COLUMNS, "true" | "false") => continue,
+            (WIDE_COLUMNS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
+                .with_help("write `true` or `false`"),
+            _ => Diagnostic::warning(
+                format!("unknown setting `{key}`: the only setting is `{WIDE_COLUMNS}`"),
+                span,
+                "",
+            ),
+        });
+    }
+}

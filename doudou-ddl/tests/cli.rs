@@ -213,6 +213,7 @@ fn a_sqlite_url_is_planned_checked_and_synced() {
     expect("sync --dry-run", 0, "CREATE TABLE");
     expect("check", 1, "1 to create");
     expect("sync", 0, "1 to create");
+    assert!(!folder.0.join("a.db-wal").exists(), "the file alone is not the database");
     expect("check", 0, "nothing to do");
     folder.write("domain/mod.rs", STRUCT);
     expect("sync", 1, "--allow-drop");

@@ -105,11 +105,16 @@ pub async fn open(url: &str) -> Result<SqlitePool, OpenError> {
     let mut options =
         Options::new(url).ok().filter(|_| url.starts_with("sqlite:")).ok_or_else(not_sqlite)?;
     options.sync = SyncMode::Apply;
+    // sqlx does not know the parameter `journal_mode`.
+    let path = url.split_once('?').map_or(url, |(path, _)| path);
     let file =
-        url.parse::<SqliteConnectOptions>().map_err(OpenError::Url)?.get_filename().to_owned();
-    let db = connect(options).await.map_err(|error| OpenError::File {
-        file: std::path::absolute(&file).unwrap_or(file),
-        reason: sqlx::Error::Configuration(error.into()),
+        path.parse::<SqliteConnectOptions>().map_err(OpenError::Url)?.get_filename().to_owned();
+    let db = connect(options).await.map_err(|error| match error {
+        db::Error::Config(_) => OpenError::Url(sqlx::Error::Configuration(error.into())),
+        _ => OpenError::File {
+            file: std::path::absolute(&file).unwrap_or(file),
+            reason: sqlx::Error::Configuration(error.into()),
+        },
     })?;
     db.sqlite_pool().cloned().ok_or_else(not_sqlite)
 }

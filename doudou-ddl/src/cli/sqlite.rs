@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use doudou_ddl::sqlite::{self, Error};
+use sqlx::{Connection as _, SqliteConnection};
 
 use super::arguments::{Command, Compare, PlanFormat, SchemaFormat, Sync};
 use super::compare::{self, Compared};
@@ -29,17 +30,49 @@ pub(crate) async fn execute(
     command: &Command,
     url: &str,
 ) -> Result<Outcome, Failure> {
-    match command {
-        Command::Sync(sync) if sync.reverse => Err(unsupported("`sync --reverse`")),
+    let wait = match command {
+        Command::Sync(sync) if sync.reverse => return Err(unsupported("`sync --reverse`")),
         Command::Sync(sync) if sync.algorithm.is_some() || sync.lock.is_some() => {
-            Err(unsupported("`--algorithm` or `--lock`"))
+            return Err(unsupported("`--algorithm` or `--lock`"));
         }
-        Command::Sync(sync) => apply(session, sync, url).await,
-        Command::Check(side) => {
-            compare::report_drift(session, &plan(session, side, url, WAIT).await?)
-        }
+        Command::Sync(sync) => sync.wait.max(sync.lock_wait_timeout),
+        _ => None,
+    };
+    let mut file = File { url, wait: wait.unwrap_or(WAIT), connection: None };
+    let outcome = run(session, command, &mut file).await;
+    // Closing moves the write-ahead log into the file, so that a copy of the file is complete.
+    if let Some(connection) = file.connection {
+        connection.close().await.map_err(Error::from)?;
+    }
+    outcome
+}
+
+/// A database that is opened at its first use, so that invalid structs create no file.
+struct File<'a> {
+    url: &'a str,
+    /// The longest wait for other connections, in seconds.
+    wait: u32,
+    connection: Option<SqliteConnection>,
+}
+
+impl File<'_> {
+    async fn open(&mut self) -> Result<&mut SqliteConnection, Error> {
+        let connection = sqlite::open(self.url, Duration::from_secs(self.wait.into())).await?;
+        Ok(self.connection.insert(connection))
+    }
+}
+
+async fn run(
+    session: &Session<'_>,
+    command: &Command,
+    file: &mut File<'_>,
+) -> Result<Outcome, Failure> {
+    let url = file.url;
+    match command {
+        Command::Sync(sync) => apply(session, sync, file).await,
+        Command::Check(side) => compare::report_drift(session, &plan(session, side, file).await?),
         Command::Plan(arguments) => {
-            let compared = plan(session, &arguments.compare, url, WAIT).await?;
+            let compared = plan(session, &arguments.compare, file).await?;
             let plan = &compared.plan;
             let shown = match arguments.format {
                 PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
@@ -54,8 +87,7 @@ pub(crate) async fn execute(
             compare::write_plan(session, arguments, plan, shown)
         }
         Command::Inspect(inspect) if matches!(inspect.format, SchemaFormat::Sql) => {
-            let mut connection = sqlite::open(url, Duration::from_secs(WAIT.into())).await?;
-            for statement in sqlite::definitions(&mut connection, &session.prefix).await? {
+            for statement in sqlite::definitions(file.open().await?, &session.prefix).await? {
                 output::print_raw(&format!("{statement};\n"))?;
             }
             Ok(Outcome::Done)
@@ -65,37 +97,31 @@ pub(crate) async fn execute(
     }
 }
 
-async fn plan(
+async fn plan<'a>(
     session: &Session<'_>,
     side: &Compare,
-    url: &str,
-    wait: u32,
-) -> Result<Compared<sqlx::SqliteConnection>, Failure> {
+    file: &'a mut File<'_>,
+) -> Result<Compared<&'a mut SqliteConnection>, Failure> {
     let (declared, options) = (domain::declared(session)?, compare::options(session, side));
-    let mut connection = sqlite::open(url, Duration::from_secs(wait.into())).await?;
-    let plan = sqlite::plan(&mut connection, &declared.schema, &options).await?;
-    Ok(Compared {
-        declared,
-        database: url.to_owned(),
-        connection,
-        options,
-        plan,
-        warnings: Vec::new(),
-    })
+    let database = file.url.to_owned();
+    let connection = file.open().await?;
+    let plan = sqlite::plan(connection, &declared.schema, &options).await?;
+    Ok(Compared { declared, database, connection, options, plan, warnings: Vec::new() })
 }
 
-async fn apply(session: &Session<'_>, arguments: &Sync, url: &str) -> Result<Outcome, Failure> {
-    let wait = arguments.wait.max(arguments.lock_wait_timeout).unwrap_or(WAIT);
-    let compared = plan(session, &arguments.compare, url, wait).await?;
+async fn apply(
+    session: &Session<'_>,
+    arguments: &Sync,
+    file: &mut File<'_>,
+) -> Result<Outcome, Failure> {
+    let compared = plan(session, &arguments.compare, file).await?;
     let confirmed = match sync::review(session, arguments, &compared)? {
         ControlFlow::Continue(confirmed) => confirmed,
         ControlFlow::Break(outcome) => return Ok(outcome),
     };
-    let Compared { declared, mut connection, options, .. } = compared;
+    let Compared { declared, connection, options, .. } = compared;
     let allow = arguments.allowed();
-    match sqlite::apply(&mut connection, &declared.schema, &options, &allow, confirmed.as_ref())
-        .await
-    {
+    match sqlite::apply(connection, &declared.schema, &options, &allow, confirmed.as_ref()).await {
         Ok(_) => {
             session.note("applied in one transaction");
             Ok(Outcome::Done)

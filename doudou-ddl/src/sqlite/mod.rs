@@ -9,6 +9,7 @@ mod convert;
 mod describe;
 mod diff;
 mod error;
+mod open;
 mod run;
 mod tokens;
 mod undeclared;
@@ -16,4 +17,5 @@ mod write;
 
 pub use describe::describe;
 pub use error::Error;
-pub use run::{apply, definitions, open, plan};
+pub use open::{connect_options, open};
+pub use run::{apply, definitions, plan};

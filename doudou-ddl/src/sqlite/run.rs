@@ -1,37 +1,10 @@
 //! Plans and applies changes, each run in one transaction.
 
-use std::time::Duration;
-
-use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _, SqliteConnection};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqliteConnection};
 
 use super::error::{Error, conflict};
 use super::{catalog, diff};
 use crate::{Allow, Options, Plan, Risk, Schema, Sign, Statement};
-
-/// Opens the database at a `sqlite:` URL. Statements wait up to `wait` for other connections.
-///
-/// # Errors
-/// [`Error::Open`] if the URL is invalid, or the file is missing, unreadable or no database.
-pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> {
-    let options: SqliteConnectOptions = url.parse().map_err(|error| {
-        Error::Open(format!("invalid SQLite URL: {error}; example: sqlite://app.db?mode=rwc"))
-    })?;
-    let file = options.get_filename();
-    let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
-    let failed = |error| {
-        Error::Open(format!(
-            "cannot open the database file {}: {error}; check that its folder exists and is \
-             writable (`?mode=rwc` in the URL creates a missing file)",
-            file.display()
-        ))
-    };
-    let wait = wait.min(Duration::from_millis(i32::MAX.unsigned_abs().into()));
-    let options = options.busy_timeout(wait).disable_statement_logging();
-    let mut connection = options.connect().await.map_err(failed)?;
-    connection.execute("SELECT 1 FROM sqlite_schema LIMIT 1").await.map_err(failed)?;
-    Ok(connection)
-}
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
 /// including their indexes and triggers.

@@ -152,6 +152,7 @@ fn a_sqlite_file_becomes_a_service() {
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let mut connection = doudou_ddl::sqlite::open(&url, Duration::ZERO).await.unwrap();
         sqlx::raw_sql(include_str!("../data/blog.sql")).execute(&mut connection).await.unwrap();
+        sqlx::Connection::close(connection).await.unwrap();
     });
     let checksum = folder.run(0, "cksum *.db");
     folder.expect(2, "doudou new blog --database 'sqlite:a.db?mode=rwc'", &["no SQLite file"]);

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use doudou_ddl::database::{self, ConnectOptions};
 use sqlx::pool::PoolOptions;
-use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, MySql, MySqlPool, SqlitePool};
 
 use super::classify::classify;
@@ -82,8 +81,8 @@ impl Pool {
     }
 
     async fn sqlite(url: &str, options: &Options) -> Result<Self> {
-        let driver: SqliteConnectOptions =
-            url.parse().map_err(|error| Error::Config(format!("invalid SQLite URL: {error}")))?;
+        let driver = doudou_ddl::sqlite::connect_options(url)
+            .map_err(|error| Error::Config(error.to_string()))?;
         if driver.get_filename().as_os_str().is_empty() && !url.contains("mode=memory") {
             return Err(Error::Config(
                 "the SQLite URL names no file; use sqlite://app.db?mode=rwc".into(),

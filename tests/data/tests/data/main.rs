@@ -32,6 +32,7 @@ macro_rules! fails {
     }};
 }
 
+mod journal;
 mod model;
 mod operations;
 mod pool;

@@ -7,7 +7,6 @@ pub mod codec;
 pub mod config;
 mod context;
 mod error;
-mod escape;
 pub mod layer;
 mod manage;
 mod metrics;

@@ -4,6 +4,8 @@
 
 pub mod dotenv;
 pub mod encoding;
+pub mod escape;
+pub mod log;
 mod units;
 pub mod yaml;
 

@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 pub(crate) fn load() -> Result<impl Fn(&str) -> Option<String>> {
     let files = Files::find().checked().map_err(|error| Error::Config(error.to_string()))?;
     for warning in files.warnings(&process, is_of_database) {
-        tracing::warn!("{warning}");
+        doudou_text::log!(WARN, "{warning}");
     }
     Ok(move |name: &str| files.var(name).filter(|value| !value.is_empty()))
 }

@@ -140,7 +140,7 @@ impl Options {
             })),
         };
         let development = get("GDD_ENV").map_or(cfg!(debug_assertions), |profile| {
-            ["dev", "development", "local", "test"].contains(&&*profile.to_lowercase())
+            ["dev", "development", "local", "test"].contains(&&*profile.trim().to_lowercase())
         });
         let base = Self::defaults(target, development);
         let millis = |millis: u32| Duration::from_millis(millis.into());
@@ -149,7 +149,7 @@ impl Options {
             pool_size: number(get, "DB_POOL_SIZE")?.map_or(base.pool_size, NonZeroU32::get),
             wait: number(get, "DB_WAIT_MS")?.map(NonZeroU32::get).map_or(base.wait, millis),
             slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
-            sync: match get("DB_SYNC").map(|mode| mode.to_lowercase()).as_deref() {
+            sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
                 None => base.sync,
                 Some("apply") => SyncMode::Apply,
                 Some("check") => SyncMode::Check,

@@ -1,6 +1,7 @@
 //! Follows redirects.
 
 use doudou_cluster::syntax::redact_url;
+use doudou_text::escape::OneLine;
 use http::Method;
 use http::header::{CONTENT_DISPOSITION, LOCATION};
 use reqwest::{Response, Url};
@@ -10,7 +11,6 @@ use super::answer::has_html_type;
 use super::exchange::ReadMode;
 use super::request::Prepared;
 use crate::Problem;
-use crate::escape::OneLine;
 
 /// Maximum redirects per request.
 const LIMIT: usize = 10;

@@ -4,9 +4,9 @@ use std::fmt;
 use std::path::PathBuf;
 
 use doudou_text::dotenv::SYNTAX;
+use doudou_text::escape::OneLine;
 
 use super::{VARIABLES, Variable, secret, unless_secret};
-use crate::escape::OneLine;
 
 /// An error in the settings.
 #[derive(Debug, thiserror::Error)]

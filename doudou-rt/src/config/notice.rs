@@ -2,12 +2,10 @@
 
 use std::fmt;
 use std::io::{self, Write};
-use std::time::SystemTime;
 
+use doudou_text::escape::OneLine;
+use doudou_text::log::Line;
 use tracing::Level;
-
-use super::{LogFormat, dotenv, parse};
-use crate::escape::OneLine;
 
 /// The log target of notices. The default subscriber always enables it.
 pub(crate) const NOTICE: &str = "doudou_rt::notice";
@@ -24,12 +22,6 @@ pub(crate) fn notice(message: fmt::Arguments<'_>) {
 
 /// Formats a log event without a subscriber. Returns `None` unless `GDD_LOG_FORMAT` is `json`.
 pub(crate) fn json_line(level: Level, message: &str) -> Option<String> {
-    let format = parse::log_format(dotenv::files().var("GDD_LOG_FORMAT")?.trim())?;
-    let event = serde_json::json!({
-        "timestamp": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
-        "level": level.as_str(),
-        "fields": { "message": message },
-        "target": NOTICE,
-    });
-    (format == LogFormat::Json).then(|| event.to_string())
+    let (level, message) = (level.as_str(), format_args!("{message}"));
+    Line { level, target: NOTICE, message, texts: &[], values: &[] }.json()
 }

@@ -23,19 +23,12 @@ pub(super) fn switch(text: &str) -> Option<bool> {
 
 /// Whether a log level turns the log off.
 pub(super) fn is_disabled(text: &str) -> bool {
-    matches!(text.to_ascii_lowercase().as_str(), "disabled" | "off")
+    doudou_text::log::level(text) == Some("off")
 }
 
-/// Parses a log level. go-doudou's `panic` and `fatal` mean `error`.
+/// Parses a log level. [`Level`] can't express `off`, which gives `error`.
 pub(super) fn level(text: &str) -> Option<Level> {
-    match text.to_ascii_lowercase().as_str() {
-        "panic" | "fatal" | "error" => Some(Level::ERROR),
-        "warn" | "warning" => Some(Level::WARN),
-        "info" => Some(Level::INFO),
-        "debug" => Some(Level::DEBUG),
-        "trace" => Some(Level::TRACE),
-        _ => is_disabled(text).then_some(Level::ERROR),
-    }
+    Some(doudou_text::log::level(text)?.parse().unwrap_or(Level::ERROR))
 }
 
 pub(super) fn log_format(text: &str) -> Option<LogFormat> {

@@ -8,12 +8,12 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use doudou_text::escape::OneLine;
 
 use super::redact::Redactor;
 use super::secrets::SecretNames;
 use crate::Route;
 use crate::config::hide_url_passwords;
-use crate::escape::OneLine;
 
 /// Maximum number of unused buffer sets per thread.
 const MAX_POOLED: usize = 1024;

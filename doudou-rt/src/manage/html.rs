@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Write as _};
 
-use crate::escape::needs_escape;
+use doudou_text::escape::needs_escape;
 
 /// A safe HTML fragment. Dynamic text can be added only in escaped form.
 #[derive(Debug, Clone, Default)]

@@ -54,8 +54,8 @@ pub(crate) fn node_config(
     let has_interval = !config.mem_weight_interval.is_zero();
     let computes_weight = weight(config) == 0 && has_interval;
     if has_interval && !computes_weight {
-        tracing::warn!(
-            target: TARGET,
+        doudou_text::log!(
+            target: TARGET, WARN,
             "GDD_MEM_WEIGHT_INTERVAL has no effect: the weight is computed only if GDD_WEIGHT is 0"
         );
     }
@@ -115,8 +115,8 @@ fn timing(config: &Config) -> Timing {
     let probe_timeout = config.mem_probe_timeout.unwrap_or(of_profile.probe_timeout);
     let longest = probe_interval / 2;
     if config.mem_probe_timeout.is_some() && probe_timeout >= probe_interval {
-        tracing::warn!(
-            target: TARGET,
+        doudou_text::log!(
+            target: TARGET, WARN,
             "GDD_MEM_PROBE_TIMEOUT is {probe_timeout:?}, which isn't below GDD_MEM_PROBE_INTERVAL; \
              using {longest:?}"
         );

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
-use crate::escape::OneLine;
+use doudou_text::escape::OneLine;
 
 /// Renders `text` three lines high with half-block characters.
 ///

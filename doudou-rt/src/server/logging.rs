@@ -2,11 +2,11 @@
 
 use std::env;
 use std::fmt::{self, Write};
-use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal};
-use std::path::Path;
 use std::sync::Arc;
 
+use doudou_text::escape::Escaping;
+use doudou_text::{dotenv, log};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::EnvFilter;
@@ -24,10 +24,6 @@ use crate::config::{LogFormat, NOTICE, changed_variables, notice};
 use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 use crate::error::Chain;
-use crate::escape::Escaping;
-
-/// Name of the log file in the directory `GDD_LOG_PATH`.
-const FILE: &str = "app.log";
 
 /// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up
 /// its own logging.
@@ -35,7 +31,11 @@ pub(super) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
     let (filter, warnings) = filter(config);
     let has_file = !config.log_path.as_os_str().is_empty();
     let writer = if has_file {
-        BoxMakeWriter::new(io::stdout.and(Arc::new(open(&config.log_path)?)))
+        let file = log::open(&config.log_path).map_err(|source| ServeError::LogFile {
+            file: config.log_path.join(log::FILE),
+            source,
+        })?;
+        BoxMakeWriter::new(io::stdout.and(Arc::new(file)))
     } else {
         BoxMakeWriter::new(io::stdout)
     };
@@ -68,7 +68,7 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
     let is_exported = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
     let rust_log = non_empty("RUST_LOG").unwrap_or_default();
     let (mut directives, mut warnings) = (Vec::new(), Vec::new());
-    if !rust_log.is_empty() && !is_exported("RUST_LOG") && is_exported("GDD_LOG_LEVEL") {
+    if !rust_log.is_empty() && log::overrides_rust_log(&dotenv::process) {
         warnings
             .push("RUST_LOG has no effect: GDD_LOG_LEVEL in the environment overrides it".into());
     } else {
@@ -95,16 +95,6 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
         );
     }
     (EnvFilter::new(format!("{},{NOTICE}=warn", directives.join(","))), warnings)
-}
-
-/// Opens the log file for appending, and creates its directory if needed.
-fn open(folder: &Path) -> Result<File, ServeError> {
-    let file = folder.join(FILE);
-    let open = || {
-        fs::create_dir_all(folder)?;
-        OpenOptions::new().append(true).create(true).open(&file)
-    };
-    open().map_err(|source| ServeError::LogFile { file: file.clone(), source })
 }
 
 /// Formats the fields of events and spans as text, redacted and with control characters escaped.

@@ -10,10 +10,11 @@ use std::pin::Pin;
 use std::sync::{Arc, Once};
 use std::task::Poll;
 
+use doudou_text::escape::OneLine;
+
 use crate::context::input;
 use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
-use crate::escape::OneLine;
 
 thread_local! {
     /// Whether [`catch_panic_now`] is on the stack. Its caller then logs the panic.

@@ -12,8 +12,13 @@ fn refusal(variables: &[(&str, &str)]) -> String {
     let mut example = Example::spawn(home(), variables);
     assert_eq!(example.exit_code(), Some(1), "{variables:?}");
     let errors = example.output("stderr");
+    let errors: String = errors.split_inclusive('\n').skip_while(|it| is_of_sync(it)).collect();
     assert!(errors.starts_with("Error: ") && errors.ends_with('\n'), "{errors}");
     errors
+}
+
+fn is_of_sync(line: &str) -> bool {
+    line.contains("Z  INFO doudou_db::") && line.contains(r#" table=""#)
 }
 
 /// Returns the cells of the table in the log, without the header row.
@@ -52,7 +57,25 @@ fn the_start_shows_a_banner_the_routes_the_address_and_the_time() {
     assert!(log.contains(&format!("listening on http://{}\n", example.address)), "{log}");
     let last = log.lines().last().unwrap();
     assert!(last.contains("Usersvc started in ") && last.ends_with('s'), "{last}");
-    assert_eq!(example.output("stderr"), "");
+    let errors = example.output("stderr");
+    assert!(errors.lines().all(is_of_sync), "{errors}");
+}
+
+#[test]
+fn changes_of_tables_are_logged_although_the_server_never_starts() {
+    let logged = |variable| {
+        let variables = [("GDD_PORT", "x"), ("GDD_LOG_PATH", "logs"), variable];
+        let mut example = Example::spawn(home(), &variables);
+        assert_eq!(example.exit_code(), Some(1));
+        let errors = example.output("stderr");
+        let line = errors.lines().find(|line| line.contains("syncing"))?.to_owned();
+        assert!(example.output("logs/app.log").contains(&line));
+        Some(line)
+    };
+    assert!(is_of_sync(&logged(("GDD_LOG_FORMAT", "text")).unwrap()));
+    let event: serde_json::Value = logged(("GDD_LOG_FORMAT", "json")).unwrap().parse().unwrap();
+    assert_eq!([&event["level"], &event["fields"]["table"]], ["INFO", "user"]);
+    assert_eq!(logged(("GDD_LOG_LEVEL", "warn")), None);
 }
 
 #[test]

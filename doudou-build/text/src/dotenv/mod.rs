@@ -119,8 +119,9 @@ impl Files {
             path if path.is_dir() || matches!(path.try_exists(), Ok(false)) => Self::default(),
             path => Self::of_file(&path, environment),
         };
-        let named_by = |files: &Self| files.entries.get(PROFILE).map(|it| it.value.clone());
-        let exported = environment(PROFILE).filter(|name| !name.is_empty());
+        let trimmed = |name: &str| name.trim().to_owned();
+        let named_by = |files: &Self| files.entries.get(PROFILE).map(|it| trimmed(&it.value));
+        let exported = environment(PROFILE).filter(|name| !name.is_empty()).map(|it| trimmed(&it));
         let base = read(".env");
         // Tests must not depend on a developer's local overrides.
         let is_test = exported.clone().or_else(|| named_by(&base)).is_some_and(|it| it == "test");
@@ -167,7 +168,7 @@ impl Files {
 
     /// Removes `GDD_ENV` from a profile's file, which can't select another profile.
     fn without_profile(mut self, profile: &str) -> Self {
-        if let Some(entry) = self.entries.remove(PROFILE).filter(|it| it.value != profile) {
+        if let Some(entry) = self.entries.remove(PROFILE).filter(|it| it.value.trim() != profile) {
             self.profile_warnings.push(format!(
                 "{}: {PROFILE} has no effect here; set it in the environment, .env.local or .env",
                 entry.location()

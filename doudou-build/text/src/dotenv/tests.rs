@@ -110,6 +110,9 @@ fn the_profile_selects_the_files() {
         ("dev", "GDD_ENV=x", "", "1234", ".env.dev:4: GDD_ENV has no effect"),
         ("", "GDD_ENV=dev", "GDD_ENV=x", "1234", ""),
         ("", "", "GDD_ENV=dev", "1234", ""),
+        ("dev ", "", "", "1234", ""),
+        ("", "", "GDD_ENV=' dev\t'", "1234", ""),
+        ("test ", "", "", "1111", ""),
         ("test", "", "", "1111", ""),
         ("", "GDD_ENV=dev", "GDD_ENV=test", "1111", ""),
     ] {

@@ -66,17 +66,17 @@ impl<S: Sockets> Advertiser<S> {
         }
         if let Some(name) = config.host() {
             let found = look_up(&this.sockets, name, 0, FIRST).await;
-            let error = found.as_ref().err().map(ToString::to_string);
+            let error = found.as_ref().err().map_or("no address".into(), ToString::to_string);
             let first = found.iter().flatten().next().map(SocketAddr::ip);
             this.follow_name(found);
             let ip = this.ip();
             match first {
-                None => tracing::warn!(
-                    target: TARGET, name, error,
+                None => doudou_text::log!(
+                    target: TARGET, WARN, name, error,
                     "GDD_MEM_HOST does not resolve yet; advertising {ip} until it does"
                 ),
-                Some(first) if this.resolved.is_none() => tracing::warn!(
-                    target: TARGET, name,
+                Some(first) if this.resolved.is_none() => doudou_text::log!(
+                    target: TARGET, WARN, name,
                     "GDD_MEM_HOST resolves to {first}, where other machines cannot reach this \
                      node; advertising {ip}"
                 ),
@@ -84,8 +84,8 @@ impl<S: Sockets> Advertiser<S> {
             }
         }
         if chooses && this.resolved.is_none() && this.local.is_loopback() {
-            tracing::warn!(
-                target: TARGET,
+            doudou_text::log!(
+                target: TARGET, WARN,
                 "this machine has no network address yet, so only local nodes reach this one; \
                  waiting for an address, or set GDD_MEM_HOST"
             );

@@ -10,8 +10,8 @@ use crate::{Event, EventKind};
 pub(super) fn start<S: Sockets>(node: &Node<S>) {
     let settings = &node.config.settings;
     if settings.keys.is_empty() && !node.local_addr().ip().is_loopback() {
-        tracing::warn!(
-            target: TARGET,
+        doudou_text::log!(
+            target: TARGET, WARN,
             "gossip on {} is not encrypted: any host that reaches it can read it and evict nodes; \
              set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`",
             node.local_addr()

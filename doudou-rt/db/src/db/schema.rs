@@ -89,12 +89,17 @@ impl Db {
         if lines.is_empty() {
             for Kept { table, reason } in &plan.kept {
                 if schema.tables.iter().any(|declared| declared.name == *table) {
-                    tracing::info!(table, "{reason}");
+                    doudou_text::log!(INFO, table, "{reason}");
                 }
             }
             for statement in &plan.statements {
                 for Change { sign, object, reason, .. } in &statement.changes {
-                    tracing::info!(table = statement.table, ?sign, "syncing {object}: {reason}");
+                    doudou_text::log!(
+                        INFO,
+                        table = statement.table,
+                        ?sign,
+                        "syncing {object}: {reason}"
+                    );
                 }
             }
             return Ok(!plan.is_empty());
@@ -166,7 +171,7 @@ impl Drop for Scratch {
             runtime.block_on(administer(&self.0, "DROP DATABASE {}")).ok()
         };
         if !matches!(std::thread::scope(|scope| scope.spawn(remove).join()), Ok(Some(()))) {
-            tracing::warn!("cannot remove the test database {}", self.0);
+            doudou_text::log!(WARN, "cannot remove the test database {}", self.0);
         }
     }
 }

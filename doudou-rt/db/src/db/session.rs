@@ -45,7 +45,14 @@ impl Session<'_> {
             METRICS.errors.with_label_values(&[table, operation]).inc();
         }
         if elapsed >= self.options.slow {
-            tracing::warn!(table, operation, ?elapsed, "slow statement: {:.2000}", text.as_str());
+            doudou_text::log!(
+                WARN,
+                table,
+                operation,
+                ?elapsed,
+                "slow statement: {:.2000}",
+                text.as_str()
+            );
         }
         result
     }
@@ -101,7 +108,12 @@ pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
     }
     let table = rows.shape.name();
     if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert((table, columns.clone())) {
-        tracing::warn!(table, ?columns, "no index serves this filter; consider `#[dd(index)]`");
+        doudou_text::log!(
+            WARN,
+            table,
+            ?columns,
+            "no index serves this filter; consider `#[dd(index)]`"
+        );
     }
 }
 

@@ -107,7 +107,7 @@ impl Pool {
     async fn mysql(target: &ConnectOptions, options: &Options) -> Result<(Self, Dialect)> {
         let mut first = connect_mysql(target).await?;
         for warning in first.take_warnings() {
-            tracing::warn!("{warning}");
+            doudou_text::log!(WARN, "{warning}");
         }
         let mut dialect = Dialect::new(Backend::MySql, &options.prefix);
         dialect.returning = first.server().mariadb(10, 5, 0);

@@ -3,12 +3,13 @@
 use std::fmt::{self, Display, Write};
 
 /// Whether `c` is a control character, a Unicode line separator or a bidirectional override.
-pub(crate) fn needs_escape(c: char) -> bool {
+pub fn needs_escape(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Displays a value on one line, with Rust escapes such as `\n` and `\u{1b}`.
-pub(crate) struct OneLine<T>(pub(crate) T);
+#[derive(Debug)]
+pub struct OneLine<T>(pub T);
 
 impl<T: Display> Display for OneLine<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -17,19 +18,20 @@ impl<T: Display> Display for OneLine<T> {
 }
 
 /// A writer that escapes every character for which [`needs_escape`] is true.
-pub(crate) struct Escaping<W> {
+#[derive(Debug)]
+pub struct Escaping<W> {
     inner: W,
     escape: fn(&mut W, char) -> fmt::Result,
 }
 
 impl<W: Write> Escaping<W> {
     /// Writes Rust escapes.
-    pub(crate) fn text(inner: W) -> Self {
+    pub fn text(inner: W) -> Self {
         Self { inner, escape: |inner, c| write!(inner, "{}", c.escape_default()) }
     }
 
     /// Writes JSON escapes. The input must be compact JSON lines; their line feeds are kept.
-    pub(crate) fn json_lines(inner: W) -> Self {
+    pub fn json_lines(inner: W) -> Self {
         let escape = |inner: &mut W, c| match c {
             '\n' => inner.write_char(c),
             _ => write!(inner, "\\u{:04x}", u32::from(c)),

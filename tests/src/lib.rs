@@ -13,3 +13,6 @@ pub mod shop;
 // A failed setup step fails the test.
 #[allow(clippy::unwrap_used, missing_docs)]
 pub mod program;
+mod skip;
+
+pub use skip::skip;

@@ -19,8 +19,7 @@ impl Machine {
         let trial =
             Command::new("unshare").args(["-rnmu", "sh", "-c", trial]).envs([PATH]).output();
         if !trial.is_ok_and(|output| output.status.success()) {
-            let test = thread::current().name().unwrap_or_default().to_owned();
-            program::say(&format!("skipped {test}: network namespaces are unavailable"));
+            doudou_tests::skip("network namespaces are unavailable");
             return None;
         }
         let a = Self::create(Command::new("unshare").arg("-r"), names[0]);

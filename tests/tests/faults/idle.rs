@@ -18,7 +18,7 @@ const MOST: u64 = 24 * 1024;
 fn ten_thousand_idle_connections_take_little_memory_and_are_all_answered() {
     let count = CONNECTIONS.min(most_files() - OTHER_FILES);
     if count < CONNECTIONS {
-        say(&format!("only {count} idle connections are tried: the system allows no more files"));
+        return doudou_tests::skip(&format!("the open-file limit allows only {count} connections"));
     }
     let files = Some(count + OTHER_FILES);
     let target = Target::start_with_files(files, &[]);

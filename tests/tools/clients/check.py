@@ -56,6 +56,8 @@ def main(program):
     for name, needed, build, bits in LANGUAGES:
         if not shutil.which(needed, path=PATH):
             print(f"skipped: {name}, because `{needed}` is not installed")
+            with open(os.environ.get("DOUDOU_SKIPS", os.devnull), "a") as skips:
+                print(f"clients::{name}\t`{needed}` is not installed", file=skips)
             continue
         calls = [call for seed in range(ROUNDS) for call in scenario.calls(seed, bits)]
         if missing := operations - {operation for operation, *_ in calls}:

@@ -253,7 +253,8 @@ pub(crate) struct Plan {
 /// Options for comparing structs and tables.
 #[derive(Debug, Args)]
 pub(crate) struct Compare {
-    /// Drop the tables with the prefix that no struct declares.
+    /// Drop the tables with the prefix that no struct declares; on SQLite, also handwritten
+    /// constraints and indexes.
     #[arg(long)]
     pub(crate) prune: bool,
     /// Leave the order of columns as it is.

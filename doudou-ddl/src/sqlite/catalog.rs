@@ -18,8 +18,8 @@ pub(super) struct Actual {
     pub(super) columns: Vec<(String, bool)>,
     /// Name and definition of each explicitly created index.
     pub(super) indexes: Vec<(String, String)>,
-    /// The definitions of the triggers.
-    pub(super) triggers: Vec<String>,
+    /// Name and definition of each trigger.
+    pub(super) triggers: Vec<(String, String)>,
 }
 
 impl Actual {
@@ -39,7 +39,7 @@ pub(super) async fn read(connection: &mut SqliteConnection) -> sqlx::Result<Cata
         let actual = catalog.entry(table.to_ascii_lowercase()).or_default();
         match &*kind {
             "index" => actual.indexes.push((name, sql)),
-            "trigger" => actual.triggers.push(sql),
+            "trigger" => actual.triggers.push((name, sql)),
             _ => (actual.name, actual.sql) = (name, sql),
         }
     }

@@ -2,7 +2,9 @@
 
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqliteConnection};
 
+use super::definition::Definition;
 use super::error::{Error, conflict};
+use super::verify::Baseline;
 use super::{catalog, diff};
 use crate::{Allow, Options, Plan, Risk, Schema, Sign, Statement};
 
@@ -19,11 +21,25 @@ pub async fn definitions(
     for actual in catalog::read(connection).await?.into_values() {
         if actual.name.starts_with(prefix) && actual.kind != "shadow" {
             statements.push(actual.sql);
-            statements.extend(actual.indexes.into_iter().map(|(_, sql)| sql));
-            statements.extend(actual.triggers);
+            statements
+                .extend(actual.indexes.into_iter().chain(actual.triggers).map(|(_, sql)| sql));
         }
     }
     Ok(statements)
+}
+
+/// Returns the names of the tables that another tool made and that [`apply`] would convert.
+#[doc(hidden)]
+pub async fn foreign_tables(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+) -> Result<Vec<String>, Error> {
+    let catalog = catalog::read(connection).await?;
+    let find = |name: &String| catalog.get(&name.to_ascii_lowercase());
+    let existing = (desired.tables.iter())
+        .filter_map(|table| find(&table.name).or_else(|| find(table.renamed_from.as_ref()?)));
+    let foreign = existing.filter(|it| it.kind == "table" && Definition::of(it).is_foreign());
+    Ok(foreign.map(|actual| actual.name.clone()).collect())
 }
 
 /// Compares the database with the declared tables and counts the rows at stake.
@@ -32,13 +48,14 @@ pub async fn definitions(
 /// back, so only they need write access.
 ///
 /// # Errors
-/// [`Error::Conflict`] if SQLite cannot hold a declared table; [`Error::Database`].
+/// [`Error::Conflict`] if SQLite cannot hold a declared table, or if a change would break a view, a
+/// trigger or a full-text index; [`Error::Database`].
 pub async fn plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
 ) -> Result<Plan, Error> {
-    let renames = diff::next_rename(desired, &catalog::read(connection).await?).is_some();
+    let renames = diff::next_rename(desired, &catalog::read(connection).await?)?.is_some();
     let mut transaction =
         connection.begin_with(if renames { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
     let (plan, _) = rename_and_plan(&mut transaction, desired, options).await?;
@@ -91,7 +108,7 @@ async fn rename_and_plan(
     let mut statements = Vec::new();
     let mut catalog = catalog::read(connection).await?;
     diff::reject_rename_cycles(desired)?;
-    while let Some(rename) = diff::next_rename(desired, &catalog) {
+    while let Some(rename) = diff::next_rename(desired, &catalog)? {
         run(connection, &rename).await?;
         statements.push(rename);
         catalog = catalog::read(connection).await?;
@@ -102,7 +119,8 @@ async fn rename_and_plan(
         for change in &mut statement.changes {
             let Some(stake) = &mut change.at_stake else { continue };
             let count = sqlx::query_scalar(AssertSqlSafe(stake.query.clone())).persistent(false);
-            stake.rows = Some(count.fetch_one(&mut *connection).await?);
+            let rows = count.fetch_one(&mut *connection).await;
+            stake.rows = Some(rows.map_err(|error| rejected(&statement.table, error))?);
         }
         // A redefined column is listed once, plus once for each check that found rows.
         statement.changes.retain(|change| {
@@ -113,7 +131,7 @@ async fn rename_and_plan(
     Ok((Plan { statements, kept: plan.kept }, renames))
 }
 
-/// Runs statements, and fails if they break a view, a trigger or a reference between rows.
+/// Runs statements, and fails if they break a view, a trigger or a foreign key.
 async fn run_checked(
     connection: &mut SqliteConnection,
     statements: &[Statement],
@@ -121,44 +139,23 @@ async fn run_checked(
     if statements.is_empty() {
         return Ok(());
     }
-    let orphans = "SELECT \"table\", parent, count(*) FROM pragma_foreign_key_check GROUP BY 1, 2";
-    let orphans = || sqlx::query_as::<_, (String, String, u64)>(orphans).persistent(false);
-    // The check fails on a malformed foreign key, which the statements may be about to repair.
-    let before = orphans().fetch_all(&mut *connection).await.unwrap_or_default();
-    let was_valid = broken_object(connection).await?.is_none();
+    let baseline = Baseline::read(connection).await?;
     for statement in statements {
         run(connection, statement).await?;
     }
-    if was_valid && let Some(error) = broken_object(connection).await? {
-        let tables: Vec<&str> = statements.iter().map(|statement| &*statement.table).collect();
-        let message = format!("the change would cause an {error}; change or drop that first");
-        return Err(conflict(&tables.join("`, `"), message));
-    }
-    for (table, parent, rows) in orphans().fetch_all(&mut *connection).await? {
-        if !before.iter().any(|old| old.0 == table && old.1 == parent && old.2 >= rows) {
-            let message =
-                format!("rows that would refer to no row of `{parent}`: {rows}; fix them first");
-            return Err(conflict(&table, message));
-        }
-    }
-    Ok(())
-}
-
-/// Returns the error of an invalid view or trigger. SQLite checks all of them in any rename.
-async fn broken_object(connection: &mut SqliteConnection) -> Result<Option<String>, Error> {
-    connection.execute("SAVEPOINT probe; CREATE TABLE doudou_probe (a)").await?;
-    let renamed = connection.execute("ALTER TABLE doudou_probe RENAME TO doudou_probed").await;
-    connection.execute("ROLLBACK TO probe; RELEASE probe").await?;
-    Ok(renamed.err().and_then(|error| Some(error.as_database_error()?.message().to_owned())))
+    baseline.verify(connection, statements).await
 }
 
 async fn run(connection: &mut SqliteConnection, statement: &Statement) -> Result<(), Error> {
-    match connection.execute(AssertSqlSafe(statement.sql.clone())).await {
-        Ok(_) => Ok(()),
-        Err(sqlx::Error::Database(error)) => Err(conflict(
-            &statement.table,
-            format!("SQLite rejects the change: {}", error.message()),
-        )),
-        Err(error) => Err(error.into()),
+    let result = connection.execute(AssertSqlSafe(statement.sql.clone())).await;
+    result.map(drop).map_err(|error| rejected(&statement.table, error))
+}
+
+fn rejected(table: &str, error: sqlx::Error) -> Error {
+    match error {
+        sqlx::Error::Database(error) => {
+            conflict(table, format!("SQLite rejects the change: {}", error.message()))
+        }
+        error => error.into(),
     }
 }

@@ -13,9 +13,58 @@ pub(super) fn string(text: &str) -> String {
     }
 }
 
+pub(super) fn unquote(token: &str) -> String {
+    let inner = token.get(1..token.len() - 1).unwrap_or_default();
+    match token.get(..1) {
+        Some(quote @ ("'" | "\"" | "`")) => inner.replace(&quote.repeat(2), quote),
+        Some("[") => inner.to_owned(),
+        _ => token.to_owned(),
+    }
+}
+
+/// Returns whether a token is one of these keywords or symbols.
+pub(super) fn is(token: Option<&&str>, words: &[&str]) -> bool {
+    token.is_some_and(|token| words.iter().any(|word| token.eq_ignore_ascii_case(word)))
+}
+
+pub(super) fn has(tokens: &[&str], words: &[&str]) -> bool {
+    tokens.iter().any(|token| is(Some(token), words))
+}
+
+/// Returns a name in the form in which SQLite compares names.
+pub(super) fn key(token: &str) -> String {
+    unquote(token).to_ascii_lowercase()
+}
+
+/// Returns the [`key`] of the token at `at`, if it can be a column in an expression.
+pub(super) fn column_at(tokens: &[&str], at: usize) -> Option<String> {
+    (!tokens[at].starts_with('\'') && !is(tokens.get(at + 1), &["(", "."])).then(|| key(tokens[at]))
+}
+
+/// Returns whether the token at `at` is only tested for `NULL`, so that its value doesn't matter.
+pub(super) fn is_null_test(tokens: &[&str], at: usize) -> bool {
+    let rest = &tokens[at + 1..];
+    let words = rest.iter().take_while(|token| is(Some(token), &["IS", "NOT"])).count();
+    is(rest.get(words), if words == 0 { &["ISNULL", "NOTNULL"] } else { &["NULL"] })
+}
+
+/// Returns the string that a default stands for. SQLite reads a lone identifier there as a string.
+pub(super) fn default_string(sql: &str) -> Option<String> {
+    const KEYWORDS: &[&str] =
+        &["null", "true", "false", "current_date", "current_time", "current_timestamp"];
+    let [word] = tokens(sql)[..] else { return None };
+    (!is(Some(&word), KEYWORDS) && !word.starts_with(|c: char| c.is_ascii_digit()))
+        .then(|| unquote(word))
+}
+
+/// Returns the tokens of a statement without its comments.
+pub(super) fn code(sql: &str) -> Vec<&str> {
+    tokens(sql).into_iter().filter(|token| !token.starts_with("/*")).collect()
+}
+
 /// Returns the tokens of a statement. A block comment is a token, since it may record a type.
 pub(super) fn tokens(sql: &str) -> Vec<&str> {
-    let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '$';
+    let is_word = |c: char| c.is_ascii_alphanumeric() || !c.is_ascii() || c == '_' || c == '$';
     let mut tokens = Vec::new();
     let mut rest = sql.trim_start();
     while let Some(first) = rest.chars().next() {
@@ -47,16 +96,30 @@ pub(super) fn tokens(sql: &str) -> Vec<&str> {
 
 /// Returns the tokens of each column and constraint of a `CREATE TABLE`. Columns come first.
 pub(super) fn clauses(create: &str) -> Vec<Vec<&str>> {
-    let (mut clauses, mut clause, mut depth) = (Vec::new(), Vec::new(), 0);
-    for token in tokens(create) {
+    list(&tokens(create))
+}
+
+/// Returns the tokens of each item in the first pair of parentheses.
+pub(super) fn list<'a>(tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
+    let (mut items, mut item, mut depth) = (Vec::new(), Vec::new(), 0);
+    for &token in tokens {
         match (token, depth) {
-            ("," | ")", 1) => clauses.push(std::mem::take(&mut clause)),
-            (_, 1..) => clause.push(token),
+            (",", 1) => items.push(std::mem::take(&mut item)),
+            (")", 1) => {
+                items.push(item);
+                break;
+            }
+            (_, 1..) => item.push(token),
             _ => {}
         }
         depth += i32::from(token == "(") - i32::from(token == ")");
     }
-    clauses
+    items
+}
+
+/// Returns the [`key`] of the first token of each item in the first pair of parentheses.
+pub(super) fn names(tokens: &[&str]) -> Vec<String> {
+    list(tokens).iter().filter_map(|item| item.first().copied().map(key)).collect()
 }
 
 #[cfg(test)]

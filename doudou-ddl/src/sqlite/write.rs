@@ -119,8 +119,9 @@ pub(super) fn clauses(table: &Table) -> Result<Vec<String>, Error> {
     Ok(clauses)
 }
 
-pub(super) fn create_table(name: &str, clauses: &[String]) -> String {
-    format!("CREATE TABLE {} (\n  {}\n) STRICT", identifier(name), clauses.join(",\n  "))
+pub(super) fn create_table(name: &str, clauses: &[String], has_rowids: bool) -> String {
+    let options = if has_rowids { "STRICT" } else { "WITHOUT ROWID, STRICT" };
+    format!("CREATE TABLE {} (\n  {}\n) {options}", identifier(name), clauses.join(",\n  "))
 }
 
 fn column(table: &Table, column: &Column) -> Result<String, Error> {

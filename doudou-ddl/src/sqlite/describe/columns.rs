@@ -3,6 +3,7 @@
 use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 
 use super::super::catalog::Actual;
+use super::super::definition::recorded_type;
 use super::super::error::{Error, conflict};
 use super::super::tokens::{clauses, identifier};
 use super::super::write::storage;
@@ -48,7 +49,10 @@ pub(super) async fn read(
             let message = format!("no type fits all values of `{name}`: {stored}");
             return Err(conflict(&actual.name, message));
         }
-        let recorded = recorded_type(&clause).filter(|_| actual.sql.ends_with("STRICT"));
+        let recorded = recorded_type(&clause).filter(|ty| {
+            actual.sql.ends_with("STRICT")
+                && !matches!(ty, ColumnType::Other(_) | ColumnType::Enum(_) | ColumnType::Set(_))
+        });
         // A text default, such as `''` or `'f'`, is stored as text in a column of any type.
         let quoted = default.as_deref().and_then(|sql| sql.strip_prefix('\'')?.strip_suffix('\''));
         let will_hold_text = quoted.is_some_and(|text| text.parse::<f64>().is_err())
@@ -73,13 +77,6 @@ pub(super) async fn read(
 
 fn has_any(text: &str, words: &[&str]) -> bool {
     words.iter().any(|word| text.contains(word))
-}
-
-/// Returns the type that this crate records in a comment when it creates a column.
-fn recorded_type(clause: &[&str]) -> Option<ColumnType> {
-    let [_, class, comment, ..] = clause else { return None };
-    let ty = comment.strip_prefix("/* ")?.strip_suffix(" */")?.parse().ok()?;
-    (storage(&ty) == *class && !matches!(ty, ColumnType::Other(_))).then_some(ty)
 }
 
 /// Infers a column type from SQLite's declared type. `stored` lists the storage classes of the

@@ -1,32 +1,16 @@
 //! Rewrites SQLite expressions with the quoting and the operators of the model, which are MySQL's.
 
-use super::super::tokens::tokens;
+use super::super::tokens::{default_string, tokens, unquote};
 use crate::sql::{identifier, string};
 
-/// Rewrites a default. SQLite reads a lone identifier there as a string.
 pub(super) fn default(sql: &str) -> String {
-    const KEYWORDS: &[&str] =
-        &["null", "true", "false", "current_date", "current_time", "current_timestamp"];
-    match &tokens(sql)[..] {
-        [word] if KEYWORDS.contains(&&*word.to_lowercase()) => sql.to_owned(),
-        [word] if !word.starts_with(|c: char| c.is_ascii_digit()) => string(&unquote(word)),
-        tokens => rewrite(&mut tokens.iter()),
-    }
+    default_string(sql).map_or_else(|| rewrite(&mut tokens(sql).iter()), |text| string(&text))
 }
 
 /// Rewrites the expression in the definition of a generated column.
 pub(super) fn generated(clause: &[&str]) -> String {
     let start = clause.windows(2).position(|it| it[0].eq_ignore_ascii_case("as") && it[1] == "(");
     start.map_or_else(|| "NULL".to_owned(), |at| rewrite(&mut clause[at + 2..].iter()))
-}
-
-fn unquote(token: &str) -> String {
-    let inner = token.get(1..token.len() - 1).unwrap_or_default();
-    match token.get(..1) {
-        Some(quote @ ("'" | "\"" | "`")) => inner.replace(&quote.repeat(2), quote),
-        Some("[") => inner.to_owned(),
-        _ => token.to_owned(),
-    }
 }
 
 /// Rewrites tokens of one statement, up to an unmatched `)`.

@@ -4,7 +4,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Instant;
 
 use doudou_ddl::database::{self, ApplyOptions, ConnectOptions};
-use doudou_ddl::{Change, Kept, Plan, Schema, sqlite};
+use doudou_ddl::{Change, Kept, Plan, Schema, Sign, Statement, sqlite};
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::handle::Db;
@@ -17,12 +17,34 @@ fn failed(error: impl std::fmt::Display) -> Error {
     Error::Schema(format!("cannot sync the tables: {error}"))
 }
 
+/// Logs a statement that has run.
+fn log(Statement { table, sql, changes, .. }: &Statement) {
+    let is_new = changes.iter().any(|change| change.sign == Sign::Add && change.object == "table");
+    let verb = match sql.starts_with("CREATE TABLE") {
+        _ if is_new => "created",
+        true => "rebuilt",
+        false => "altered",
+    };
+    let describe = |Change { sign, object, reason, .. }: &Change| match sign {
+        _ if object == "table" => reason.clone(),
+        Sign::Add => format!("added {object}: {reason}"),
+        Sign::Change => format!("changed {object}: {reason}"),
+        Sign::Remove => format!("removed {object}: {reason}"),
+    };
+    let changes: Vec<String> = changes.iter().map(describe).collect();
+    doudou_text::log!(INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
+}
+
 impl Db {
     /// Compares the tables with the structs and acts as [`Options::sync`] says.
     ///
     /// It never drops a table, a column or an undeclared index or constraint, and never cuts a value.
     /// Differences that remain are an [`Error::Schema`] that names the command to run. The order of
-    /// columns is ignored, and undeclared indexes, checks and foreign keys are only logged.
+    /// columns is ignored. Each change of a table is logged, and each undeclared index or constraint
+    /// is logged as a warning.
+    ///
+    /// A SQLite table that another tool made is an [`Error::Schema`] too: `doudou-ddl sync` converts
+    /// it, and [`SyncMode::Off`] uses it as it is.
     pub async fn sync(&self, tables: Tables) -> Result<()> {
         if self.pinned.is_some() {
             return Err(Error::Unsupported(
@@ -49,29 +71,45 @@ impl Db {
             )? {
                 let report =
                     database::apply(&mut link, schema, &options, &ApplyOptions::default(), &mut ())
-                        .await;
-                if let Some(failure) = report.map_err(failed)?.failed {
+                        .await
+                        .map_err(failed)?;
+                report.done.iter().for_each(|done| log(&done.statement));
+                if let Some(failure) = report.failed {
                     return Err(failed(format!(
                         "`{}`: {}",
                         failure.statement.table, failure.message
                     )));
                 }
             }
-        } else if let Some(link) = self.shared.pool.acquire(Instant::now()).await?.sqlite()
-            && self.should_apply(
-                schema,
-                &sqlite::plan(link, schema, &options).await.map_err(failed)?,
-            )?
-        {
-            sqlite::apply(link, schema, &options, &[], None).await.map_err(failed)?;
+        } else if let Some(link) = self.shared.pool.acquire(Instant::now()).await?.sqlite() {
+            let foreign = sqlite::foreign_tables(link, schema).await.map_err(failed)?;
+            if !foreign.is_empty() {
+                return Err(Error::Schema(format!(
+                    "another tool made these tables: `{}`; set DB_SYNC=off to use them as they are, \
+                     or run {} to convert them, after which that tool may fail to write them",
+                    foreign.join("`, `"),
+                    self.sync_command()
+                )));
+            }
+            let plan = sqlite::plan(link, schema, &options).await.map_err(failed)?;
+            if self.should_apply(schema, &plan)? {
+                let applied = sqlite::apply(link, schema, &options, &[], None).await;
+                applied.map_err(failed)?.statements.iter().for_each(log);
+            }
         }
         Ok(())
     }
 
+    fn sync_command(&self) -> String {
+        match &*self.shared.options.prefix {
+            "" => "`doudou-ddl sync`".to_owned(),
+            prefix => format!("`doudou-ddl --pre={prefix} sync`"),
+        }
+    }
+
     /// Returns whether a plan has anything to run, or an error if it may not run.
     fn should_apply(&self, schema: &Schema, plan: &Plan) -> Result<bool> {
-        let Options { sync, prefix, .. } = &self.shared.options;
-        let applies = *sync == SyncMode::Apply;
+        let applies = self.shared.options.sync == SyncMode::Apply;
         let mut lines = String::new();
         for statement in &plan.statements {
             for Change { object, reason, at_stake, .. } in
@@ -89,29 +127,19 @@ impl Db {
         if lines.is_empty() {
             for Kept { table, reason } in &plan.kept {
                 if schema.tables.iter().any(|declared| declared.name == *table) {
-                    doudou_text::log!(INFO, table, "{reason}");
-                }
-            }
-            for statement in &plan.statements {
-                for Change { sign, object, reason, .. } in &statement.changes {
-                    doudou_text::log!(
-                        INFO,
-                        table = statement.table,
-                        ?sign,
-                        "syncing {object}: {reason}"
-                    );
+                    doudou_text::log!(WARN, table, "{reason}");
                 }
             }
             return Ok(!plan.is_empty());
         }
-        let flag = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };
         let advice = if applies {
             ", which shows how to allow changes that put data at risk"
         } else {
             ", or set DB_SYNC=apply"
         };
         Err(Error::Schema(format!(
-            "the tables differ from the structs:\n{lines}run `doudou-ddl{flag} sync`{advice}"
+            "the tables differ from the structs:\n{lines}run {}{advice}",
+            self.sync_command()
         )))
     }
 

@@ -1,5 +1,11 @@
 //! Schema changes on SQLite keep every row, or change nothing.
 
+mod dependents;
+mod foreign;
+mod log;
+mod rules;
+mod values;
+
 use std::time::Duration;
 
 use doudou_ddl::{Allow, Options, sqlite};
@@ -8,14 +14,29 @@ use sqlx::{AssertSqlSafe, SqliteConnection};
 struct Database(SqliteConnection, Options);
 
 impl Database {
+    /// Returns a database that was made without structs. Its syncs don't prune.
+    async fn handwritten(sql: &str) -> Self {
+        let connection = sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap();
+        let mut db = Self(connection, Options::default());
+        db.run(sql).await;
+        db
+    }
+
     async fn new(structs: &str, rows: &str) -> Self {
-        let mut db = Self(
-            sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap(),
-            Options::default(),
-        );
+        let mut db = Self::handwritten("").await;
+        db.1.prune = true;
         assert!(db.sync(structs, &[]).await, "{structs}");
         db.run(rows).await;
         db
+    }
+
+    /// Returns the result of statements, or `error`, and undoes them.
+    async fn probe(&mut self, sql: &str) -> String {
+        self.run("BEGIN").await;
+        let rows =
+            sqlx::query_scalar(AssertSqlSafe(sql)).persistent(false).fetch_all(&mut self.0).await;
+        self.run("ROLLBACK").await;
+        rows.map_or_else(|_| "error".to_owned(), |rows: Vec<String>| rows.join(" "))
     }
 
     async fn run(&mut self, sql: &str) -> String {
@@ -24,14 +45,17 @@ impl Database {
         rows.join(" ")
     }
 
-    /// Returns whether the sync ran. It must leave an empty plan, or the old definitions.
     async fn sync(&mut self, structs: &str, allow: &[Allow]) -> bool {
+        self.try_sync(structs, allow).await.is_ok()
+    }
+
+    /// Returns the reasons of a refusal. A sync must leave an empty plan, or the old definitions.
+    async fn try_sync(&mut self, structs: &str, allow: &[Allow]) -> Result<(), String> {
         let file = tempfile::NamedTempFile::with_suffix(".rs").unwrap();
         std::fs::write(&file, structs.replace("struct", "#[derive(Table)] struct")).unwrap();
         let parsed = doudou_ddl::parse(file.path(), "").unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-        let mut options = self.1.clone();
-        options.prune = true;
+        let options = self.1.clone();
         let before = sqlite::definitions(&mut self.0, "").await.unwrap();
         let planned = sqlite::plan(&mut self.0, &parsed.schema, &options).await.ok();
         match sqlite::apply(&mut self.0, &parsed.schema, &options, allow, planned.as_ref()).await {
@@ -40,57 +64,20 @@ impl Database {
                     sqlite::plan(&mut self.0, &parsed.schema, &options).await.unwrap().statements,
                     []
                 );
-                true
+                Ok(())
             }
-            Err(sqlite::Error::Refused(_) | sqlite::Error::Conflict(_)) => {
+            Err(error) => {
                 assert_eq!(sqlite::definitions(&mut self.0, "").await.unwrap(), before);
-                false
+                Err(match error {
+                    sqlite::Error::Refused(plan) => {
+                        let refused = plan.changes().filter(|change| change.is_refused(allow));
+                        refused.map(|it| format!("{}: {}\n", it.object, it.reason)).collect()
+                    }
+                    sqlite::Error::Conflict(conflict) => conflict.to_string(),
+                    error => panic!("{structs}: {error}"),
+                })
             }
-            Err(error) => panic!("{structs}: {error}"),
         }
-    }
-}
-
-#[tokio::test]
-async fn a_new_type_cuts_values_only_when_allowed() {
-    // Old type and value, new type and value (empty: always refused), whether it is a loss.
-    for (from, old, to, new, loses) in [
-        ("int", "300", "text", "'300'", false),
-        ("int", "300", "tinyint", "", true),
-        ("int", "-3", "decimal(4,2)", "'-3.00'", false),
-        ("bigint", "9007199254740993", "double", "9007199254740992.0", true),
-        ("binary(2)", "x'fffe'", "text", "", true),
-        ("text", "'abc'", "binary(2)", "", true),
-        ("time", "45000000", "text", "", true),
-        ("int", "45", "time", "", true),
-        ("time", "45000000", "time(3)", "45000000", false),
-        ("time(3)", "1500000", "time", "1000000", true),
-        ("double", "1.5", "float", "1.5", false),
-        ("double", "1234567.891", "float", "1234567.875", true),
-        ("double", "1e300", "float", "", true),
-        ("decimal(4,2)", "'-0.01'", "decimal(4,1)", "'0.0'", true),
-        ("double", "1.5", "int", "1", true),
-        ("text", "'007'", "int", "7", true),
-        ("text", "'äbc'", "varchar(3)", "'äbc'", false),
-        ("text", "'äbc'", "varchar(2)", "'äb'", true),
-        ("text", "'b'", "enum('a')", "", true),
-        ("text", "'x'", "decimal(4,2)", "", true),
-        ("text", "'2020-01-02 03:04:05'", "timestamp(2)", "'2020-01-02T03:04:05.00Z'", false),
-        ("text", "'2020-01-02T03:04:05+01:00'", "timestamp", "", true),
-        ("decimal(4,2)", "'1.25'", "decimal(4,1)", "'1.2'", true),
-        ("decimal(4,2)", "'11.25'", "decimal(4,3)", "", true),
-        ("datetime(1)", "'2020-01-02T03:04:05.6'", "datetime", "'2020-01-02T03:04:05'", true),
-        ("datetime", "'2020-01-02T03:04:05'", "date", "'2020-01-02'", true),
-        ("date", "'2020-01-02'", "datetime", "'2020-01-02T00:00:00'", false),
-    ] {
-        let table = |ty| format!("struct T {{ #[dd(type = {ty:?})] v: Option<String> }}");
-        let mut db =
-            Database::new(&table(from), &format!("INSERT INTO t VALUES ({old}), (NULL)")).await;
-        assert_eq!(db.sync(&table(to), &[Allow::Drop]).await, !loses, "{old} to {to}");
-        assert_eq!(db.sync(&table(to), &[Allow::DataLoss]).await, !new.is_empty(), "{old} to {to}");
-        let value = if new.is_empty() { old } else { new };
-        let expected = db.run(&format!("SELECT quote({value}) || ' NULL'")).await;
-        assert_eq!(db.run("SELECT quote(v) FROM t").await, expected);
     }
 }
 
@@ -149,19 +136,6 @@ async fn a_rebuild_keeps_rowids_and_does_not_break_a_trigger() {
     assert!(!db.sync("struct T { #[dd(pk)] a: String }", &[Allow::Drop]).await);
     assert!(db.sync("struct T { #[dd(pk)] a: String, b: u8, c: u8 }", &[]).await);
     assert_eq!(db.run("SELECT rowid || a || b || c FROM t").await, "7x10");
-}
-
-#[tokio::test]
-async fn the_plan_lists_handwritten_constraints_that_it_removes() {
-    let create =
-        "CREATE TABLE log (line text unique references t collate nocase check (line > ''))";
-    let mut db = Database::new("struct T { #[dd(pk)] a: String }", create).await;
-    let schema = crate::dao::TABLES.schema("");
-    let plan = sqlite::plan(&mut db.0, &schema, &Options::default()).await.unwrap();
-    assert_eq!(
-        plan.changes().filter(|change| change.object.ends_with("clause of `line`")).count(),
-        4
-    );
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Measures the time that the load balancer takes to pick a node.
 //!
-//! `cargo bench -p doudou-tests --bench balance`; see `docs/reference/performance.md`.
+//! `cargo bench -p doudou-tests --bench balance`; see `tests/benches/README.md`.
 
 use std::hint::black_box;
 use std::ops::Range;

@@ -1,6 +1,6 @@
 //! Times the generator on 1,000 methods and at growing sizes, and `cargo check` on its output.
 //!
-//! `cargo bench -p doudou-tests --bench generator`; see `docs/reference/performance.md`. The argument
+//! `cargo bench -p doudou-tests --bench generator`; see `tests/benches/README.md`. The argument
 //! `goals` selects the growth.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]

@@ -1,6 +1,6 @@
 //! Measures the cost of a request in a service with many routes.
 //!
-//! `cargo bench -p doudou-tests --bench lookup`; see `docs/reference/performance.md`.
+//! `cargo bench -p doudou-tests --bench lookup`; see `tests/benches/README.md`.
 
 #![expect(clippy::print_stdout, reason = "the table is what this program is for")]
 

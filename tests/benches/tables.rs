@@ -1,6 +1,6 @@
 //! Measures the time to read, compare and create 1,000 tables.
 //!
-//! `cargo bench -p doudou-tests --bench tables`; see `docs/reference/performance.md`. The argument
+//! `cargo bench -p doudou-tests --bench tables`; see `tests/benches/README.md`. The argument
 //! `goals` omits the databases.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]

@@ -1,22 +1,31 @@
 //! Runs the Rust blocks of the manual as doctests.
 //!
-//! Pages that show whole packages are built by `tests/cargo` and by the tests of the command.
+//! Pages that show whole packages are built by `tests/cargo`, `guides` and the tests of the
+//! command.
 
-#[doc = include_str!("../../docs/reference/build-script.md")]
-mod build_script {}
-#[doc = include_str!("../../docs/reference/clients.md")]
-mod clients {}
-#[doc = include_str!("../../docs/reference/cluster.md")]
-mod cluster {}
-#[doc = include_str!("../../docs/reference/settings.md")]
-mod configuration {}
-#[doc = include_str!("../../docs/reference/limits.md")]
-mod limits {}
+#[doc = include_str!("../../docs/guides/cluster.md")]
+mod guides_cluster {}
+#[doc = include_str!("../../docs/guides/errors.md")]
+mod guides_errors {}
 #[doc = include_str!("../../docs/guides/middleware.md")]
-mod middleware {}
-#[doc = include_str!("../../docs/reference/server.md")]
-mod operations {}
+mod guides_middleware {}
+#[doc = include_str!("../../docs/guides/state.md")]
+mod guides_state {}
+#[doc = include_str!("../../docs/guides/testing.md")]
+mod guides_testing {}
 #[doc = include_str!("../../docs/guides/typescript.md")]
-mod typescript {}
+mod guides_typescript {}
 #[doc = include_str!("../../docs/guides/web.md")]
-mod web {}
+mod guides_web {}
+#[doc = include_str!("../../docs/reference/build-script.md")]
+mod reference_build_script {}
+#[doc = include_str!("../../docs/reference/clients.md")]
+mod reference_clients {}
+#[doc = include_str!("../../docs/reference/cluster.md")]
+mod reference_cluster {}
+#[doc = include_str!("../../docs/reference/limits.md")]
+mod reference_limits {}
+#[doc = include_str!("../../docs/reference/server.md")]
+mod reference_server {}
+#[doc = include_str!("../../docs/reference/settings.md")]
+mod reference_settings {}

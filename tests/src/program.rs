@@ -153,3 +153,16 @@ impl Drop for Program {
 pub fn say(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }
+
+/// Whether `text` matches `shown`, in which `…` is a wildcard.
+pub fn is_as_shown(text: &str, shown: &str) -> bool {
+    let Some((start, shown)) = shown.split_once('…') else { return text == shown };
+    let Some(mut rest) = text.strip_prefix(start) else { return false };
+    let mut parts: Vec<&str> = shown.split('…').collect();
+    let end = parts.pop().unwrap_or_default();
+    for part in parts {
+        let Some(at) = rest.find(part) else { return false };
+        rest = &rest[at + part.len()..];
+    }
+    rest.ends_with(end)
+}

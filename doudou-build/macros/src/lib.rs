@@ -2,6 +2,29 @@
 //! the methods' futures `Send` and reports errors, and the derives only declare attributes.
 //!
 //! Use them through `doudou_rt`, which re-exports them.
+//!
+//! ```
+//! # use doudou_macros::service;
+//! #[service]
+//! pub trait Greeter {
+//!     #[get("/greetings/{name}")]
+//!     async fn greet(&self, name: String) -> Result<String, std::fmt::Error>;
+//! }
+//!
+//! struct App;
+//!
+//! impl Greeter for App {
+//!     async fn greet(&self, name: String) -> Result<String, std::fmt::Error> {
+//!         Ok(format!("Hello, {name}!"))
+//!     }
+//! }
+//!
+//! // This compiles for every implementation, because the macro added `Send`.
+//! fn greet_ada(greeter: &impl Greeter) -> impl Future + Send {
+//!     greeter.greet("Ada".to_owned())
+//! }
+//! drop(greet_ada(&App));
+//! ```
 
 mod mentions;
 

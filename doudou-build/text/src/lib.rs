@@ -1,6 +1,13 @@
 //! Text formats that the doudou crates must read and write in the same way.
 //!
 //! This crate is an implementation detail of those crates.
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! assert_eq!(doudou_text::parse_duration("1m30s"), Some(Duration::from_secs(90)));
+//! assert_eq!(doudou_text::parse_size("64KiB"), Some(65_536));
+//! ```
 
 pub mod dotenv;
 pub mod encoding;

@@ -1,7 +1,21 @@
 //! Gossip membership and service discovery for doudou.
 //!
 //! Services use this crate through `doudou_rt::registry`, which configures it from the `GDD_*`
-//! variables. Each layer uses only the layers listed below it:
+//! variables. A client finds its nodes through any implementation of `Discover`:
+//!
+//! ```
+//! # #[cfg(feature = "runtime")] {
+//! use doudou_cluster::{Discover, Endpoints, StaticList};
+//!
+//! let list = StaticList::new(["http://10.0.0.7:6060;weight=3", "http://10.0.0.8:6060"]).unwrap();
+//! // The receiver has the current endpoints, and reports each change.
+//! let receiver = list.watch("usersvc");
+//! let Endpoints::Known(nodes) = receiver.borrow().clone() else { unreachable!() };
+//! assert_eq!((nodes.len(), nodes[0].weight), (2, 3));
+//! # }
+//! ```
+//!
+//! Each layer uses only the layers listed below it:
 //!
 //! | module | job | feature |
 //! |---|---|---|

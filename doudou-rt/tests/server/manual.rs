@@ -51,7 +51,8 @@ fn the_tables_of_settings_match_the_code() {
 
 #[tokio::test]
 async fn the_deployment_examples_use_real_settings_and_pages() {
-    let page = fs::read_to_string(format!("{DOCS}/reference/server.md")).unwrap();
+    let read = |page| fs::read_to_string(format!("{DOCS}/{page}.md")).unwrap();
+    let page = read("reference/server") + &read("guides/deploying");
     let words = || page.split(|c: char| !c.is_ascii_alphanumeric() && !"_-/.".contains(c));
     for name in words().filter(|word| word.starts_with("GDD_")) {
         assert!(VARIABLES.iter().any(|variable| variable.name == name), "{name}");

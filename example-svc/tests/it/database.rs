@@ -1,4 +1,4 @@
-//! Opening the database.
+//! Opening the database, through the interface of version 0.1.0.
 
 use std::path::{Path, PathBuf};
 

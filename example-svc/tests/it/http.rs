@@ -4,27 +4,28 @@ use std::fmt::Debug;
 use std::future::pending;
 
 use doudou_rt::client::{ClientError, reqwest};
+use doudou_rt::db::Db;
 use doudou_rt::{Config, Server, testing};
-use example_svc::database::open;
 use example_svc::svc::{
     Dept, Direction, Filter, NewUser, Order, Page, PageQuery, SortBy, User, UserError,
 };
 use example_svc::users::Users;
 use example_svc::usersvc::{UsersvcClient, UsersvcServer};
-use sqlx::SqlitePool;
+
+use crate::sample_database;
 
 /// A client of a service in memory, and the service's database.
-async fn connect() -> (UsersvcClient, SqlitePool) {
-    let pool = open("sqlite::memory:").await.unwrap();
-    let server = UsersvcServer::new(Users::new(pool.clone()));
-    (UsersvcClient::from(testing::client(server)), pool)
+async fn connect() -> (UsersvcClient, Db) {
+    let db = sample_database().await;
+    let server = UsersvcServer::new(Users::new(db.clone()));
+    (UsersvcClient::from(testing::client(server)), db)
 }
 
 /// The address of a service that runs until the test ends.
 async fn start() -> String {
-    let pool = open("sqlite::memory:").await.unwrap();
+    let db = sample_database().await;
     let config = Config { host: "127.0.0.1".to_owned(), port: 0, ..Config::default() };
-    let server = Server::new(UsersvcServer::new(Users::new(pool)));
+    let server = Server::new(UsersvcServer::new(Users::new(db)));
     let bound = server.config(config).bind().await.unwrap();
     let url = format!("http://{}", bound.local_addr());
     tokio::spawn(bound.serve(pending()));
@@ -133,8 +134,8 @@ async fn an_invalid_value_comes_back_typed_with_its_field() {
 
 #[tokio::test]
 async fn a_failure_of_the_database_is_a_500_that_shows_nothing_of_it() {
-    let (client, pool) = connect().await;
-    pool.close().await;
+    let (client, db) = connect().await;
+    db.close().await;
     match client.get_user(1).await {
         Err(ClientError::Problem(problem)) => {
             assert_eq!(problem.status, 500);

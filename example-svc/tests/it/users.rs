@@ -1,21 +1,22 @@
 //! The rules of the service, without HTTP.
 
-use example_svc::database::open;
+use doudou_rt::db::Db;
+use example_svc::dao;
 use example_svc::svc::{
     Dept, Direction, Filter, NewUser, Order, Page, PageQuery, SortBy, User, UserError, Usersvc,
 };
 use example_svc::users::Users;
 
+use crate::sample_database;
+
 /// A service with the five users of a new database.
 async fn seeded() -> Users {
-    Users::new(open("sqlite::memory:").await.unwrap())
+    Users::new(sample_database().await)
 }
 
 /// A service with users of these names, whose ids count from 1.
 async fn with(names: &[&str]) -> Users {
-    let pool = open("sqlite::memory:").await.unwrap();
-    sqlx::raw_sql("DELETE FROM users; DELETE FROM sqlite_sequence").execute(&pool).await.unwrap();
-    let users = Users::new(pool);
+    let users = Users::new(Db::test(dao::TABLES).await);
     for name in names {
         users.post_user(new_user(name)).await.unwrap();
     }

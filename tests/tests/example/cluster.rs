@@ -1,4 +1,4 @@
-//! The three-node walkthrough of docs/reference/cluster.md.
+//! The three-node walkthrough of docs/guides/cluster.md.
 
 use super::process::Example;
 

@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use doudou_tests::program::is_as_shown;
+
 use crate::process::{Example, home};
 
 /// The example's address in the READMEs.
@@ -92,19 +94,6 @@ fn without_times(text: &str) -> String {
         }
     }
     replaced
-}
-
-/// Whether `text` matches `shown`, in which `…` is a wildcard.
-fn is_as_shown(text: &str, shown: &str) -> bool {
-    let Some((start, shown)) = shown.split_once('…') else { return text == shown };
-    let Some(mut rest) = text.strip_prefix(start) else { return false };
-    let mut parts: Vec<&str> = shown.split('…').collect();
-    let end = parts.pop().unwrap_or_default();
-    for part in parts {
-        let Some(at) = rest.find(part) else { return false };
-        rest = &rest[at + part.len()..];
-    }
-    rest.ends_with(end)
 }
 
 /// Runs a README command against the example and returns its output.

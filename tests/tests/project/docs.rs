@@ -1,5 +1,6 @@
 //! Links and repeated facts in the Markdown files.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
@@ -73,6 +74,59 @@ fn both_readmes_are_short_and_have_the_same_code_and_links() {
         Vec::from_iter(english.iter().map(in_english)),
         Vec::from_iter(chinese.iter().map(in_english))
     );
+}
+
+#[test]
+fn the_chinese_tutorial_has_the_code_of_the_english_one() {
+    let pages = ["docs/tutorial/first-service.md", "docs/tutorial/first-service_zh.md"].map(read);
+    let [english, chinese] = pages.each_ref().map(|it| it.split("```").skip(1).step_by(2));
+    assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
+}
+
+/// Returns the string literals outside of tests, in the files below `folder` that `select` accepts.
+fn literals(folder: &str, select: impl Fn(&str) -> bool) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    for file in files(&root().join(folder), "rs") {
+        let path = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        if select(path) && !path.contains("tests") {
+            let code = read(&file);
+            let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap();
+            let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
+            found.extend(lines.flat_map(|it| it.split('"').skip(1).step_by(2)).map(str::to_owned));
+        }
+    }
+    found
+}
+
+/// Returns the names in the first column of a page's tables.
+fn listed(page: &str) -> BTreeSet<String> {
+    let page = read(page);
+    let cells = page.lines().filter_map(|line| line.strip_prefix("| ")?.split('|').next());
+    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned).collect()
+}
+
+#[test]
+fn the_reference_lists_exactly_the_metrics_of_the_code() {
+    let prefixes = ["db_", "gdd_", "go_doudou_", "http_", "process_", "response_"];
+    let mut names = literals("doudou-rt", |it| it.contains("metrics") || it.contains("failures"));
+    names.retain(|name| prefixes.iter().any(|prefix| name.starts_with(prefix)));
+    assert_eq!(names, listed("docs/reference/metrics.md"));
+}
+
+#[test]
+fn the_reference_lists_every_setting_of_the_database() {
+    let mut names = literals("doudou-rt/db/src", |_| true);
+    names.retain(|it| (it.starts_with("DB_") || it == "DATABASE_URL") && !it.contains([' ', ':']));
+    let listed = listed("docs/reference/settings.md");
+    let missing: Vec<_> = names.difference(&listed).collect();
+    assert!(!names.is_empty() && missing.is_empty(), "{missing:?}");
+}
+
+#[test]
+fn the_changelog_begins_with_the_version_of_the_crates() {
+    let (manifest, changelog) = (read("Cargo.toml"), read("CHANGELOG.md"));
+    let numbered = changelog.lines().find_map(|it| it.strip_prefix("## ")?.split_once(" - "));
+    assert!(manifest.contains(&format!("\nversion = \"{}\"\n", numbered.unwrap().0)));
 }
 
 #[test]

@@ -1,66 +1,12 @@
 //! Tests that compile the projects they create.
 
 use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
 use rustix::process::Signal;
 
-use crate::support::{
-    Folder, Running, assert_has, free_ports, get, is_free, repository, wait_until,
-};
-
-#[test]
-fn the_getting_started_page_works() {
-    let page = fs::read_to_string(repository().join("docs/tutorial/first-service.md")).unwrap();
-    let (mut folder, port) = (Folder::empty(), free_ports(11_000));
-    let page = page.replace("6060", &port.to_string());
-    let (mut running, mut own_code) = (None::<Running>, String::new());
-    for block in page.split("```").skip(1).step_by(2) {
-        if let Some(code) = block.strip_prefix("rust,ignore\n") {
-            let running = running.as_mut().unwrap();
-            if code.contains("async fn") {
-                own_code = folder.read("src/bookshop.rs");
-                folder.replace("src/svc.rs", ";\n}", &format!(";\n\n{code}}}"));
-                running.wait_for("`doudou generate` adds the missing methods");
-                running.wait_for("the old process keeps answering");
-            } else {
-                let text = folder.read("src/bookshop.rs");
-                let (before, method) = text.split_once("\n    async fn get_greeting").unwrap();
-                assert_eq!(before.to_owned() + method.split_once("    }\n").unwrap().1, own_code);
-                running.wait_for("reloaded bookshop");
-                let body = "        let _ = name;\n        todo!(\"get_greeting\")\n";
-                folder.replace("src/bookshop.rs", body, code);
-                running.wait_for("reloaded bookshop");
-            }
-        }
-        for step in block.split("\n$ ").skip(1) {
-            let lines: Vec<&str> =
-                step.lines().map(|it| it.trim_start_matches("12:03:10 ")).collect();
-            match lines[0] {
-                "cd bookshop" => folder.enter("bookshop"),
-                "doudou run" => {
-                    let running =
-                        running.insert(folder.start(&format!("GDD_PORT={port} doudou run")));
-                    lines[1..].iter().for_each(|line| _ = running.wait_for(line));
-                }
-                command => folder.expect(0, command, &lines[1..]),
-            }
-        }
-    }
-    assert_has(&get(port, "/books").unwrap(), &["Emma"]);
-    folder.run(0, "cargo fmt --check && doudou generate --doc written.json");
-    let served = folder.run(0, &format!("curl -s localhost:{port}/go-doudou/openapi.json"));
-    let [served, written] =
-        [served, folder.read("written.json")].map(|it| it.parse::<serde_json::Value>().unwrap());
-    for part in ["info", "paths", "components"] {
-        assert_eq!(served[part], written[part]);
-    }
-    let mut running = running.unwrap();
-    assert!(!running.log.contains("warning: `bookshop`") && !running.log.contains('\x1b'));
-    assert_eq!(running.stop(Signal::INT), Some(0));
-    wait_until(|| is_free(port));
-}
+use crate::support::{Folder, assert_has, free_ports, get, is_free, wait_until};
 
 #[test]
 fn reloading_loses_no_request() {

@@ -9,6 +9,7 @@ mod dockerfile;
 mod generate;
 mod import;
 mod kubernetes;
+mod manual;
 mod new;
 mod other;
 mod packaging;

@@ -1,0 +1,150 @@
+//! Follows the tutorial, and the guides that edit a new project.
+
+use std::path::Path;
+use std::{env, fs};
+
+use rustix::process::Signal;
+
+use crate::support::{Folder, Running, free_ports, is_free, repository, wait_until};
+
+/// A reader with a terminal for `doudou run` and another for all other commands.
+struct Reader {
+    folder: Folder,
+    /// Replaces `bookshop` in the pages, because projects that are built need distinct names.
+    name: &'static str,
+    port: u16,
+    running: Option<Running>,
+}
+
+impl Reader {
+    fn blocks(&self, page: &str) -> Vec<String> {
+        let page = fs::read_to_string(repository().join("docs").join(page)).unwrap();
+        let capitalised = self.name[..1].to_uppercase() + &self.name[1..];
+        let page = page.replace("bookshop", self.name).replace("Bookshop", &capitalised);
+        let page = page.replace("6060", &self.port.to_string());
+        page.split("```").skip(1).step_by(2).map(str::to_owned).collect()
+    }
+
+    fn follow(&mut self, page: &str) {
+        self.blocks(page).iter().for_each(|block| self.follow_block(block));
+    }
+
+    /// An edit stops the service, and the next `curl` starts it, so that no call races a reload.
+    fn follow_block(&mut self, block: &str) {
+        let (language, text) = block.split_once('\n').unwrap();
+        let (first_line, rest) = text.split_once('\n').unwrap();
+        match language {
+            "console" => format!("\n{text}").split("\n$ ").skip(1).for_each(|it| self.run(it)),
+            "rust,ignore" => {
+                self.running = None;
+                self.folder.write(first_line.strip_prefix("// ").unwrap(), rest);
+            }
+            "diff" => {
+                self.running = None;
+                for hunk in rest.split("@@\n") {
+                    let without = |mark| -> String {
+                        let lines = hunk.split_inclusive('\n').filter(|it| !it.starts_with(mark));
+                        lines.map(|line| &line[1..]).collect()
+                    };
+                    let file = first_line.strip_prefix("# ").unwrap();
+                    self.folder.replace(file, &without('+'), &without('-'));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Runs the first line of `step`. Its output must contain the other lines, apart from `…`.
+    fn run(&mut self, step: &str) {
+        let (command, shown) = step.split_once('\n').unwrap_or((step, ""));
+        let shown = shown.replace("12:03:10 ", "");
+        let parts: Vec<&str> = shown.split(['\n', '…']).filter(|it| !it.is_empty()).collect();
+        if let Some(project) = command.strip_prefix("cd ") {
+            self.folder.enter(project);
+        } else if command == "doudou run" {
+            let running = self.start();
+            parts.iter().for_each(|part| _ = running.wait_for(part));
+        } else if let Some(arguments) = command.strip_prefix("doudou ddl ") {
+            self.folder.expect(0, &format!("{} {arguments}", doudou_ddl()), &parts);
+        } else {
+            if command.starts_with("curl ") && self.running.is_none() {
+                self.start().wait_for("watching for changes");
+            }
+            self.folder.expect(0, command, &parts);
+        }
+    }
+
+    fn start(&mut self) -> &mut Running {
+        wait_until(|| is_free(self.port));
+        self.running.insert(self.folder.start(&format!("GDD_PORT={} doudou run", self.port)))
+    }
+}
+
+/// Returns the command line of the real `doudou-ddl`. The one in the `PATH` only records calls.
+fn doudou_ddl() -> String {
+    // `tests/run` has built it already. Building it alone compiles its dependencies again.
+    if env::var_os("DOUDOU_WORKSPACE_BUILT").is_some() {
+        let program = Path::new(env!("CARGO_BIN_EXE_doudou")).with_file_name("doudou-ddl");
+        return format!("'{}'", program.display());
+    }
+    format!("cargo run -q --manifest-path '{}/doudou-ddl/Cargo.toml' --", repository().display())
+}
+
+/// Follows the first page, whose edits are made while `doudou run` runs.
+fn follow_first_page(reader: &mut Reader) {
+    let mut own_code = String::new();
+    for block in reader.blocks("tutorial/first-service.md") {
+        let Some(code) = block.strip_prefix("rust,ignore\n") else {
+            reader.follow_block(&block);
+            continue;
+        };
+        let (folder, running) = (&reader.folder, reader.running.as_mut().unwrap());
+        if code.contains("async fn") {
+            own_code = folder.read("src/bookshop.rs");
+            folder.replace("src/svc.rs", ";\n}", &format!(";\n\n{code}}}"));
+            running.wait_for("`doudou generate` adds the missing methods");
+            running.wait_for("the old process keeps answering");
+        } else {
+            let text = folder.read("src/bookshop.rs");
+            let (before, method) = text.split_once("\n    async fn get_greeting").unwrap();
+            assert_eq!(before.to_owned() + method.split_once("    }\n").unwrap().1, own_code);
+            running.wait_for("reloaded bookshop");
+            let body = "        let _ = name;\n        todo!(\"get_greeting\")\n";
+            folder.replace("src/bookshop.rs", body, code);
+            running.wait_for("reloaded bookshop");
+        }
+    }
+}
+
+#[test]
+fn the_tutorial_works() {
+    let port = free_ports(11_000);
+    let mut reader = Reader { folder: Folder::empty(), name: "bookshop", port, running: None };
+    follow_first_page(&mut reader);
+    let running = reader.running.as_mut().unwrap();
+    assert!(!running.log.contains("warning: `bookshop`") && !running.log.contains('\x1b'));
+    assert_eq!(running.stop(Signal::INT), Some(0));
+
+    for page in ["reviews", "login", "deploy"] {
+        reader.follow(&format!("tutorial/{page}.md"));
+    }
+    reader.run(&format!("curl localhost:{port}/books\nEmma\nDune"));
+    let Reader { folder, running, .. } = &reader;
+    assert!(!running.as_ref().unwrap().log.contains("warning: `bookshop`"));
+    folder.run(0, "cargo fmt --check && doudou generate --doc written.json");
+    let served = folder.run(0, &format!("curl -s localhost:{port}/go-doudou/openapi.json"));
+    let [served, written] =
+        [served, folder.read("written.json")].map(|it| it.parse::<serde_json::Value>().unwrap());
+    for part in ["info", "paths", "components"] {
+        assert_eq!(served[part], written[part]);
+    }
+}
+
+#[test]
+fn the_guides_that_edit_a_project_work() {
+    let (name, port) = ("guideshop", free_ports(11_500));
+    let mut reader = Reader { folder: Folder::project(name), name, port, running: None };
+    reader.follow_block(&reader.blocks("guides/paging.md")[0]);
+    reader.follow("guides/running-a-guide.md");
+    reader.follow("guides/changing-tables.md");
+}

@@ -1,0 +1,9 @@
+fn main() {
+    for service in [
+        "svc", "accounts", "catalog", "covers", "greeter", "quotes", "sales", "stock", "visits",
+        "wishes",
+    ] {
+        doudou_build::compile(format!("{service}.rs"));
+    }
+    doudou_ddl::compile("domain");
+}

@@ -1,0 +1,20 @@
+//! The code of the guides. `tests/pages.rs` compares each file with its page.
+//!
+//! `svc` and `domain::Book` stand in for the files that `doudou new bookshop` writes.
+
+pub mod accounts;
+pub mod catalog;
+pub mod covers;
+pub mod domain;
+pub mod greeter;
+pub mod quotes;
+pub mod sales;
+pub mod stock;
+pub mod svc;
+pub mod visits;
+pub mod wishes;
+
+doudou_rt::include_service!(pub mod api, "svc");
+doudou_rt::include_tables!(pub mod dao, "domain");
+
+pub use svc::App;

@@ -1,0 +1,23 @@
+//! Serves the services of all guides.
+
+use bookshop::{App, accounts, api, catalog, covers, dao, greeter, quotes, sales, stock, visits};
+use doudou_rt::{Server, db::Db};
+
+#[tokio::main]
+async fn main() -> std::process::ExitCode {
+    doudou_rt::exit_code(serve().await)
+}
+
+async fn serve() -> doudou_rt::Result<()> {
+    let db = Db::from_env().await?;
+    db.sync(dao::TABLES).await?;
+    let server = Server::new((
+        api::BookshopServer::new(App { db: db.clone() }),
+        (accounts::server(db.clone()), catalog::server(db.clone()), greeter::server()),
+        covers::server(std::env::temp_dir().join("doudou-covers"))?,
+        (quotes::server()?, sales::server(), stock::server(), visits::server()?),
+    ));
+    server.ready_check("database", db.ready()).run().await?;
+    db.close().await;
+    Ok(())
+}

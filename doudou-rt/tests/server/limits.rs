@@ -10,8 +10,7 @@ use crate::http2::{
     WINDOW_UPDATE, head, header,
 };
 use crate::service::{Echo, Running, config, is_problem};
-use crate::stalls::with_growing_timeout;
-use crate::wire::{PATIENCE, Wire};
+use crate::wire::{LONG, PATIENCE, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
 /// The digits of status 431 in an HPACK literal with an indexed name.
@@ -55,18 +54,15 @@ async fn a_head_of_http2_has_the_same_limit() {
 
 #[tokio::test]
 async fn a_head_of_http2_that_never_ends_is_cut_off() {
-    with_growing_timeout(|limit| async move {
-        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
-        let mut frames = Frames::connect(&server.address, 65_535).await;
-        assert!(frames.send(HEADERS, END_STREAM, 1, &head("/ping")).await);
-        let flood = async {
-            while frames.send(CONTINUATION, 0, 1, &header(b'a', 200)).await {
-                sleep(SHORT / 10).await;
-            }
-        };
-        timeout(PATIENCE, flood).await.unwrap();
-    })
-    .await;
+    let server = Running::start(Config { idle_timeout: LONG, ..config() }).await;
+    let mut frames = Frames::connect(&server.address, 65_535).await;
+    assert!(frames.send(HEADERS, END_STREAM, 1, &head("/ping")).await);
+    let flood = async {
+        while frames.send(CONTINUATION, 0, 1, &header(b'a', 200)).await {
+            sleep(SHORT / 10).await;
+        }
+    };
+    timeout(PATIENCE, flood).await.unwrap();
 }
 
 #[tokio::test]
@@ -117,14 +113,11 @@ async fn a_slow_http2_reader_stays_connected() {
 
 #[tokio::test]
 async fn a_response_of_http2_that_waits_for_the_service_is_not_cut_off() {
-    with_growing_timeout(|limit| async move {
-        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
-        let server = Running::start(Config { write_timeout: limit, ..config() }).await;
-        let mut frames = Frames::connect(&server.address, 65_535).await;
-        assert!(frames.get(1, &slow).await);
-        assert_eq!(frames.until(DATA).await.unwrap().payload, b"late");
-    })
-    .await;
+    let slow = format!("/slow/{}", LONG.as_millis() * 2);
+    let server = Running::start(Config { write_timeout: LONG, ..config() }).await;
+    let mut frames = Frames::connect(&server.address, 65_535).await;
+    assert!(frames.get(1, &slow).await);
+    assert_eq!(frames.until(DATA).await.unwrap().payload, b"late");
 }
 
 #[tokio::test]
@@ -179,16 +172,13 @@ async fn more_connections_than_allowed_wait_until_others_end() {
 
 #[tokio::test]
 async fn idle_connections_make_way_when_the_server_is_full() {
-    with_growing_timeout(|limit| async move {
-        let config = Config { max_connections: 1, read_timeout: limit, ..config() };
-        let server = Running::start(config).await;
-        let mut first = Wire::connect(&server.address).await;
-        assert_eq!(first.get("/ping").await.text(), "pong");
-        let mut second = Wire::connect(&server.address).await;
-        assert_eq!(second.get("/ping").await.text(), "pong");
-        assert!(first.ends().await);
-    })
-    .await;
+    let config = Config { max_connections: 1, read_timeout: LONG, ..config() };
+    let server = Running::start(config).await;
+    let mut first = Wire::connect(&server.address).await;
+    assert_eq!(first.get("/ping").await.text(), "pong");
+    let mut second = Wire::connect(&server.address).await;
+    assert_eq!(second.get("/ping").await.text(), "pong");
+    assert!(first.ends().await);
 }
 
 #[tokio::test]

@@ -22,7 +22,5 @@ mod settings;
 mod several;
 mod shutdown;
 mod slow_clients;
-#[path = "../stalls/mod.rs"]
-mod stalls;
 mod wire;
 mod work;

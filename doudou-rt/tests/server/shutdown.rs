@@ -58,15 +58,33 @@ async fn in_flight_requests_finish_during_shutdown() {
     timeout(PATIENCE, server.end()).await.unwrap();
 }
 
+/// A request may be in transit when an idle connection closes. The server therefore still accepts
+/// one for half a second after the signal.
 #[tokio::test]
-async fn a_request_just_after_the_signal_is_answered() {
+async fn an_idle_connection_may_still_ask_once_after_the_signal() {
     let mut server = Running::start(config()).await;
-    let mut wire = Wire::connect(&server.address).await;
-    assert_eq!(wire.get("/ping").await.header("connection"), None);
+    let mut wires = Vec::new();
+    for _ in 0..10 {
+        let mut wire = Wire::connect(&server.address).await;
+        assert_eq!(wire.get("/ping").await.header("connection"), None);
+        wires.push(wire);
+    }
+    // A paused clock doesn't advance by itself while a blocking task runs.
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    tokio::task::spawn_blocking(move || released.recv());
+    tokio::time::pause();
     server.stop();
-    server.handle.stopping().await;
-    let answer = wire.get("/ping").await;
-    assert_eq!((answer.text(), answer.header("connection")), ("pong", Some("close")));
+    while tokio::net::TcpStream::connect(&server.address).await.is_ok() {
+        tokio::task::yield_now().await;
+    }
+    tokio::time::advance(Duration::from_millis(490)).await;
+    for wire in &mut wires {
+        let answer = wire.get("/ping").await;
+        assert_eq!((answer.text(), answer.header("connection")), ("pong", Some("close")));
+        assert!(wire.ends().await);
+    }
+    tokio::time::resume();
+    drop((release, wires));
     timeout(PATIENCE, server.end()).await.unwrap();
 }
 

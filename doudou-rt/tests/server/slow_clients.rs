@@ -3,12 +3,9 @@ use std::time::Duration;
 use doudou_rt::Config;
 
 use crate::service::{Running, config, is_problem};
-use crate::stalls::with_growing_timeout;
-use crate::wire::Wire;
+use crate::wire::{LONG, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
-/// A timeout that a prompt client does not reach, even on a busy machine.
-const LONG: Duration = Duration::from_secs(3);
 
 #[tokio::test]
 async fn a_head_that_drips_in_is_cut_off() {
@@ -36,37 +33,31 @@ async fn a_connection_that_never_sends_a_byte_is_cut_off() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_and_a_busy_one_is_not() {
-    with_growing_timeout(|limit| async move {
-        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
-        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
-        let mut wire = Wire::connect(&server.address).await;
-        assert_eq!(wire.get(&slow).await.text(), "late");
-        assert!(wire.ends().await);
-    })
-    .await;
+    let slow = format!("/slow/{}", LONG.as_millis() * 2);
+    let server = Running::start(Config { idle_timeout: LONG, ..config() }).await;
+    let mut wire = Wire::connect(&server.address).await;
+    assert_eq!(wire.get(&slow).await.text(), "late");
+    assert!(wire.ends().await);
 }
 
 #[tokio::test]
 async fn an_idle_http2_connection_is_closed() {
-    with_growing_timeout(|limit| async move {
-        use bytes::Bytes;
-        use http_body_util::Empty;
-        use hyper_util::rt::{TokioExecutor, TokioIo};
+    use bytes::Bytes;
+    use http_body_util::Empty;
+    use hyper_util::rt::{TokioExecutor, TokioIo};
 
-        let slow = format!("/slow/{}", limit.as_millis() * 2 + 500);
-        let server = Running::start(Config { idle_timeout: limit, ..config() }).await;
-        let stream = tokio::net::TcpStream::connect(&server.address).await.unwrap();
-        let (mut sender, connection) =
-            hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
-                .await
-                .unwrap();
-        let connection = tokio::spawn(connection);
-        let uri = format!("http://{}{slow}", server.address);
-        let request = http::Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
-        assert_eq!(sender.send_request(request).await.unwrap().status(), 200);
-        tokio::time::timeout(crate::wire::PATIENCE, connection).await.unwrap().unwrap().unwrap();
-    })
-    .await;
+    let slow = format!("/slow/{}", LONG.as_millis() * 2);
+    let server = Running::start(Config { idle_timeout: LONG, ..config() }).await;
+    let stream = tokio::net::TcpStream::connect(&server.address).await.unwrap();
+    let (mut sender, connection) =
+        hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
+            .await
+            .unwrap();
+    let connection = tokio::spawn(connection);
+    let uri = format!("http://{}{slow}", server.address);
+    let request = http::Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
+    assert_eq!(sender.send_request(request).await.unwrap().status(), 200);
+    tokio::time::timeout(crate::wire::PATIENCE, connection).await.unwrap().unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -76,7 +67,7 @@ async fn a_body_that_takes_too_long_is_a_408() {
     wire.send("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhe").await;
     let answer = wire.answer().await.unwrap();
     assert!(is_problem(&answer, 408), "{answer:?}");
-    assert!(answer.text().contains("3 s"), "{answer:?}");
+    assert!(answer.text().contains("5 s"), "{answer:?}");
     assert!(wire.ends().await);
 }
 

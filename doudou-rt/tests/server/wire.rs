@@ -9,6 +9,9 @@ use tokio::time::timeout;
 /// Generous deadline for conditions that must become true.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
+/// A timeout that a prompt client does not reach, even on a busy machine.
+pub(crate) const LONG: Duration = Duration::from_secs(5);
+
 pub(crate) struct Wire {
     pub(crate) stream: TcpStream,
     buffer: Vec<u8>,

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::frames::{DATA, Frames, frame, post};
-use crate::process::{MIB, PATIENCE, Target, despite_stalls};
+use crate::process::{MIB, PATIENCE, Target};
 use crate::wire::Wire;
 
 #[test]
@@ -81,38 +81,34 @@ fn stalled_readers_are_dropped_and_use_bounded_memory() {
 #[test]
 fn a_slow_reader_of_an_endless_response_stays_connected() {
     // Steady steps that free little of the socket buffers, and bursts with pauses above the
-    // timeout.
-    for (steps, pause, size) in [(40, 100, 32 << 10), (2, 2_000, 8 << 20)] {
-        despite_stalls(|| {
-            let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s"), ("GDD_LOG_LEVEL", "debug")]);
-            let mut wire = Wire::connect(&target.address);
-            wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-            for _ in 0..steps {
-                wire.stream.read_exact(&mut vec![0; size]).unwrap();
-                sleep(Duration::from_millis(pause));
-            }
-            assert!(!target.log().contains("dropping a connection"));
-        });
+    // timeout. A burst of 8 MiB extends it sixteen times, so both allow for a stall of the machine.
+    for (timeout, steps, pause, size) in [("5s", 80, 100, 32 << 10), ("1s", 2, 2_000, 8 << 20)] {
+        let target = Target::start(&[("GDD_WRITE_TIMEOUT", timeout), ("GDD_LOG_LEVEL", "debug")]);
+        let mut wire = Wire::connect(&target.address);
+        wire.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+        for _ in 0..steps {
+            wire.stream.read_exact(&mut vec![0; size]).unwrap();
+            sleep(Duration::from_millis(pause));
+        }
+        assert!(!target.log().contains("dropping a connection"));
     }
 }
 
 #[test]
 fn a_steady_upload_may_take_longer_than_the_read_timeout() {
-    despite_stalls(|| {
-        let target = Target::start(&[("GDD_READ_TIMEOUT", "2s")]);
-        let mut wire = Wire::connect(&target.address);
-        wire.send("POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 30000\r\n\r\n").unwrap();
-        let mut frames = Frames::connect(&target.address);
-        frames.send(&post(1, "/length")).unwrap();
-        for step in 1..=30 {
-            sleep(Duration::from_millis(100));
-            wire.send([0; 1000]).unwrap();
-            frames.send(&frame(DATA, u8::from(step == 30), 1, &[0; 1000])).unwrap();
-        }
-        assert_eq!(wire.answer().unwrap().text, "30000");
-        let data = std::iter::from_fn(|| frames.frame()).find(|frame| frame.kind == DATA);
-        assert_eq!(data.unwrap().payload, b"30000");
-    });
+    let target = Target::start(&[("GDD_READ_TIMEOUT", "5s")]);
+    let mut wire = Wire::connect(&target.address);
+    wire.send("POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 70000\r\n\r\n").unwrap();
+    let mut frames = Frames::connect(&target.address);
+    frames.send(&post(1, "/length")).unwrap();
+    for step in 1..=70 {
+        sleep(Duration::from_millis(100));
+        wire.send([0; 1000]).unwrap();
+        frames.send(&frame(DATA, u8::from(step == 70), 1, &[0; 1000])).unwrap();
+    }
+    assert_eq!(wire.answer().unwrap().text, "70000");
+    let data = std::iter::from_fn(|| frames.frame()).find(|frame| frame.kind == DATA);
+    assert_eq!(data.unwrap().payload, b"70000");
 }
 
 #[test]

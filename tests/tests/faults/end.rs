@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame, get};
-use crate::process::{PATIENCE, Target, despite_stalls};
+use crate::process::{PATIENCE, Target};
 use crate::wire::{PING, Wire, request};
 
 /// State shared by the test's clients.
@@ -168,27 +168,4 @@ fn sigterm_under_load_loses_no_stream() {
     assert_eq!(target.exit_code(), Some(0));
     assert_eq!(answered(&target), known.pings.load(Ordering::SeqCst));
     assert!(known.told.load(Ordering::SeqCst) >= CLIENTS as u64);
-}
-
-/// A request may be in transit when an idle connection closes. The server therefore still accepts
-/// one for half a second after the signal.
-#[test]
-fn an_idle_connection_may_still_ask_once_after_the_signal() {
-    despite_stalls(|| {
-        let mut target = Target::start(&[]);
-        let mut wires: Vec<Wire> = (0..10).map(|_| Wire::connect(&target.address)).collect();
-        assert!(wires.iter_mut().all(Wire::ping));
-        target.signal("TERM");
-        target.wait_for_log("stopped listening");
-        // Only these writes have to happen within the half second.
-        for wire in &mut wires {
-            wire.send(PING).unwrap();
-        }
-        for wire in &mut wires {
-            let answer = wire.answer().expect("it is answered");
-            assert_eq!(answer.header("connection"), Some("close"));
-            assert!(wire.ends());
-        }
-        assert_eq!(target.exit_code(), Some(0));
-    });
 }

@@ -148,10 +148,3 @@ pub(crate) fn curl_output(arguments: &[&str], url: &str) -> String {
 pub(crate) fn curl(arguments: &[&str], url: &str) -> String {
     curl_output(&[&["-o", "/dev/null", "-w", "%{http_code}"], arguments].concat(), url)
 }
-
-/// Runs a scenario that a stall of the machine can fail. The last of five runs decides.
-pub(crate) fn despite_stalls(scenario: impl Fn() + std::panic::RefUnwindSafe) {
-    if !(0..4).any(|_| std::panic::catch_unwind(&scenario).is_ok()) {
-        scenario();
-    }
-}

@@ -3,6 +3,7 @@
 
 use super::file_name;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use std::collections::BTreeMap;
 
 /// Characters that RFC 8187 encodes: all except `attr-char`.
 const NOT_ATTR_CHAR: &AsciiSet = &NON_ALPHANUMERIC
@@ -36,11 +37,11 @@ pub(crate) struct Disposition {
 
 impl Disposition {
     /// Parses leniently. The first of repeated parameters wins, and `filename*` overrides
-    /// `filename`.
+    /// `filename`. A long name may be split into `filename*0`, `filename*1`, … (RFC 2231).
     pub(crate) fn parse(header: &str) -> Self {
         let (kind, mut rest) = header.split_once(';').unwrap_or((header, ""));
         let mut found = Self { kind: kind.trim().to_ascii_lowercase(), ..Self::default() };
-        let mut extended = None;
+        let (mut extended, mut sections) = (None, BTreeMap::new());
         while let Some((name, tail)) = rest.split_once('=') {
             let (value, tail) = value(tail.trim_start());
             let place = match &*name.trim().to_ascii_lowercase() {
@@ -49,14 +50,19 @@ impl Disposition {
                 "filename*" => &mut extended,
                 "boundary" => &mut found.boundary,
                 "charset" => &mut found.charset,
-                _ => &mut None,
+                other => match section(other) {
+                    Some(section) => sections.entry(section).or_default(),
+                    None => &mut None,
+                },
             };
             if place.is_none() {
                 *place = Some(value);
             }
             rest = tail;
         }
-        if let Some(file_name) = extended.as_deref().and_then(decode_extended) {
+        if let Some(file_name) =
+            extended.or_else(|| joined(sections)).as_deref().and_then(decode_extended)
+        {
             found.file_name = Some(file_name);
         }
         found
@@ -66,6 +72,22 @@ impl Disposition {
     pub(crate) fn safe_file_name(&self) -> Option<String> {
         file_name::sanitize(self.file_name.as_deref()?)
     }
+}
+
+/// Returns the number in `filename*1` or `filename*1*`, and whether that section is encoded.
+fn section(name: &str) -> Option<(u16, bool)> {
+    let number = name.strip_prefix("filename*")?;
+    Some((number.trim_end_matches('*').parse().ok()?, number.ends_with('*')))
+}
+
+/// Joins the sections of a file name to a value of `filename*`.
+fn joined(sections: BTreeMap<(u16, bool), Option<String>>) -> Option<String> {
+    let (&(_, has_charset), _) = sections.first_key_value()?;
+    let mut name = String::from(if has_charset { "" } else { "utf-8''" });
+    for ((_, is_encoded), text) in sections {
+        name += &if is_encoded { text? } else { text?.replace('%', "%25") };
+    }
+    Some(name)
 }
 
 /// Splits off a parameter value. Also returns the text after its semicolon.
@@ -95,11 +117,11 @@ fn value(text: &str) -> (String, &str) {
     (value, rest)
 }
 
-/// Decodes an RFC 8187 parameter value. Only UTF-8 is supported, as senders must use it.
+/// Decodes an RFC 8187 parameter value. Senders must use UTF-8; mail libraries also name ASCII.
 fn decode_extended(value: &str) -> Option<String> {
     let (charset, rest) = value.split_once('\'')?;
     let (_, encoded) = rest.split_once('\'')?;
-    if !charset.eq_ignore_ascii_case("utf-8") {
+    if !["utf-8", "us-ascii"].iter().any(|known| charset.eq_ignore_ascii_case(known)) {
         return None;
     }
     percent_decode_str(encoded).decode_utf8().ok().map(Into::into)

@@ -1,5 +1,6 @@
 //! `multipart/form-data` bodies: uploads and other form fields.
 
+mod encoding;
 mod reader;
 
 use super::body::{check_encoding, content_type, unsupported};
@@ -10,6 +11,7 @@ use crate::body::disposition::Disposition;
 use crate::context::input::{self, Fields};
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
+use encoding::Decoder;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 use reader::{Head, Reader};
@@ -75,13 +77,14 @@ enum Value {
 /// Reads a `multipart/form-data` body.
 ///
 /// Large files are streamed to temporary files, so memory use doesn't depend on their size. Unknown
-/// parts are skipped.
+/// parts are skipped. Parts in base64 or quoted-printable are decoded; limits apply to the result.
 ///
 /// # Errors
 ///
 /// 415 for another content type or an encoded body. 400 for a malformed body, more than 1,000
-/// parts, or a text that isn't UTF-8. 413 if a part or the body exceeds its limit. 408 after the
-/// server's read timeout. 500 if a temporary file can't be written.
+/// parts, an unknown transfer encoding, or a text that isn't UTF-8. 413 if a part or the body
+/// exceeds its limit. 408 after the server's read timeout. 500 if a temporary file can't be
+/// written.
 ///
 /// Dropping the future discards the parts read so far.
 pub fn multipart(
@@ -129,13 +132,17 @@ async fn receive(
 ) -> Result<Option<Value>, Rejection> {
     let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
     let limit = part.limit.unwrap_or(unlimited);
+    let mut decoder = Some(Decoder::new(&head.encoding).ok_or_else(|| {
+        let detail = "its `content-transfer-encoding` is unknown; send `binary` or `base64`";
+        invalid(Place::Part, part.name, detail)
+    })?);
     if part.kind == PartKind::File {
         let mut spool = Spool::default();
-        while let Some(chunk) = reader.chunk().await? {
+        while let Some(chunk) = decoded(reader, &mut decoder, part).await? {
             check(part.name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
-        let Head { disposition, content_type } = head;
+        let Head { disposition, content_type, .. } = head;
         if spool.size() == 0 && disposition.file_name.as_deref() == Some("") {
             return Ok(None);
         }
@@ -144,7 +151,7 @@ async fn receive(
         return Ok(Some(Value::File(upload)));
     }
     let mut bytes = Vec::new();
-    while let Some(chunk) = reader.chunk().await? {
+    while let Some(chunk) = decoded(reader, &mut decoder, part).await? {
         check(part.name, bytes.len() as u64, &chunk, limit)?;
         bytes.extend_from_slice(&chunk);
     }
@@ -156,6 +163,22 @@ async fn receive(
     let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, part.name))?;
     input::keep_part(part.name, &text);
     Ok(Some(Value::Text(text)))
+}
+
+/// Returns the next decoded bytes of a part; `None` at its end, where the decoder is removed.
+async fn decoded(
+    reader: &mut Reader,
+    decoder: &mut Option<Decoder>,
+    part: &Part,
+) -> Result<Option<Bytes>, Rejection> {
+    let Some(mut running) = decoder.take() else { return Ok(None) };
+    let chunk = reader.chunk().await?;
+    let is_last = chunk.is_none();
+    let bytes = running.decode(chunk).map_err(|encoding| {
+        invalid(Place::Part, part.name, &format!("it isn't valid {encoding}"))
+    })?;
+    *decoder = (!is_last).then_some(running);
+    Ok(Some(bytes))
 }
 
 fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejection> {

@@ -27,6 +27,8 @@ pub(super) struct Reader {
 pub(super) struct Head {
     pub(super) disposition: Disposition,
     pub(super) content_type: Option<String>,
+    /// The value of `content-transfer-encoding`; empty if there is none.
+    pub(super) encoding: String,
 }
 
 impl Reader {
@@ -118,19 +120,22 @@ impl Reader {
 fn parse(head: &[u8]) -> Result<Head, Rejection> {
     let text = String::from_utf8_lossy(head);
     let is_lossy = text.as_bytes() != head;
-    let mut lines = text.split("\r\n");
-    if lines.next().is_some_and(|padding| !padding.trim_matches([' ', '\t']).is_empty()) {
+    let (padding, headers) = text.split_once("\r\n").unwrap_or_default();
+    if !padding.trim_matches([' ', '\t']).is_empty() {
         return Err(broken(&"unexpected text follows a boundary"));
     }
     let mut head = Head::default();
-    for line in lines.filter(|line| !line.is_empty()) {
+    // A line that begins with a blank continues the header before it (RFC 5322 §2.2.3).
+    let headers = headers.replace("\r\n ", " ").replace("\r\n\t", "\t");
+    for line in headers.split("\r\n").filter(|line| !line.is_empty()) {
         let Some((name, value)) = line.split_once(':') else {
             return Err(broken(&"a header of a part has no colon"));
         };
-        if name.eq_ignore_ascii_case("content-disposition") {
-            head.disposition = Disposition::parse(value);
-        } else if name.eq_ignore_ascii_case("content-type") {
-            head.content_type = Some(value.trim().to_owned());
+        match &*name.trim().to_ascii_lowercase() {
+            "content-disposition" => head.disposition = Disposition::parse(value),
+            "content-type" => head.content_type = Some(value.trim().to_owned()),
+            "content-transfer-encoding" => head.encoding = value.trim().to_owned(),
+            _ => {}
         }
     }
     let file_name = head.disposition.file_name.as_deref().unwrap_or_default();

@@ -64,6 +64,51 @@ async fn a_form_is_read_however_it_is_cut() {
     }
 }
 
+fn encoded(name: &str, encoding: &str, value: &str) -> String {
+    format!(
+        "--b\r\nContent-Transfer-Encoding:\r\n\t{encoding}\r\nContent-Disposition: form-data;\r\n \
+         name={name};\r\n filename*0*=utf-8''%C3%A9;\r\n filename*1=\"%41:.txt\"\r\n\r\n{value}\r\n--b--"
+    )
+}
+
+#[tokio::test]
+async fn folded_and_encoded_parts_are_read_however_they_are_cut() {
+    for (encoding, sent, expected) in [
+        ("BASE64", "aGVs\r\nbG8=\r\n", "hello"),
+        ("base64 (unpadded)", "aGVsbA", "hell"),
+        ("base64", "", ""),
+        ("Quoted-Printable", "=C3=a9 a=3D \t\r\nb= \r\nc=\nd =", "é a=\r\nbcd "),
+        ("quoted-printable", "a=41", "aA"),
+        ("8bit", "aGVs=41 ", "aGVs=41 "),
+    ] {
+        let [file, text] = ["file", "text"].map(|name| encoded(name, encoding, sent));
+        for size in 1..=file.len() {
+            let upload = parts(file.as_bytes(), size).await.unwrap().upload("file").unwrap();
+            assert!(upload.file_name().unwrap().starts_with("é%41"), "{upload:?}");
+            assert_eq!(upload.bytes().await.unwrap(), expected);
+            assert_eq!(parts(text.as_bytes(), size).await.unwrap().texts("text"), [expected]);
+        }
+    }
+    // The limit of 100 bytes applies to the decoded JSON.
+    let json = encoded("json", "base64", &format!("{}MQ==", "ICAg".repeat(33)));
+    assert_eq!(parts(json.as_bytes(), 7).await.unwrap().json::<u8>("json").unwrap(), 1);
+}
+
+#[tokio::test]
+async fn a_part_that_cannot_be_decoded_is_refused() {
+    for (encoding, sent, expected) in [
+        ("base64", "aGVs*G8=", "isn't valid base64"),
+        ("base64", "aA==aA==", "isn't valid base64"),
+        ("base64", "aGVsb", "isn't valid base64"),
+        ("quoted-printable", "a=4", "isn't valid quoted-printable"),
+        ("quoted-printable", "a=+1", "isn't valid quoted-printable"),
+        ("x-uuencode", "a", "`content-transfer-encoding` is unknown"),
+    ] {
+        let (status, detail) = refused(encoded("file", encoding, sent).as_bytes()).await;
+        assert!(status == 400 && detail.contains(expected), "{sent}: {detail}");
+    }
+}
+
 #[tokio::test]
 async fn bytes_of_any_kind_arrive_as_they_are() {
     let bytes: Vec<u8> =

@@ -65,11 +65,11 @@ impl CallSpec {
                 ));
                 match following.await {
                     Ok(response) => response,
-                    Err(error) => return Attempt::unanswered(error),
+                    Err(error) => return self.unanswered(error),
                 }
             }
             Ok(response) => response,
-            Err(error) => return Attempt::unanswered(self.request.failed(error)),
+            Err(error) => return self.unanswered(self.request.failed(error)),
         };
         let mut failure = Failure::of_answer(response.status(), response.headers());
         let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
@@ -78,6 +78,17 @@ impl CallSpec {
             failure = Some(Failure::of_body(error));
         }
         Attempt::new(answer, failure)
+    }
+
+    #[cold]
+    fn unanswered(&self, error: ClientError<Problem>) -> Attempt {
+        let failure = match &error {
+            ClientError::Transport(error) => Failure::of_error(error),
+            // The client lacks TLS. Only a node without https can take the call.
+            ClientError::Address(_) => self.nodes.has_plain_node().then_some(Failure::Unreachable),
+            _ => None,
+        };
+        Attempt::new(Err(error), failure)
     }
 
     /// Reports an attempt's outcome to the balancer and the metrics.
@@ -138,15 +149,6 @@ impl Attempt {
             }),
         };
         Self { answer, failure, outcome }
-    }
-
-    #[cold]
-    fn unanswered(error: ClientError<Problem>) -> Self {
-        let failure = match &error {
-            ClientError::Transport(error) => Failure::of_error(error),
-            _ => None,
-        };
-        Self::new(Err(error), failure)
     }
 
     fn failed(error: ClientError<Problem>, failure: Failure) -> Self {

@@ -39,7 +39,7 @@ pub enum AddressError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError<E = Error> {
-    /// The client could not be created; nothing was sent.
+    /// The client could not be created, or can't use a node's address; nothing was sent.
     #[error(transparent)]
     Address(#[from] AddressError),
     /// An argument could not be encoded; nothing was sent.
@@ -157,6 +157,13 @@ impl ClientError<Problem> {
             url.set_query(None);
             url.set_fragment(None);
             super::identity::take_credentials(url);
+        }
+        // `cfg!` can't tell, because another crate may have enabled TLS in reqwest.
+        if let Some(url) = error.url().filter(|_| error.is_connect())
+            && Chain(&error).to_string().contains("scheme is not http")
+        {
+            let origin = url.origin().ascii_serialization();
+            return AddressError::Url(format!("base URL `{origin}`: {}", super::NEEDS_TLS)).into();
         }
         Self::Transport(error)
     }

@@ -75,6 +75,8 @@ use transport::{Channel, Transport};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+const NEEDS_TLS: &str = "https needs the feature `client-tls` of doudou-rt";
+
 /// An HTTP client for one service.
 ///
 /// [`new`](Self::new) calls a single base URL. [`builder`](Self::builder) discovers the nodes of a
@@ -117,7 +119,7 @@ impl Client {
         let (base_url, identity) = parse(base_url)?;
         if base_url.starts_with("https:") && !cfg!(feature = "client-tls") {
             return Err(AddressError::Url(format!(
-                "base URL `{}`: https needs the feature `client-tls` of doudou-rt",
+                "base URL `{}`: {NEEDS_TLS}",
                 redact_url(&base_url)
             )));
         }
@@ -178,8 +180,7 @@ impl Client {
         let nodes: StaticList =
             list.parse().map_err(|error: ListError| AddressError::Url(error.to_string()))?;
         if list.contains("https:") && !cfg!(feature = "client-tls") {
-            let text = "https needs the feature `client-tls` of doudou-rt".to_owned();
-            return Err(AddressError::Url(text));
+            return Err(AddressError::Url(NEEDS_TLS.to_owned()));
         }
         Self::discover(service, nodes)
     }

@@ -131,6 +131,10 @@ impl Nodes {
         self.balancer.counts()
     }
 
+    pub(super) fn has_plain_node(&self) -> bool {
+        self.balancer.has_plain_node()
+    }
+
     pub(super) fn has_concurrency_limit(&self) -> bool {
         self.balancer.has_limit()
     }

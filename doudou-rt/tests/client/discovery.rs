@@ -131,6 +131,25 @@ async fn an_endpoint_with_an_invalid_url_is_skipped() {
     }
 }
 
+#[cfg(not(feature = "client-tls"))]
+#[tokio::test]
+async fn https_without_the_feature_is_named_at_once_unless_another_node_answers() {
+    let secure = |port: &str| Endpoint::new(&format!("https://127.0.0.1:{port}"));
+    let node = Node::answering(1).await;
+    let port = node.endpoint().base_url.rsplit(':').next().unwrap().to_owned();
+    let alone = round_robin([secure(&port)]).build().unwrap();
+    let custom = Client::with_http(&secure(&port).base_url, reqwest::Client::new()).unwrap();
+    let mixed = round_robin([secure(&port), node.endpoint()]).build().unwrap();
+    for _ in 0..4 {
+        for client in [&alone, &custom] {
+            let error = get(client).await.unwrap_err();
+            assert!(matches!(error, ClientError::Address(_)), "{error:?}");
+            assert!(error.to_string().contains("needs the feature `client-tls`"), "{error}");
+        }
+        assert_eq!(post(&mixed).await.unwrap(), 1);
+    }
+}
+
 #[test]
 fn a_builder_says_what_is_missing() {
     let text = |result: Result<Client, AddressError>| result.unwrap_err().to_string();

@@ -160,6 +160,11 @@ impl<E: Environment> Balancer<E> {
         (snapshot.nodes().count(), out)
     }
 
+    /// Returns whether a node can be called without TLS.
+    pub(crate) fn has_plain_node(&self) -> bool {
+        self.0.snapshot.load().nodes().any(|node| node.base_url.starts_with("http:"))
+    }
+
     /// Returns whether in-flight requests are limited, in total or per node.
     pub(crate) fn has_limit(&self) -> bool {
         self.0.options.limit.or(self.0.options.node_limit).is_some()

@@ -1,7 +1,7 @@
 //! Errors from starting a cluster node.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use doudou_cluster::node::StartError;
 
@@ -15,10 +15,7 @@ pub enum JoinError {
     #[error("invalid cluster settings")]
     Config(#[from] ConfigError),
     /// The gossip port could not be bound.
-    #[error(
-        "couldn't listen on {address} for the other nodes, over UDP and TCP; set GDD_MEM_PORT to a \
-         port that is free, or leave it empty"
-    )]
+    #[error("{}", bind_message(*address, source))]
     Bind {
         /// The address and the port.
         address: SocketAddr,
@@ -37,6 +34,20 @@ pub enum JoinError {
     /// The metrics can't be set up.
     #[error("couldn't set up the metrics of the cluster")]
     Metrics(#[from] prometheus::Error),
+}
+
+fn bind_message(address: SocketAddr, error: &io::Error) -> String {
+    let advice = match (address.ip(), error.kind()) {
+        (_, io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied) => {
+            "set GDD_MEM_PORT to a port that is free, or leave it empty"
+        }
+        (IpAddr::V6(ip), _) if ip.is_unicast_link_local() => {
+            "a node can't use a link-local address, whose zone differs on each machine: set \
+             GDD_HOST to another address, or leave it empty"
+        }
+        _ => "set GDD_HOST and GDD_MEM_HOST to an address of this machine, or leave them empty",
+    };
+    format!("couldn't listen on {address} for the other nodes, over UDP and TCP; {advice}")
 }
 
 impl From<StartError> for JoinError {

@@ -51,6 +51,13 @@ pub(crate) fn node_config(
         // A dual-stack socket also accepts IPv4.
         _ => Ipv6Addr::UNSPECIFIED.into(),
     };
+    if matches!(config.mem_host.parse(), Ok(IpAddr::V6(ip)) if ip.is_unicast_link_local()) {
+        doudou_text::log!(
+            target: TARGET, WARN,
+            "GDD_MEM_HOST is a link-local address, which other nodes can't reach without a zone; \
+             set another address, or leave it empty"
+        );
+    }
     let has_interval = !config.mem_weight_interval.is_zero();
     let computes_weight = weight(config) == 0 && has_interval;
     if has_interval && !computes_weight {

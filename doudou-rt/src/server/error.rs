@@ -28,7 +28,7 @@ pub enum ServeError {
     #[error("{0}")]
     Timeout(WrongAnnotation),
     /// The address could not be bound.
-    #[error("couldn't listen on {address}; set GDD_HOST and {variable} to an address that is free")]
+    #[error("couldn't listen on {address}; {}", bind_advice(variable, source))]
     Bind {
         /// The host and the port.
         address: String,
@@ -84,6 +84,17 @@ pub enum ServeError {
         /// The underlying error.
         source: io::Error,
     },
+}
+
+fn bind_advice(variable: &str, error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::AddrNotAvailable | io::ErrorKind::InvalidInput => {
+            "set GDD_HOST to an address of this machine; a link-local one needs its zone, as in \
+             `fe80::1%eth0`"
+                .to_owned()
+        }
+        _ => format!("set GDD_HOST and {variable} to an address that is free"),
+    }
 }
 
 impl fmt::Debug for ServeError {

@@ -60,14 +60,19 @@ impl Machine {
 
     /// Starts a node with the defaults and the given `NAME=value` words.
     pub(crate) fn node(&self, settings: &str) -> Program {
+        let mut node = self.spawn(settings);
+        node.wait_for_log(" started in ");
+        node
+    }
+
+    /// Like [`node`](Self::node), without waiting for the start.
+    pub(crate) fn spawn(&self, settings: &str) -> Program {
         let settings = settings.split_whitespace().map(|word| word.split_once('=').unwrap());
-        let mut node = program::start(
+        program::start(
             &mut self.command(env!("CARGO_BIN_EXE_cluster-node")),
             program::home(env!("CARGO_TARGET_TMPDIR"), "cluster"),
             [PATH, ("GDD_MODE", "micro")].into_iter().chain(settings),
-        );
-        node.wait_for_log(" started in ");
-        node
+        )
     }
 }
 

@@ -165,3 +165,14 @@ fn a_name_that_is_gone_has_no_endpoints_and_a_resolver_outage_keeps_them() {
     nodes[1].wait_for_log("keeping the last endpoints");
     find(&nodes[1..], &["10.0.0.7"]);
 }
+
+#[test]
+fn a_link_local_host_is_refused_with_the_right_advice() {
+    let Some([a, _b]) = machines("ip addr add fe80::$N/64 dev eth0 nodad") else { return };
+    for (host, advice) in [("fe80::1%eth0", "a node can't use a link-local"), ("fe80::1", "zone")] {
+        let mut node = a.spawn(&format!("GDD_HOST={host}"));
+        assert_eq!(node.exit_code(), Some(1));
+        let error = node.output("stderr");
+        assert!(error.contains(advice) && !error.contains("is free"), "{error}");
+    }
+}

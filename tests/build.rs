@@ -1,5 +1,7 @@
 //! Generates the services of the golden cases and of the `language` tests.
 
+#[path = "tests/released/declarations/options.rs"]
+mod declarations;
 #[path = "tests/language/build/mod.rs"]
 mod language;
 #[path = "tests/numbers/mod.rs"]
@@ -24,7 +26,18 @@ fn main() -> std::io::Result<()> {
         }
     }
     typescript();
+    released()?;
     limits()
+}
+
+/// Generates the services with mistakes. `compile` would print their warnings at every build.
+fn released() -> std::io::Result<()> {
+    for name in ["svc", "alone"] {
+        println!("cargo::rerun-if-changed=tests/released/declarations/{name}.rs");
+        let output = declarations::builder(name).try_compile(format!("{name}.rs"));
+        output.map_err(|error| std::io::Error::other(error.to_string()))?;
+    }
+    Ok(())
 }
 
 /// Generates the services that only the TypeScript client calls.

@@ -41,6 +41,9 @@ pub struct Diagnostic {
     pub secondary: Option<(Span, String)>,
     /// The suggested fix.
     pub help: Option<String>,
+    /// Whether this is a warning only because a released version accepted the mistake.
+    #[doc(hidden)]
+    pub is_tolerated: bool,
 }
 
 impl Diagnostic {
@@ -54,6 +57,7 @@ impl Diagnostic {
             primary: (span, label.into()),
             secondary: None,
             help: None,
+            is_tolerated: false,
         }
     }
 
@@ -61,6 +65,16 @@ impl Diagnostic {
     #[doc(hidden)]
     pub fn warning(message: impl Into<String>, span: Span, label: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::error(message, span, label) }
+    }
+
+    /// Turns an error into a warning, because a released version built and ran such a program.
+    /// The caller must still generate code that compiles.
+    pub(crate) fn tolerated(self) -> Self {
+        Self { severity: Severity::Warning, is_tolerated: true, ..self }
+    }
+
+    pub(crate) fn tolerated_if(self, was_accepted: bool) -> Self {
+        if was_accepted { self.tolerated() } else { self }
     }
 
     pub(crate) fn by(self, reporter: Reporter) -> Self {

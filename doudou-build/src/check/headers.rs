@@ -47,12 +47,14 @@ pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Ve
 
 fn reserved(name: &str, span: Span) -> Diagnostic {
     Diagnostic::error(format!("the header `{name}` is set automatically from the body"), span, "")
+        .tolerated()
 }
 
-/// Rejects a name that was derived from a non-ASCII identifier.
+/// Reports a name that was derived from a non-ASCII identifier.
 fn invalid_name(kind: &str, name: &str, span: Span) -> Option<Diagnostic> {
     (!is_token(name)).then(|| {
         Diagnostic::error(format!("`{name}` isn't a valid {kind} name"), span, "")
             .with_help(format!("give it an ASCII name: `#[{kind}(\"name\")]`"))
+            .tolerated()
     })
 }

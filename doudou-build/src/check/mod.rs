@@ -65,8 +65,12 @@ pub(crate) fn check(
     types::check(service, &mut diagnostics);
     usage::check(service, sides, &mut diagnostics, &mut client_only);
     if sides.client && !client_only.is_empty() {
-        let severity = if is_client_used() { Severity::Error } else { Severity::Warning };
-        diagnostics.extend(client_only.into_iter().map(|it| Diagnostic { severity, ..it }));
+        if !is_client_used() {
+            for diagnostic in &mut client_only {
+                (diagnostic.severity, diagnostic.is_tolerated) = (Severity::Warning, false);
+            }
+        }
+        diagnostics.extend(client_only);
     }
     diagnostics
 }
@@ -166,10 +170,11 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
     let empty = method.reply(service).is_some_and(|reply| reply.body.is_none());
     let has_body = !empty || method.responses(service).iter().any(|it| it.reply.body.is_some());
     if has_body && method.verb == Verb::Head {
-        refuse(
-            "an answer to HEAD has no body".into(),
-            "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too",
-        );
+        let help =
+            "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too";
+        let error = Diagnostic::error("an answer to HEAD has no body", output.span, "");
+        let is_streamed = matches!(output.ty, Type::Events(_) | Type::Download);
+        diagnostics.push(error.with_help(help).tolerated_if(!is_streamed));
     }
     if !empty && [204, 205, 304].contains(&method.status) {
         let message = format!("a response with status {} has no body", method.status);

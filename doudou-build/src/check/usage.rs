@@ -25,7 +25,7 @@ pub(super) fn check(
             let (parts, fields) = (def.kind.parts(), def.kind.fields());
             for ty in parts {
                 let Some(only) = ty.only_in else { continue };
-                if only != direction || (sides.client && !ty.changes_type) {
+                if only != direction || (sides.client && ty.changes_type.is_none()) {
                     found.push(one_way_format(ty, only));
                 } else {
                     in_calls.push(one_way_format(ty, only));
@@ -134,21 +134,25 @@ fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
     let message = format!("`{}` has `{attribute}`: the generated client {effect}", field.name);
     Some(Diagnostic::error(message, field.span, "").with_help(
         "declare a type for each direction, or generate no client: `.client(false)` in build.rs",
-    ))
+    ).tolerated())
 }
 
 /// Reports a custom format that is implemented for one direction but needed in the other.
 fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
-    let missing = match only {
-        Direction::Request => "serialize_with",
-        Direction::Response => "deserialize_with",
+    let (missing, verb) = match only {
+        Direction::Request => ("serialize_with", "writes"),
+        Direction::Response => ("deserialize_with", "reads"),
     };
     let help = format!("add `{missing}`, or write `with = \"…\"` for both directions");
-    let message = |verb| format!("this value {verb} written in one format and read in another");
-    match ty.changes_type {
-        true => Diagnostic::error(message("is"), ty.span, "").with_help(help),
-        false => Diagnostic::warning(message("may be"), ty.span, "").with_help(help),
-    }
+    let Some([declared, own]) = ty.changes_type else {
+        let message = "this value may be written in one format and read in another";
+        return Diagnostic::warning(message, ty.span, "").with_help(help);
+    };
+    let message = format!(
+        "`#[schema]` declares the type `{declared}`, but serde {verb} this value as `{own}`"
+    );
+    let help = format!("correct `#[schema]`; if it is right, {help}");
+    Diagnostic::error(message, ty.span, "").with_help(help).tolerated()
 }
 
 fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {

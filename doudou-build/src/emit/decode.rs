@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::code::{Code, lines};
 use super::{fresh, push_deprecation, request, rules};
 use crate::model::names::unique;
-use crate::model::{Method, Param, Place, Service, Type, Wrapper};
+use crate::model::{Method, Param, Place, Service, Type, TypeKind, Wrapper};
 
 /// Returns the parameters that are not parts of a multipart form.
 fn head(method: &Method) -> Vec<&Param> {
@@ -180,7 +180,10 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
     let Locals { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => request::decode_path(service, method, param, ident),
-        Place::QueryFields => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
+        Place::QueryFields => match foreign_keys(service, param) {
+            keys if keys.is_empty() => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
+            keys => format!("::doudou_rt::codec::query_without({parts}.uri.query(), &{keys:?})?"),
+        },
         Place::Body | Place::Text | Place::Bytes => {
             return request::push_body_decoder(service, param, [parts, bytes], code);
         }
@@ -200,6 +203,21 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
         Place::Query | Place::Form | Place::Part => return,
     };
     lines!(code, "let {ident}: {rust} = {text};");
+}
+
+/// Returns the names of the service's API keys in the query that a struct would reject as unknown.
+/// A client may send its key to any method.
+fn foreign_keys<'a>(service: &'a Service, param: &Param) -> Vec<&'a str> {
+    let Type::Named(id) = param.ty.ty else { return Vec::new() };
+    match &service.type_def(id).kind {
+        TypeKind::Struct(own) if own.closed => {
+            let is_own = |key: &str| {
+                own.fields.iter().any(|it| it.wire == key || it.aliases.iter().any(|it| it == key))
+            };
+            service.query_keys().iter().map(String::as_str).filter(|key| !is_own(key)).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Decodes the parameters that are keys of the query or of a form, in one pass.

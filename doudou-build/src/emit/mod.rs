@@ -13,6 +13,7 @@ mod request;
 mod rules;
 mod server;
 mod shapes;
+mod survey;
 pub(crate) mod typescript;
 mod wire_names;
 mod wrap;

@@ -1,7 +1,7 @@
 //! Generates the validation of a method's arguments.
 
 use super::code::{Code, lines};
-use super::{fresh, wire_names};
+use super::{fresh, survey, wire_names};
 use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type};
 
 const RULES: &str = "::doudou_rt::garde::rules";
@@ -33,6 +33,11 @@ pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param],
         let checks = Checks { findings: &findings, param, is_json_part };
         checks.push(&param.rules.all, &value, &param.ty.ty, &[], code);
         let Some(names) = wire_names::expression(service, &param.ty.ty) else { continue };
+        survey::push_param(service, &findings, param, code);
+        let value = match param.is_checkable {
+            true => value,
+            false => format!("::doudou_rt::codec::Checkable({value}).get()"),
+        };
         match param.place {
             Place::Body => lines!(code, "{findings}.body({value}, {names});"),
             Place::QueryFields => lines!(code, "{findings}.fields({place}, {value}, {names});"),
@@ -62,15 +67,9 @@ impl Checks<'_> {
             match &rule.kind {
                 RuleKind::Inner(rules) if rules.is_empty() => {}
                 RuleKind::Inner(rules) => self.push_inner(rules, value, ty, indexes, code),
-                _ if rule.name == "pattern" && rule.arguments.ends_with(['"', '#']) => {
-                    let (regex, pattern) = (format!("{RULES}::pattern::regex"), &rule.arguments);
-                    let init = format!("{regex}::init_pattern! {{ {pattern} }}");
-                    lines!(code, "{{\nstatic PATTERN: {regex}::StaticPattern = {init};");
-                    let result = format!("{RULES}::pattern::apply({value}, (&PATTERN,))");
-                    self.push_result(rule, &result, indexes, code);
-                    code.push("}");
-                }
-                _ => self.push_result(rule, &call(rule, value, ty.without_option()), indexes, code),
+                _ => push_call(rule, value, ty, code, |result, code| {
+                    self.push_result(rule, result, indexes, code);
+                }),
             }
         }
     }
@@ -108,6 +107,28 @@ impl Checks<'_> {
         };
         lines!(code, "{}.{function}({location}, {:?}, {result});", self.findings, rule.name);
     }
+}
+
+/// Emits the statement that `push` makes of the call of a rule, with the static that it may need.
+pub(super) fn push_call(
+    rule: &Rule,
+    value: &str,
+    ty: &Type,
+    code: &mut Code,
+    push: impl Fn(&str, &mut Code),
+) {
+    if !has_literal_pattern(rule) {
+        return push(&call(rule, value, ty.without_option()), code);
+    }
+    let (regex, pattern) = (format!("{RULES}::pattern::regex"), &rule.arguments);
+    let init = format!("{regex}::init_pattern! {{ {pattern} }}");
+    lines!(code, "{{\nstatic PATTERN: {regex}::StaticPattern = {init};");
+    push(&format!("{RULES}::pattern::apply({value}, (&PATTERN,))"), code);
+    code.push("}");
+}
+
+pub(super) fn has_literal_pattern(rule: &Rule) -> bool {
+    rule.name == "pattern" && rule.arguments.ends_with(['"', '#'])
 }
 
 /// Returns the call of a rule's function, as garde's derive would write it.

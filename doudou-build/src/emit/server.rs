@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{Products, decode, envelope, replies, wire_names};
+use super::{Products, decode, envelope, replies, survey, wire_names};
 use crate::model::names::unique;
 use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 
@@ -33,6 +33,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     server.push_service(products, code);
     push_body_kinds(service, code);
     wire_names::emit(service, code);
+    survey::emit(service, code);
     if service.methods.is_empty() {
         server.push_group(0, &[], code);
     }

@@ -178,6 +178,7 @@ impl<'s> Shapes<'s> {
 
     fn define(&mut self, ty: &'s Type) -> String {
         match ty {
+            Type::Named(id) if self.service.type_def(*id).is_opaque => "Shape::Any".to_owned(),
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(fields) => self.fields(fields),
                 TypeKind::Newtype(inner, _) => format!("Shape::Newtype({})", self.part(inner)),

@@ -17,6 +17,18 @@ impl Method {
 }
 
 impl Service {
+    /// Returns the names of the API keys that are sent in the query.
+    pub(crate) fn query_keys(&self) -> &BTreeSet<String> {
+        self.query_keys.get_or_init(|| {
+            let schemes = self.methods.iter().flat_map(|method| &method.security);
+            let names = schemes.filter_map(|scheme| match scheme {
+                Scheme::ApiKey { place: "query", name } => Some(name.clone()),
+                _ => None,
+            });
+            names.collect()
+        })
+    }
+
     /// Returns the authentication schemes in use, each with a unique client function name.
     ///
     /// A single API key gets `with_api_key`. Several keys are distinguished by name, then by

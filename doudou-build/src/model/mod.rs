@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
-pub(crate) use path::Piece;
+pub(crate) use path::{PathError, Piece};
 pub use path::{PathTemplate, Segment};
 pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
@@ -69,6 +69,8 @@ pub struct Service {
     pub(crate) deprecated: OnceLock<bool>,
     /// The names of the methods, collected at first use.
     pub(crate) method_names: OnceLock<BTreeSet<String>>,
+    /// The result of [`Service::query_keys`].
+    pub(crate) query_keys: OnceLock<BTreeSet<String>>,
 }
 
 impl Service {
@@ -290,6 +292,8 @@ pub struct Param {
     pub ty: TypeRef,
     /// The validation rules.
     pub rules: Rules,
+    /// Whether garde is known to accept the type, so that its rules are certainly checked.
+    pub(crate) is_checkable: bool,
     /// Maximum size of the body or multipart part, in bytes.
     pub limit: Option<u64>,
     /// The character between the items of a list. `None` if each item repeats the key.

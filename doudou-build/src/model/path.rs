@@ -78,10 +78,11 @@ impl PathTemplate {
                 let range = range.start - 1..range.end;
                 return Err(PathError::new("a segment of the path is empty", range));
             }
-            if let Some((message, help)) = foreign_syntax(text, segment) {
-                return Err(PathError::new(message, range).with_help(help));
-            }
-            let segment = Segment::parse(segment, range.start)?;
+            let segment = Segment::parse(segment, range.start).map_err(|error| {
+                foreign_syntax(text, segment).map_or(error, |(message, help)| {
+                    PathError::new(message, range.clone()).with_help(help)
+                })
+            })?;
             if let Some(name) = segment.params().find(|name| !names.insert((*name).to_owned())) {
                 let message = format!("`{{{name}}}` appears in the path twice");
                 return Err(PathError::new(message, range));
@@ -93,6 +94,16 @@ impl PathTemplate {
             template.segments.push(segment);
         }
         Ok(template)
+    }
+
+    /// Finds a segment of a valid path that is text, but a parameter in other frameworks.
+    pub(crate) fn foreign_literal(text: &str) -> Option<PathError> {
+        text.match_indices('/').find_map(|(at, _)| {
+            let segment = text[at + 1..].split('/').next()?;
+            let (message, help) = foreign_syntax(text, segment)?;
+            let message = format!("`{segment}` matches only this very text: {message}");
+            Some(PathError::new(message, at + 1..at + 1 + segment.len()).with_help(help))
+        })
     }
 
     /// The names of the parameters, in order.

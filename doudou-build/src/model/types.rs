@@ -26,8 +26,8 @@ pub struct TypeRef {
     pub(crate) wrappers: Vec<Wrapper>,
     /// The only direction in which the server uses `ty`, if a custom format covers just one.
     pub(crate) only_in: Option<Direction>,
-    /// Whether a custom format is known to have another JSON type than serde's own.
-    pub(crate) changes_type: bool,
+    /// The JSON types of a custom format and of serde's own, if they are known to differ.
+    pub(crate) changes_type: Option<[&'static str; 2]>,
     /// Whether `ty` comes from `#[schema]`, so that the deserializer may accept other values too.
     pub(crate) is_declared: bool,
     /// Whether an `Option` field has `#[schema(nullable = false)]`: `None` is only ever absent.
@@ -42,7 +42,7 @@ impl TypeRef {
             span,
             wrappers: Vec::new(),
             only_in: None,
-            changes_type: false,
+            changes_type: None,
             is_declared: false,
             never_null: false,
         }
@@ -198,6 +198,17 @@ pub(crate) fn is_decimal(ty: &Type, defs: &[TypeDef]) -> bool {
             matches!(&defs[id.0].kind, TypeKind::Newtype(inner, _) if is_decimal(&inner.ty, defs))
         }
         ty => ty.is_built_in("Decimal"),
+    }
+}
+
+/// Whether the type is a `serde_json::Number` or a newtype of one, which can be written as text but
+/// not read from it.
+pub(crate) fn is_json_number(ty: &Type, defs: &[TypeDef]) -> bool {
+    match ty {
+        Type::Named(id) => {
+            matches!(&defs[id.0].kind, TypeKind::Newtype(it, _) if is_json_number(&it.ty, defs))
+        }
+        ty => ty.is_built_in("Number"),
     }
 }
 
@@ -367,6 +378,33 @@ pub struct TypeDef {
     pub(crate) missing_derives: Vec<&'static str>,
     /// The type of a field that serde skips and that holds an `Rc`.
     pub(crate) skipped_rc: Option<Span>,
+    /// Whether serde's traits aren't derived, so that the wire format may differ from `kind`.
+    pub(crate) is_opaque: bool,
+    /// Set for a request type that can violate any number of rules.
+    pub(crate) openings: Option<Openings>,
+}
+
+/// The validated fields of a type that generated code can read.
+#[derive(Debug, Clone)]
+pub(crate) struct Openings {
+    /// The path of the type, unless it is generic.
+    pub(crate) path: Option<String>,
+    pub(crate) fields: Vec<OpenField>,
+    /// Whether the pattern of a variant may fail to match.
+    pub(crate) is_refutable: bool,
+}
+
+/// A validated field that generated code can read.
+#[derive(Debug, Clone)]
+pub(crate) struct OpenField {
+    /// The path of the variant that has the field.
+    pub(crate) variant: Option<String>,
+    /// The identifier or index of the field.
+    pub(crate) member: String,
+    /// The field's segment in garde's paths; a transparent type adds none.
+    pub(crate) key: Option<String>,
+    pub(crate) ty: TypeRef,
+    pub(crate) rules: Rules,
 }
 
 /// The effect of the `#[garde(…)]` attributes on a type itself.

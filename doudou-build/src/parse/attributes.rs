@@ -10,7 +10,7 @@ use syn::{Attribute, LitInt, LitStr, Meta};
 use super::attribute_table::{Spec, misplaced, spec, suggest};
 use super::finding::Finding;
 use crate::model::names::is_token;
-use crate::model::{PathTemplate, Verb};
+use crate::model::{PathError, PathTemplate, Verb};
 
 /// A kind of item that an attribute can be applied to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -194,6 +194,8 @@ pub(crate) struct Route {
     pub(crate) verb: Verb,
     pub(crate) path: PathTemplate,
     pub(crate) span: Span,
+    /// Only the build script reports it, because a macro can't warn.
+    pub(crate) warning: Option<Finding>,
 }
 
 /// Whether `#[service]` must remove the attribute before rustc sees the item.
@@ -223,6 +225,10 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         return Some(Finding::new(attribute.path().span(), message, "").with_help(help));
     }
     let suggestion = suggest(ATTRIBUTES, &name, &target)?;
+    // Too many attributes of other derives are near `body`, such as `code`.
+    if (target, suggestion) == (Target::Variant, "body") {
+        return None;
+    }
     let finding = Finding::new(
         attribute.path().span(),
         format!("unknown attribute `#[{name}]`"),
@@ -282,13 +288,13 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
             .with_help(format!("write `#[{name}(\"/users/{{id}}\")]`"))
     })?;
     let span = text.span();
-    match PathTemplate::parse(&text.value()) {
-        Ok(path) => Ok(Route { verb, path, span }),
-        Err(problem) => {
-            let finding = Finding::new(span, problem.message, "").within(problem.range);
-            Err(Finding { help: problem.help, ..finding })
-        }
-    }
+    let finding = |problem: PathError| {
+        let finding = Finding::new(span, problem.message, "").within(problem.range);
+        Finding { help: problem.help, ..finding }
+    };
+    let path = PathTemplate::parse(&text.value()).map_err(finding)?;
+    let warning = PathTemplate::foreign_literal(&text.value()).map(|it| finding(it).tolerated());
+    Ok(Route { verb, path, span, warning })
 }
 
 /// Parses an attribute such as `#[status(201)]`. Fails if the status is outside `allowed`.

@@ -306,12 +306,6 @@ fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Find
     }
     for (param, name) in params.iter().zip(&names) {
         let in_path = route.path.params().any(|other| other == name);
-        let is_only = || names.iter().filter(|other| *other == name).count() == 1;
-        if in_path && is_only() && param.location().is_some_and(|kind| kind != "path") {
-            let message = format!("`{name}` is in the path, but its attribute puts it elsewhere");
-            let help = format!("remove the attribute, or remove `{{{name}}}` from the path");
-            findings.push(Finding::new(param.ident.span(), message, "").with_help(help));
-        }
         if param.location() == Some("path") && !in_path {
             findings.push(
                 Finding::new(

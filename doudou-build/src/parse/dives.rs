@@ -13,6 +13,13 @@ impl Types<'_> {
         ruled
     }
 
+    /// Whether the type, or a type nested in it, has rules on serialized fields.
+    pub(super) fn has_field_rules(&self, ty: &Type) -> bool {
+        let mut ruled = false;
+        ty.each_named(&mut |id| ruled |= self.field_ruled[id.0]);
+        ruled
+    }
+
     /// Checks that the rules of every request type are enforced.
     pub(crate) fn check_requests(&mut self, methods: &[Method]) {
         let params = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
@@ -25,14 +32,16 @@ impl Types<'_> {
         }
     }
 
-    /// Rejects a map whose key type has rules, because garde visits only the values.
+    /// Reports a map whose key type has rules, because garde visits only the values.
     fn unchecked_keys(&self, outer: &TypeRef) -> Option<Diagnostic> {
         let mut ty = &outer.ty;
         while let Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) = ty {
             if matches!(ty, Type::Map(key, _) if self.has_rules(key)) {
                 let message = "the rules of a map's keys are never checked";
                 let help = "use a key type without rules, or a list of structs";
-                return Some(Diagnostic::error(message, outer.span, "").with_help(help));
+                return Some(
+                    Diagnostic::error(message, outer.span, "").with_help(help).tolerated(),
+                );
             }
             ty = inner;
         }
@@ -49,13 +58,12 @@ impl Types<'_> {
         if !def.validates {
             let message = format!("the rules of `{}` are never checked", def.name);
             let help = "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules";
-            let (span, help) = (def.span, help.to_owned());
-            self.report(span, message, &help);
-            return;
+            let error = Diagnostic::error(message, def.span, "").with_help(help);
+            return self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
         }
         let look = |field: &Field| {
             let is_lost = !field.rules.dive && self.has_rules(&field.ty.ty);
-            is_lost.then(|| (field.ty.span, field.name.clone()))
+            is_lost.then(|| (field.ty.clone(), field.name.clone()))
         };
         match &def.kind {
             TypeKind::Struct(fields) => lost.extend(fields.fields.iter().filter_map(look)),
@@ -66,20 +74,22 @@ impl Types<'_> {
                         Data::Fields(fields) => lost.extend(fields.fields.iter().filter_map(look)),
                         Data::Value(value) => {
                             if !self.dives.contains(&value.span) && self.has_rules(&value.ty) {
-                                lost.push((value.span, variant.ident.clone()));
+                                lost.push((value.clone(), variant.ident.clone()));
                             }
                         }
                     }
                 }
             }
             TypeKind::Newtype(inner, rules) if !rules.dive && self.has_rules(&inner.ty) => {
-                lost.push((inner.span, def.name.clone()));
+                lost.push((inner.clone(), def.name.clone()));
             }
             TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
         }
-        for (span, name) in lost {
+        for (ty, name) in lost {
             let message = format!("the rules of the type of `{name}` are never checked");
-            self.report(span, message, "put `#[garde(dive)]` on the field");
+            let error = Diagnostic::error(message, ty.span, "");
+            let error = error.with_help("put `#[garde(dive)]` on the field");
+            self.modules.diagnostics.push(error.tolerated_if(!self.has_field_rules(&ty.ty)));
         }
     }
 }

@@ -7,6 +7,7 @@ use super::attributes::{self, Target};
 use super::cfg;
 use super::enums::{of_variant, variant_name};
 use super::externs::is_builtin;
+use super::finding::Finding;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::reply::{has, is_marked, name_span};
 use super::serde::{On, SerdeAttributes};
@@ -132,7 +133,7 @@ impl Types<'_> {
                         let message =
                             "a variant without `#[status]` sends no body or headers of its own";
                         let help = "give the variant a status: `#[status(500)]`";
-                        self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
+                        self.tolerate(module, variant.ident.span(), message, help);
                     }
                 }
                 Some(status) => {
@@ -160,6 +161,7 @@ impl Types<'_> {
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
         self.check_single_status(module, &variant.attrs, "first");
+        let variant = &self.without_idle_status(module, variant, status);
         let statuses = self.read_statuses(module, variant, status, super::status::ERRORS)?;
         let reply = self.read_reply_fields(module, &variant.fields, is_marked);
         let is_problem = !self.read_no_body(module, variant, &reply)
@@ -182,9 +184,15 @@ impl Types<'_> {
                     if let Some(span) =
                         own.custom_format().or(own.skip_serializing).or(own.skip_deserializing)
                     {
-                        let message = "this attribute isn't supported on the fields of an error";
-                        let help = "remove it, or move the field into a struct";
-                        self.refuse::<()>(module, span, message, Some(help.into()));
+                        let message = match own.skip_serializing {
+                            Some(_) => "this attribute isn't supported on the fields of an error",
+                            None => "this attribute has no effect on the fields of an error",
+                        };
+                        let finding = Finding::new(span, message, "")
+                            .with_help("remove it, or move the field into a struct");
+                        // The client can't create a variant with a field that is skipped.
+                        let finding = if own.skips() { finding } else { finding.tolerated() };
+                        self.modules.found(module, finding, Reporter::Build);
                     }
                 }
                 (true, self.read_fields(module, &named, &of_variant(&serde, container)).fields)

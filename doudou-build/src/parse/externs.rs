@@ -271,7 +271,7 @@ impl Types<'_> {
             return self.refuse(module, path.span(), message, Some(help.into()));
         }
         if let Some((message, help)) = super::extern_check::problem(declared, name) {
-            return self.refuse(module, path.span(), message, Some(help.into()));
+            self.tolerate(module, path.span(), message, help);
         }
         Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
     }

@@ -185,7 +185,10 @@ impl Types<'_> {
                 "`{name}` may be omitted when serialized, but is required when deserialized"
             );
             let help = "add `#[serde(default)]` to the field";
-            return self.refuse(module, at, message, Some(help.into()));
+            if serde.skip_serializing_if.is_some() && !(is_option && serde.has_adapter) {
+                return self.refuse(module, at, message, Some(help.into()));
+            }
+            self.tolerate(module, at, message, help);
         }
         let presence = Presence {
             has_default: default.is_some() || serde.implied_default,
@@ -299,13 +302,14 @@ impl Types<'_> {
                 let rust = quote::quote!(#ty).to_string();
                 let mut read = self.read_declared(module, wire, rust, ty.span())?;
                 let own = json_type(ty);
-                read.changes_type = own.is_some_and(|own| match wire {
-                    Wire::Keywords(declared) => declared.kind != Some(own),
-                    Wire::As(declared) => json_type(declared).is_some_and(|kind| kind != own),
-                });
+                let declared = match wire {
+                    Wire::Keywords(declared) => declared.kind.or(Some("any")),
+                    Wire::As(declared) => json_type(declared),
+                };
+                read.changes_type = declared.zip(own).filter(|(a, b)| a != b).map(Into::into);
                 read.only_in = match (serde.serializer, serde.deserializer) {
                     // A function that keeps the JSON type, such as trimming, needs no counterpart.
-                    _ if own.is_some() && !read.changes_type && !is_time(ty) => None,
+                    _ if own.is_some() && read.changes_type.is_none() && !is_time(ty) => None,
                     (Some(_), None) => Some(Direction::Response),
                     (None, Some(_)) => Some(Direction::Request),
                     _ => None,
@@ -325,7 +329,15 @@ impl Types<'_> {
                     if self.optional_layers(module, ty).len() == 2 {
                         help = format!("{}; or {help}", super::presence::PATCH);
                     }
-                    self.refuse(module, span, message, Some(help))
+                    if !serde.has_adapter {
+                        return self.refuse(module, span, message, Some(help));
+                    }
+                    // The document then shows the Rust type, but requests aren't held to it.
+                    self.tolerate(module, span, message, help);
+                    let previous = std::mem::replace(&mut self.is_adapted, true);
+                    let read = self.read_field_type(module, ty);
+                    self.is_adapted = previous;
+                    Some(TypeRef { is_declared: true, ..read? })
                 }
             },
         }

@@ -7,7 +7,7 @@ use quote::ToTokens;
 use syn::Ident;
 
 /// A syntax error, located by tokens so that `#[service]` can report it too.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Finding {
     /// The tokens to underline.
     pub tokens: TokenStream,
@@ -19,6 +19,8 @@ pub struct Finding {
     pub label: Box<str>,
     /// A suggested fix.
     pub help: Option<String>,
+    /// Whether the build script only warns; see `Diagnostic::tolerated`.
+    pub(crate) is_tolerated: bool,
 }
 
 impl Finding {
@@ -35,11 +37,16 @@ impl Finding {
         label: impl Into<Box<str>>,
     ) -> Self {
         let (message, label) = (message.into(), label.into());
-        Self { tokens: tokens.to_token_stream(), within: None, message, label, help: None }
+        let tokens = tokens.to_token_stream();
+        Self { tokens, within: None, message, label, help: None, is_tolerated: false }
     }
 
     pub(crate) fn with_help(self, help: impl Into<String>) -> Self {
         Self { help: Some(help.into()), ..self }
+    }
+
+    pub(crate) fn tolerated(self) -> Self {
+        Self { is_tolerated: true, ..self }
     }
 
     pub(crate) fn within(self, range: Range<usize>) -> Self {

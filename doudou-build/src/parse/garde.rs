@@ -94,7 +94,7 @@ impl Types<'_> {
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
             if !adapted && is_unsatisfiable(&kind) {
                 let message = "no value satisfies this rule: `min` is greater than `max`";
-                self.refuse::<()>(module, span, message, Some("swap the bounds".into()));
+                self.tolerate(module, span, message, "swap the bounds");
             }
             rules.all.push(Rule {
                 kind: if adapted { RuleKind::Other } else { kind },
@@ -127,7 +127,7 @@ impl Types<'_> {
             "suffix" => text(self).map_or(RuleKind::Other, RuleKind::Suffix),
             "pattern" => self.read_pattern(module, written),
             "length" => self.read_length_rule(module, written, held),
-            "range" => self.read_range(module, &written.arguments),
+            "range" => self.read_range(module, written),
             "inner" => {
                 let parsed = parse_rules.parse2(written.arguments.clone());
                 let Ok(inner) = parsed else { return Some(RuleKind::Other) };
@@ -151,12 +151,9 @@ impl Types<'_> {
     }
 
     fn read_length_rule(&mut self, module: ModuleId, written: &RuleSyntax, ty: &Type) -> RuleKind {
-        let Some(arguments) = self.read_bounds(module, &written.arguments) else {
+        let Some(arguments) = self.read_bounds(module, written, Value::is_u64) else {
             return RuleKind::Other;
         };
-        if !arguments.min.iter().chain(&arguments.max).all(Value::is_u64) {
-            return RuleKind::Other;
-        }
         let is_text = matches!(ty, Type::String);
         let unit = match (arguments.mode.as_deref(), ty) {
             (Some("chars"), _) => LengthUnit::Chars,
@@ -184,29 +181,38 @@ impl Types<'_> {
         RuleKind::Length { unit, min, max }
     }
 
-    fn read_range(&mut self, module: ModuleId, arguments: &TokenStream) -> RuleKind {
+    fn read_range(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
         let number = |value: Option<Value>| -> Option<Number> {
             value.and_then(|value| value.as_number().cloned())
         };
-        self.read_bounds(module, arguments).map_or(RuleKind::Other, |bounds| RuleKind::Range {
-            min: number(bounds.min),
-            max: number(bounds.max),
+        self.read_bounds(module, written, Value::is_number).map_or(RuleKind::Other, |bounds| {
+            RuleKind::Range { min: number(bounds.min), max: number(bounds.max) }
         })
     }
 
     /// Parses `chars, min = 1, max = MAX`. Returns `None` if a bound cannot be evaluated.
-    fn read_bounds(&mut self, module: ModuleId, arguments: &TokenStream) -> Option<Bounds> {
+    fn read_bounds(
+        &mut self,
+        module: ModuleId,
+        written: &RuleSyntax,
+        is_bound: fn(&Value) -> bool,
+    ) -> Option<Bounds> {
         let mut bounds = Bounds::default();
-        let parsed = parse_bounds.parse2(arguments.clone()).ok()?;
+        let parsed = parse_bounds.parse2(written.arguments.clone()).ok()?;
         for (name, value) in parsed {
             let Some(value) = value else {
                 if !["simple", "bytes", "chars", "graphemes", "utf16"].contains(&&*name) {
-                    return None;
+                    let help = "write `chars`, `bytes`, `graphemes` or `utf16`, or omit it";
+                    self.ignore_argument(module, written, &name, help)?;
                 }
                 bounds.mode = Some(name);
                 continue;
             };
-            let value = Some(self.constant(module, &value).filter(Value::is_number)?);
+            let value = Some(self.constant(module, &value)?).filter(is_bound);
+            if value.is_none() {
+                let help = "write a number; a length is whole and not negative";
+                self.ignore_argument(module, written, &name, help)?;
+            }
             match &*name {
                 "min" => bounds.min = value,
                 "max" => bounds.max = value,
@@ -215,6 +221,19 @@ impl Types<'_> {
             }
         }
         Some(bounds)
+    }
+
+    /// Warns of an invalid argument of a rule on a parameter. Returns `None` for a field, whose
+    /// rules garde reads itself.
+    fn ignore_argument(
+        &mut self,
+        module: ModuleId,
+        rule: &RuleSyntax,
+        name: &str,
+        help: &str,
+    ) -> Option<()> {
+        let message = format!("`{name}` of this `{}` is invalid and has no effect", rule.name);
+        self.in_signature.then(|| self.tolerate(module, rule.name.span(), message, help))
     }
 
     fn read_pattern(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
@@ -296,23 +315,33 @@ fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<RuleSyntax>> {
     Ok(rules)
 }
 
-/// Parses the `#[garde(…)]` attributes of a struct or enum. Garde reports syntax errors itself.
-fn container_options(attributes: &[Attribute]) -> Vec<RuleSyntax> {
+/// Parses the `#[garde(…)]` attributes of an item. Garde reports syntax errors itself.
+fn written_options(attributes: &[Attribute]) -> Vec<RuleSyntax> {
     let attributes = attributes.iter().filter(|attribute| attribute.path().is_ident("garde"));
     attributes.flat_map(|attribute| attribute.parse_args_with(parse_rules)).flatten().collect()
 }
 
 /// Returns the type in `#[garde(context(Type))]` or `#[garde(context(Type as name))]`.
 pub(super) fn context(attributes: &[Attribute]) -> Option<syn::Path> {
-    let option = container_options(attributes).into_iter().find(|it| it.name == "context")?;
+    let option = written_options(attributes).into_iter().find(|it| it.name == "context")?;
     syn::parse2(option.arguments.into_iter().take_while(|it| it.to_string() != "as").collect()).ok()
 }
 
 /// Returns the effect of the `#[garde(…)]` attributes of a struct or enum.
 pub(super) fn options(attributes: &[Attribute]) -> GardeOptions {
-    let options = container_options(attributes);
+    let options = written_options(attributes);
     let has = |name: &str| options.iter().any(|option| option.name == name);
     GardeOptions { transparent: has("transparent"), has_rules: has("custom") }
+}
+
+/// Whether garde applies a field's rules as they are written, under its name and with the context
+/// of its type.
+pub(super) fn is_plain(attributes: &[Attribute]) -> bool {
+    written_options(attributes).iter().all(|rule| match &*rule.name.to_string() {
+        "adapt" | "rename" | "skip" => false,
+        "dive" => rule.arguments.is_empty(),
+        _ => true,
+    })
 }
 
 /// Whether a rule's minimum exceeds its maximum.

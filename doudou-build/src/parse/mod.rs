@@ -34,6 +34,7 @@ mod serde;
 mod service;
 mod settle;
 mod status;
+mod survey;
 mod traits;
 mod types;
 mod unknown;
@@ -59,6 +60,8 @@ pub(crate) struct Options {
     pub(crate) dependencies: Vec<String>,
     /// Whether the server is generated, which validates requests.
     pub(crate) server: bool,
+    /// Whether the client is generated.
+    pub(crate) client: bool,
 }
 
 /// The rule that derives a route's path from a method name.
@@ -89,6 +92,7 @@ pub(crate) fn parse(
     {
         let methods = service::read_methods(&mut types, root, &item, options);
         types.check_requests(&methods);
+        types.find_openings(id, &methods);
         types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
         service = Some(Service {
             name: ident_text(&item.ident),
@@ -107,11 +111,12 @@ pub(crate) fn parse(
             takes_violations: types.takes_violations(),
             deprecated: OnceLock::new(),
             method_names: OnceLock::new(),
+            query_keys: OnceLock::new(),
         });
     }
     types.finish_names();
     let Types { modules, mut defs, errors, ruled, .. } = types;
-    defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled);
+    defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled && def.validates);
     let costly_types = crate::model::buffering::costly_types(&defs);
     (modules, service.map(|service| Service { types: defs, errors, costly_types, ..service }))
 }

@@ -32,7 +32,7 @@ const LENGTH_TRAITS: [&str; 8] = [
 ];
 
 impl Types<'_> {
-    /// Returns the first reason why generated code could not validate the parameter.
+    /// Returns the first reason why generated code could not apply the parameter's own rules.
     pub(super) fn check_param_rules(
         &mut self,
         name: &str,
@@ -40,20 +40,32 @@ impl Types<'_> {
         rules: &Rules,
     ) -> Option<Diagnostic> {
         self.check_rules(&rules.all, &format!("`{name}`"), &ty.ty, &ty.wrappers)
-            .or_else(|| {
-                let (message, help) = self.unreachable_rules(ty)?;
-                Some(Diagnostic::error(message, ty.span, "").with_help(help))
-            })
-            .or_else(|| self.missing_context(ty))
     }
 
-    /// Rejects a type whose rules need a context that the server can't create.
+    /// Returns the reason why generated code could not apply the rules of a parameter's type.
+    pub(super) fn check_type_rules(&mut self, ty: &TypeRef) -> Option<Diagnostic> {
+        let unreachable = self.unreachable_rules(ty);
+        let unreachable = unreachable
+            .map(|(message, help)| Diagnostic::error(message, ty.span, "").with_help(help));
+        let error = unreachable.or_else(|| self.missing_context(ty))?;
+        Some(error.tolerated_if(!self.has_field_rules(&ty.ty)))
+    }
+
+    /// Reports a type whose rules need a context that the server can't create.
     fn missing_context(&mut self, param: &TypeRef) -> Option<Diagnostic> {
         let mut ruled = None;
         param.ty.each_named(&mut |id| ruled = Some(id).filter(|id| self.ruled[id.0]));
-        let context = self.context_without_default(ruled.filter(|_| self.options.server)?)?;
-        let message =
-            format!("the server can't create `{context}`, the garde context of this type");
+        let id = ruled.filter(|_| self.options.server)?;
+        let (context, is_certain) = self.context_without_default(id)?;
+        let message = match self.field_ruled[id.0] {
+            false => {
+                format!("the rules of this type are checked only if `{context}` has `Default`")
+            }
+            true if is_certain => {
+                format!("the server can't create `{context}`, the garde context of this type")
+            }
+            true => return None,
+        };
         let help = format!("implement `Default` for `{context}`, or validate in the method");
         Some(Diagnostic::error(message, param.span, "").with_help(help))
     }
@@ -73,12 +85,16 @@ impl Types<'_> {
                 let subject = format!("a value in {subject}");
                 return self.check_rules(rules, &subject, item, wrappers.get(outer..)?);
             }
+            // Such a pattern compiles, and at worst fails the requests of its own method.
+            if let Some((message, help)) = invalid_pattern(rule) {
+                let error = Diagnostic::error(message, rule.span, "").with_help(help);
+                self.modules.diagnostics.push(error.tolerated());
+            }
             let (message, help) = self
                 .wrong_type(rule, subject, ty, wrappers)
-                .or_else(|| wrong_arguments(rule))
+                .or_else(|| wrong_arguments(rule, &self.options.dependencies))
                 .or_else(|| self.private_function(rule))
                 .or_else(|| self.missing_function(rule))
-                .or_else(|| invalid_pattern(rule))
                 .or_else(|| wrong_bounds(rule, ty.without_option()))?;
             Some(Diagnostic::error(message, rule.span, "").with_help(help))
         })
@@ -270,9 +286,11 @@ fn has_length(rule: &Rule, ty: &Type, wrappers: &[Wrapper]) -> bool {
 }
 
 /// Rejects arguments that generated code, which is in another module, cannot evaluate.
-fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
+fn wrong_arguments(rule: &Rule, crates: &[String]) -> Option<Mismatch> {
+    let start = rule.arguments.trim_start_matches("::").split("::").next().unwrap_or_default();
     let help = match (&*rule.name, &rule.kind) {
         _ if rule.is_unique() => return None,
+        ("pattern", _) if start == "super" || crates.iter().any(|it| it == start) => return None,
         ("custom" | "pattern", _) if rule.arguments.starts_with("crate::") => return None,
         ("pattern", _) if syn::parse_str::<syn::LitStr>(&rule.arguments).is_ok() => return None,
         ("custom" | "pattern", _) => "write the full path, starting with `crate::`",
@@ -291,7 +309,7 @@ fn wrong_arguments(rule: &Rule) -> Option<Mismatch> {
     Some((message, help.to_owned()))
 }
 
-/// Rejects common mistakes in a pattern, which would otherwise panic at the first request.
+/// Finds common mistakes in a pattern, which would panic at the first request.
 fn invalid_pattern(rule: &Rule) -> Option<Mismatch> {
     let literal =
         syn::parse_str::<syn::LitStr>(&rule.arguments).ok().filter(|_| rule.name == "pattern")?;

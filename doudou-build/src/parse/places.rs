@@ -7,7 +7,7 @@ use super::modules::ModuleId;
 use super::types::Types;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
-use crate::model::types::{is_decimal, is_text};
+use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
     Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, ident_text,
     is_scalar_union, kebab,
@@ -35,10 +35,11 @@ pub(super) fn place_params(
             .or_else(|| misplaced_limit(place, param, span));
         let rules = types.read_rules(module, param.attrs, &ty.ty);
         let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
-        if let Some(diagnostic) = wrong {
-            types.modules.diagnostics.push(diagnostic);
-            is_valid = false;
-        }
+        let wrong = wrong.or_else(|| types.check_type_rules(ty));
+        let is_checkable = wrong.is_none();
+        is_valid &= wrong.as_ref().is_none_or(|it| it.is_tolerated);
+        types.modules.diagnostics.extend(wrong);
+        types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
         let given = param.place.as_ref().and_then(|place| place.name.as_ref());
         let wire = match (given, place) {
             (Some((name, _)), _) => name.clone(),
@@ -54,6 +55,7 @@ pub(super) fn place_params(
             place,
             ty: ty.clone(),
             rules,
+            is_checkable,
             limit: param.limit,
             separator: param.place.as_ref().and_then(|place| place.separator),
             default: param.default.clone(),
@@ -65,7 +67,21 @@ pub(super) fn place_params(
     is_valid.then_some(placed)
 }
 
-/// Replaces an untagged enum of scalars with a string, unless the parameter is sent as JSON.
+/// Warns of a `serde_json::Number` in a location where it would be read from text.
+fn unreadable_number(place: Place, ty: &TypeRef, defs: &[TypeDef]) -> Option<Diagnostic> {
+    let parts = match (place, &ty.ty) {
+        (Place::Body | Place::Part, _) => return None,
+        (Place::QueryFields, Type::Named(id)) => defs[id.0].kind.parts(),
+        _ => vec![ty],
+    };
+    let number = parts.into_iter().find(|it| is_json_number(it.ty.item(), defs))?;
+    let message = "a `serde_json::Number` can't be read from text: a request with one gets a 400";
+    let help = "take an `f64`, an integer or a `Decimal`";
+    Some(Diagnostic::error(message, number.span, "").with_help(help).tolerated())
+}
+
+/// Replaces a `serde_json::Number` or an untagged enum of scalars with a string, unless the
+/// parameter is sent as JSON.
 fn union_as_scalar(
     param: &ParamSyntax<'_>,
     ty: &TypeRef,
@@ -75,7 +91,7 @@ fn union_as_scalar(
 ) -> Option<TypeRef> {
     let place = place(param, &ty.ty, path, body, defs);
     if matches!(place, Place::Body | Place::Part | Place::Text)
-        || !is_scalar_union(ty.ty.item(), defs)
+        || !(is_scalar_union(ty.ty.item(), defs) || is_json_number(ty.ty.item(), defs))
     {
         return None;
     }
@@ -314,8 +330,9 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
     };
     let data = fields.fields.iter().find(|field| {
         field.ty.is_maybe()
-            || ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
-                .contains(&encoding(&field.ty.ty, defs))
+            || !is_json_number(field.ty.ty.item(), defs)
+                && ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
+                    .contains(&encoding(&field.ty.ty, defs))
     })?;
     refuse(
         format!("`{}` of `{name}` can't be written as a query parameter", data.name),

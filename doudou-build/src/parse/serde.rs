@@ -43,6 +43,8 @@ pub(crate) struct SerdeAttributes {
     pub(crate) serializer: Option<Span>,
     /// Span of the attribute that replaces the deserializer.
     pub(crate) deserializer: Option<Span>,
+    /// Whether `serde_as` replaces the serializer or the deserializer.
+    pub(crate) has_adapter: bool,
     /// Whether `serde_as` adds `default`, as it does for `as = "Option<…>"`.
     pub(crate) implied_default: bool,
     /// Span of `#[skip_serializing_none]`.
@@ -236,6 +238,7 @@ fn read_extension(
                 if outer == "_" {
                     return Ok(());
                 }
+                read.has_adapter = true;
                 if !meta.path.is_ident("deserialize_as") {
                     read.serializer = Some(span);
                 }
@@ -252,7 +255,7 @@ fn read_extension(
             let message =
                 format!("`#[{name}]` isn't supported here: its effect on serde is unknown");
             let help = "write the `#[serde(…)]` attributes on the fields themselves";
-            findings.push(Finding::new(span, message, "").with_help(help));
+            findings.push(Finding::new(span, message, "").with_help(help).tolerated());
         }
         _ => {}
     }

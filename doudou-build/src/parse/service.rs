@@ -130,14 +130,20 @@ fn read_method(
             (verb, path, span)
         }
     };
+    if let Some(warning) = syntax.route.as_ref().and_then(|route| route.warning.clone()) {
+        types.modules.found(module, warning, Reporter::Build);
+    }
+    check_placeholders(types, module, &path, &syntax.params)?;
     let (context, rest) = read_context(types, module, &syntax.params);
     let types_of_params: Vec<_> =
         rest.iter().map(|param| (param, types.read(module, param.ty))).collect();
+    types.in_result = true;
     let output = if contract::is_unit(syntax.output) {
         Some(None)
     } else {
         types.read(module, syntax.output).map(Some)
     };
+    types.in_result = false;
     let error = read_error(types, module, syntax);
     let mut params = Vec::new();
     for (param, ty) in types_of_params {
@@ -180,6 +186,31 @@ fn read_method(
         error: error.ok()?,
         name,
     })
+}
+
+/// Reports the placeholders whose parameter has another location. A server ignores their values,
+/// but a client has none to send.
+fn check_placeholders(
+    types: &mut Types<'_>,
+    module: ModuleId,
+    path: &PathTemplate,
+    params: &[ParamSyntax<'_>],
+) -> Option<()> {
+    let mut result = Some(());
+    for name in path.params() {
+        let named: Vec<_> = params.iter().filter(|param| param.path_name() == name).collect();
+        if let [param] = named[..]
+            && param.location().is_some_and(|kind| kind != "path")
+        {
+            let message = format!("`{name}` is in the path, but its attribute puts it elsewhere");
+            let help = format!("remove the attribute, or remove `{{{name}}}` from the path");
+            match types.options.client {
+                true => result = types.refuse(module, param.ident.span(), message, Some(help)),
+                false => types.tolerate(module, param.ident.span(), message, help),
+            }
+        }
+    }
+    result
 }
 
 /// Returns a method's status: the declared one, that of its first result variant, or the default.

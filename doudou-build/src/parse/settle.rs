@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::types::Types;
-use crate::diagnostics::Span;
-use crate::model::types::is_text;
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::types::{is_json_number, is_text};
 use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph};
 
 /// Maximum number of fields in a struct, including flattened ones.
@@ -59,6 +59,8 @@ impl Types<'_> {
             def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
         });
         self.ruled = self.spread(ruled, |_, def| def.garde.has_rules || has_own_rules(def));
+        let field_ruled = std::mem::take(&mut self.field_ruled);
+        self.field_ruled = self.spread(field_ruled, |_, def| has_own_rules(def));
         for number in new {
             self.check_buffered(TypeId(number));
         }
@@ -263,7 +265,12 @@ impl Types<'_> {
                     Type::Option(inner) | Type::List(inner, None) => inner,
                     ty => ty,
                 };
-                if !is_text(ty, &self.defs) {
+                if is_json_number(ty, &self.defs) {
+                    let message = "a client can't read a `serde_json::Number` from a header";
+                    let error = Diagnostic::error(message, *span, "");
+                    let error = error.with_help("use an `f64`, an integer or a `Decimal`");
+                    self.modules.diagnostics.push(error.tolerated());
+                } else if !is_text(ty, &self.defs) {
                     self.report(
                         *span,
                         "a response header must be a scalar",

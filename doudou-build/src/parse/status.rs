@@ -54,6 +54,25 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of a `#[status]` on a named field of an error whose status is a number, and removes it.
+    pub(super) fn without_idle_status(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        attribute: &Attribute,
+    ) -> syn::Variant {
+        let mut variant = variant.clone();
+        let Ok(status) = attributes::status(attribute, ERRORS) else { return variant };
+        for field in variant.fields.iter_mut().filter(|field| field.ident.is_some()) {
+            for idle in field.attrs.extract_if(.., |it| it.path().is_ident("status")) {
+                let message = format!("the status of `{}` is always {status}", variant.ident);
+                let help = format!("remove this, or write `#[status(\"{}XX\")]`", status / 100);
+                self.tolerate(module, idle.span(), message, help);
+            }
+        }
+        variant
+    }
+
     /// Reads a variant's status or class, and checks its `#[status]` field.
     pub(super) fn read_statuses(
         &mut self,
@@ -104,8 +123,10 @@ impl Types<'_> {
             if derives.all(has_only_known_derives) {
                 let help =
                     "put it on the method, or return an enum with a `#[status]` on each variant";
-                let message = "`#[status]` has no meaning here";
-                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+                let span = self.modules.span(module, attribute.span());
+                let error = Diagnostic::error("`#[status]` has no meaning here", span, "");
+                let was_allowed = super::types::derives(attrs).any(|name| name == "Problem");
+                self.modules.diagnostics.push(error.with_help(help).tolerated_if(was_allowed));
             }
         }
     }

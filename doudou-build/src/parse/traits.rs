@@ -10,6 +10,7 @@ use super::cfg;
 use super::generics::types_of;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::types::{Impls, Types, derives, last_name};
+use crate::diagnostics::Diagnostic;
 use crate::model::{Type, TypeId, TypeRef, Wrapper, ident_text};
 
 const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
@@ -38,17 +39,21 @@ impl Types<'_> {
         self.modules.compiles_output() && !self.impls().is_incomplete
     }
 
-    /// Returns the name of a type's garde context if that certainly lacks `Default`.
-    pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<String> {
+    /// Returns the name of a type's garde context if no `Default` was found for it, and whether it
+    /// certainly has none.
+    pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<(String, bool)> {
         let owner = self.origins[id.0].item;
         let path = super::garde::context(type_attributes(&self.modules.item(owner))?)?;
-        let Resolved::Item(context) = self.modules.resolve(owner.0, &segments_of(&path))? else {
-            return None;
-        };
         let name = last_name(&path);
-        let is_lacking = has_only_known_derives(type_attributes(&self.modules.item(context))?)
-            && !self.item_may_implement(context, &name, &["Default"]);
-        (is_lacking && self.needs_visible_impls()).then_some(name)
+        let Some(Resolved::Item(context)) = self.modules.resolve(owner.0, &segments_of(&path))
+        else {
+            return Some((name, false));
+        };
+        if self.item_may_implement(context, &name, &["Default"]) {
+            return None;
+        }
+        let is_known = has_only_known_derives(type_attributes(&self.modules.item(context))?);
+        Some((name, is_known && self.needs_visible_impls()))
     }
 
     /// Records a field that serde skips if it keeps the current type from being `Send`.
@@ -118,8 +123,8 @@ impl Types<'_> {
         self.error_items.iter().map(|error| takers.contains(error)).collect()
     }
 
-    /// Rejects a type whose wire format does not follow from serde's own derives.
-    pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) {
+    /// Returns whether a type's wire format follows from serde's own derives, and reports it if not.
+    pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) -> bool {
         let name = ident_text(ident);
         let conditional = attrs.iter().filter(|attribute| attribute.path().is_ident("cfg_attr"));
         let derived: Vec<String> = derives(attrs)
@@ -127,6 +132,7 @@ impl Types<'_> {
             .filter(|derive| SERDE.iter().any(|name| derive.starts_with(name)))
             .collect();
         let mut is_manual = self.modules.is_by_hand(id.0, &name);
+        let was_refused = is_manual || derives(attrs).any(|derive| derive.ends_with("_repr"));
         for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|it| it == name)) {
             is_manual = is_manual || self.impls().traits.contains(&(id, missing.to_owned()));
         }
@@ -134,7 +140,7 @@ impl Types<'_> {
             Some(derive) if derive.ends_with("_repr") => (format!("derives `{derive}`"), "integer"),
             Some(derive) => (format!("derives `{derive}`"), "string"),
             None if is_manual => ("implements serde's traits by hand".to_owned(), "string"),
-            None => return,
+            None => return true,
         };
         let path = self.modules.path_to(id.0, &name);
         let message = format!("`{ident}` {cause}: its schema is unknown");
@@ -142,7 +148,9 @@ impl Types<'_> {
             "derive `Serialize` and `Deserialize`, describe it with `#[schema(as = \"…\")]`, or \
              give its schema in build.rs: `.extern_type(\"{path}\", ExternType::{kind}())`"
         );
-        self.refuse::<()>(id.0, ident.span(), message, Some(help));
+        let error = Diagnostic::error(message, self.modules.span(id.0, ident.span()), "");
+        self.modules.diagnostics.push(error.with_help(help).tolerated_if(!was_refused));
+        false
     }
 
     /// Rejects a set item or map key that lacks the traits its collection needs.
@@ -174,8 +182,11 @@ impl Types<'_> {
             _ => return Some(()),
         };
         let message = format!("a `{name}` needs `{}` for this type", needed.join("` and `"));
-        self.report(element.span, message, &help);
-        None
+        // Only deserializing needs the traits, and a server alone doesn't do that with a result.
+        let may_compile = self.is_adapted || self.in_result && !self.options.client;
+        let error = Diagnostic::error(message, element.span, "").with_help(help);
+        self.modules.diagnostics.push(error.tolerated_if(may_compile));
+        may_compile.then_some(())
     }
 
     /// Whether a type may implement one of the traits: by a derive, an `impl` or a macro.

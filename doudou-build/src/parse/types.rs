@@ -38,8 +38,12 @@ pub(crate) struct Types<'a> {
     /// Whether the current type is in a method signature, so generated code must be able to name
     /// it.
     pub(super) in_signature: bool,
+    /// Whether the current type is reached from the result of a method.
+    pub(super) in_result: bool,
     /// Whether the current field is base64-encoded and may therefore be `Bytes`.
     pub(super) as_base64: bool,
+    /// Whether other code than serde's own reads and writes the current field.
+    pub(super) is_adapted: bool,
     /// The aliases being expanded, for cycle detection.
     pub(super) aliases: BTreeSet<ItemId>,
     /// For each valid alias, the last alias of its chain `type A = B; type B = C; …`.
@@ -62,6 +66,9 @@ pub(crate) struct Types<'a> {
     pub(super) deferred: Vec<Deferred>,
     /// For each checked type, whether it or a nested type has rules.
     pub(super) ruled: Vec<bool>,
+    /// Like `ruled`, but only for rules on serialized fields. The first release ignored the others,
+    /// so a place where they can't be checked is only a warning.
+    pub(super) field_ruled: Vec<bool>,
     /// For each checked type, whether serde's internal buffer cannot hold it.
     pub(super) unbuffered: Vec<bool>,
     /// The number of checked entries in `defs`.
@@ -101,7 +108,9 @@ impl<'a> Types<'a> {
             defs: Vec::new(),
             errors: Vec::new(),
             in_signature: true,
+            in_result: false,
             as_base64: false,
+            is_adapted: false,
             aliases: BTreeSet::new(),
             alias_ends: BTreeMap::new(),
             bound: BTreeMap::new(),
@@ -113,6 +122,7 @@ impl<'a> Types<'a> {
             endless: BTreeSet::new(),
             deferred: Vec::new(),
             ruled: Vec::new(),
+            field_ruled: Vec::new(),
             unbuffered: Vec::new(),
             settled: 0,
             defaults: BTreeMap::new(),
@@ -208,7 +218,7 @@ impl<'a> Types<'a> {
                 let item = self.read_part(module, &array.elem);
                 let length = self.read_length(module, &array.len)?;
                 let item = item?;
-                if length > MAX_ARRAY_LENGTH {
+                if length > MAX_ARRAY_LENGTH && !self.is_adapted {
                     let message =
                         format!("serde supports arrays of up to {MAX_ARRAY_LENGTH} items");
                     let help = format!("use a `Vec` with `#[garde(length(equal = {length}))]`");
@@ -373,6 +383,8 @@ impl<'a> Types<'a> {
             ruled: false,
             missing_derives: Vec::new(),
             skipped_rc: None,
+            openings: None,
+            is_opaque: false,
             garde: super::garde::options(attrs),
             validates: derives(attrs).any(|name| name == "Validate"),
             kind,
@@ -415,7 +427,8 @@ impl<'a> Types<'a> {
         if !is_data {
             self.reject_attributes(id.0, attrs, &["schema"]);
         } else if is_derived {
-            self.check_derives(id, ident, attrs);
+            self.is_adapted = !self.check_derives(id, ident, attrs);
+            self.defs[number.0].is_opaque = self.is_adapted;
             self.defs[number.0].missing_derives = self.missing_derives(number, attrs);
         }
         self.reject_status(id.0, &item, attrs);
@@ -436,6 +449,7 @@ impl<'a> Types<'a> {
             _ => None,
         };
         self.current = None;
+        self.is_adapted = false;
         self.in_signature = previous;
         self.bound = bound;
         if let Some(kind) = kind {
@@ -560,6 +574,18 @@ impl<'a> Types<'a> {
         let finding = Finding { help, ..Finding::new(span, message, "") };
         self.modules.found(module, finding, Reporter::Build);
         None
+    }
+
+    /// Warns of a mistake that a released version accepted.
+    pub(super) fn tolerate(
+        &mut self,
+        module: ModuleId,
+        span: SynSpan,
+        message: impl Into<String>,
+        help: impl Into<String>,
+    ) {
+        let finding = Finding::new(span, message, "").with_help(help).tolerated();
+        self.modules.found(module, finding, Reporter::Build);
     }
 
     /// Reports an error at a span from the model.

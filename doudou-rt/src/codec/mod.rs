@@ -67,7 +67,8 @@ pub use media_type::{check_media_type, check_text_type};
 pub use multipart::{Multipart, Part, PartKind, multipart};
 #[doc(hidden)]
 pub use parameter::{
-    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query, required,
+    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,
+    query_without, required,
 };
 pub use rejection::Rejection;
 #[doc(hidden)]
@@ -80,7 +81,7 @@ pub use untagged::Untagged;
 pub use urlencoded::{Encoded, form_fields, query_fields};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
-pub use valid::{Findings, Name, Names};
+pub use valid::{Checkable, Findings, Name, Names, Survey, Unchecked};
 
 /// The former name of [`Rejection`].
 #[deprecated(note = "renamed to `Rejection`")]

@@ -176,6 +176,21 @@ pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
     })
 }
 
+/// Like [`query`], but ignores the fields `keys`, which hold credentials.
+///
+/// # Errors
+///
+/// 400 when a field is missing or has a wrong value.
+pub fn query_without<T: DeserializeOwned>(
+    text: Option<&str>,
+    keys: &[&str],
+) -> Result<T, Rejection> {
+    let is_key =
+        |field: &str| urlencoded::query_fields(Some(field)).any(|it| keys.contains(&&*it.0));
+    let others: Vec<_> = text.unwrap_or_default().split('&').filter(|it| !is_key(it)).collect();
+    query(Some(&others.join("&")))
+}
+
 /// Reads a query. Spaces become `+` in the fields that `keeps_plus` selects.
 fn read_query<T: DeserializeOwned>(
     query: Option<&str>,

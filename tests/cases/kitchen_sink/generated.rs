@@ -340,6 +340,41 @@ static NAMES_0: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
     ],
 };
 
+/// Visits the validated parts of a `NewGood`.
+#[allow(deprecated)]
+fn survey_9(
+    survey: &::doudou_rt::codec::Survey<
+        '_,
+        <
+            crate::cases::kitchen_sink::svc::catalog::NewGood as ::doudou_rt::garde::Validate
+        >::Context,
+    >,
+    value: &crate::cases::kitchen_sink::svc::catalog::NewGood,
+) {
+    survey.field("name", &value.name, |survey, value| {
+        survey.rule(|| ::doudou_rt::garde::rules::length::chars::apply(value, (1, 40)));
+    });
+    survey.field("price", &value.price, |survey, value| {
+        survey.value(value, |_| {});
+    });
+    survey.field("tags", &value.tags, |survey, value| {
+        survey.rule(|| ::doudou_rt::garde::rules::length::simple::apply(value, (0, 5)));
+        survey.each(value.iter().enumerate(), |survey, value| {
+            survey.rule(|| ::doudou_rt::garde::rules::length::chars::apply(value, (1, 10)));
+        });
+    });
+    survey.field("weight_kg", &value.weight_kg, |survey, value| {
+        survey.rule(|| ::doudou_rt::garde::rules::range::apply(value, (Some(0.0), Some(1000.0))));
+    });
+    survey.field("made_in", &value.made_in, |survey, value| {
+        {
+            static PATTERN: ::doudou_rt::garde::rules::pattern::regex::StaticPattern =
+            ::doudou_rt::garde::rules::pattern::regex::init_pattern! { "^[A-Z]{2}$" };
+            survey.rule(|| ::doudou_rt::garde::rules::pattern::apply(value, (&PATTERN,)));
+        }
+    });
+}
+
 /// Calls one of the methods from `get_goods` to `get_me`.
 #[allow(deprecated)]
 #[inline]
@@ -606,6 +641,9 @@ fn decode_post_goods(
     let good: crate::cases::kitchen_sink::svc::catalog::NewGood =
         ::doudou_rt::codec::from_json(&bytes)?;
     let mut findings = ::doudou_rt::codec::Findings::new();
+    findings.survey(&good, |survey, value| {
+        survey.value(value, |survey| survey_9(survey, value));
+    });
     findings.body(&good, &NAMES_9);
     findings.finish()?;
     Ok(good)

@@ -116,11 +116,16 @@ fn a_wrong_option_says_what_to_write() {
         (new().type_attribute("UsersvcServer", "derive(Eq)"), "write `#[derive(Eq)]`"),
         (new().type_attribute("UsersvcServer", "#![must_use]"), "write `#[must_use]`"),
         (new().type_attribute("UsersvcClient", "#[derive(Eq)]"), "can't derive `Eq`"),
-        (with(ExternType::string().with_pattern("(")), "`Id` is not a regular expression"),
-        (with(ExternType::schema(r#"{"type": "strin"}"#)), "`type` must be one of"),
     ] {
         let error = builder.try_compile("svc/mod.rs").unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
+    }
+    for (ty, expected) in [
+        (ExternType::string().with_pattern("("), "`Id` is not a regular expression"),
+        (ExternType::schema(r#"{"type": "strin"}"#), "`type` must be one of"),
+    ] {
+        let warnings = with(ty).try_compile("svc/mod.rs").unwrap().diagnostics.to_string();
+        assert!(warnings.contains(expected), "{warnings}");
     }
 }
 

@@ -27,7 +27,7 @@ fn severities(builder: Builder, signature: &str, items: &str) -> Vec<Severity> {
 }
 
 #[test]
-fn a_problem_of_the_client_is_an_error_only_if_the_client_is_used() {
+fn a_problem_of_the_client_that_a_release_accepted_is_a_warning() {
     let hex = r#"#[serde(serialize_with = "hex")] #[schema(type = "string")]"#;
     for (signature, attribute) in [
         (ECHO, "#[serde(skip_serializing)]"),
@@ -38,20 +38,20 @@ fn a_problem_of_the_client_is_an_error_only_if_the_client_is_used() {
         let item = format!("/** Not for TClient. */ pub struct S {{ {attribute} pub a: u64 }}");
         assert_eq!(severities(configure(), signature, &item), [Warning], "{item}");
         assert_eq!(severities(configure().client(false), signature, &item), [], "{item}");
-        assert_eq!(severities(configure().server(false), signature, &item), [Error], "{item}");
-        assert_eq!(severities(configure(), signature, &(item + CALLER)), [Error], "{attribute}");
+        assert_eq!(severities(configure().server(false), signature, &item), [Warning], "{item}");
+        assert_eq!(severities(configure(), signature, &(item + CALLER)), [Warning], "{attribute}");
     }
 }
 
 #[test]
-fn a_one_sided_format_is_an_error_only_if_it_changes_the_json_type() {
+fn a_one_sided_format_is_reported_if_the_two_formats_may_differ() {
     for (ty, kind, expected) in [
         ("Option<uuid::Uuid>", "string", None),
         ("std::collections::HashMap<String, u8>", "object", None),
         ("Option<chrono::NaiveDate>", "string", Some(Warning)),
         ("Email", "string", Some(Warning)),
-        ("chrono::NaiveDate", "integer", Some(Error)),
-        ("std::time::Duration", "integer", Some(Error)),
+        ("chrono::NaiveDate", "integer", Some(Warning)),
+        ("std::time::Duration", "integer", Some(Warning)),
     ] {
         let attributes = format!(r#"#[serde(deserialize_with = "f")] #[schema(type = {kind:?})]"#);
         let items = format!("pub struct S {{ {attributes} pub a: {ty} }} {CALLER}");

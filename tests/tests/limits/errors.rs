@@ -10,7 +10,9 @@ fn findings_beyond_the_size_limit_are_only_counted() {
     let mut numbers = Numbers(13);
     let random = (0..40).map(|_| (1 << numbers.next(16), 2 + numbers.next(300)));
     let letters = ["k", "/", "\u{1}", "中"].into_iter().cycle();
-    for ((length, count), letter) in [(1_000_000, 100)].into_iter().chain(random).zip(letters) {
+    for ((length, count), letter) in
+        [(1_000_000, 100), (1_000_000, 2_000)].into_iter().chain(random).zip(letters)
+    {
         let groups = json!({ letter.repeat(length): vec![json!({ "n": 0 }); count] });
         let body = json!({ "groups": groups }).to_string();
         let response = post(server(), "/groups", &body);
@@ -30,6 +32,51 @@ fn findings_beyond_the_size_limit_are_only_counted() {
         assert!(pointer.starts_with("/groups/") && pointer.ends_with("/0/n"), "{pointer}");
         assert_eq!(pointer.contains('…'), length * letter.len() > 256);
     }
+}
+
+#[test]
+fn violations_beyond_the_listed_ones_take_no_memory() {
+    const COUNT: usize = 1 << 15;
+    // Each row: the path, the body, an item, and the pointer of the second violation.
+    // `?` is 1 in a valid body, and 0 in an invalid one.
+    let item = r#"{"n":?}"#;
+    let tree = (0..15).fold(format!(r#"{{"Leaf":{item}}}"#), |tree, _| {
+        format!(r#"{{"Pair":{{"left":{tree},"right":{tree}}}}}"#)
+    });
+    let sibling = format!("/tree{}/Pair/right/Leaf/n", "/Pair/left".repeat(14));
+    for (path, body, item, second) in [
+        ("/groups", r#"{"groups":{"a":[@]}}"#, item, "/groups/a/1/n"),
+        ("/items", "[@]", item, "/1/n"),
+        ("/batch", r#"{"plainNumbers":[@]}"#, "?", "/plainNumbers/1"),
+        ("/batch", r#"{"words":[@]}"#, r#""W""#, "/words/1"),
+        ("/batch", r#"{"page":{"in":[@]}}"#, item, "/page/in/1/n"),
+        ("/batch", &format!(r#"{{"tree":{tree}}}"#), "", &sibling),
+    ] {
+        let body = body.replace('@', &vec![item; COUNT].join(","));
+        let [valid, invalid] = [("1", "x"), ("0", "y")]
+            .map(|(n, word)| post(server(), path, &body.replace('?', n).replace('W', word)));
+        assert_eq!([valid.status, invalid.status], [204, 400], "{second}");
+        let allowed = valid.work.bytes_max + 512 * 1024;
+        assert!(invalid.work.bytes_max < allowed, "{second}: {:?}", invalid.work);
+
+        let problem: Value = invalid.text.parse().unwrap();
+        let detail = problem["detail"].as_str().unwrap();
+        assert!(detail.ends_with(&format!("(and {} more)", COUNT - 1)), "{detail}");
+        assert_eq!(problem["errors"][1]["pointer"], second);
+    }
+}
+
+#[test]
+fn a_large_value_keeps_the_violations_of_its_own_rules_and_hidden_fields() {
+    let detail = |body: Value| {
+        let problem: Value = post(server(), "/batch", &body.to_string()).text.parse().unwrap();
+        problem["detail"].as_str().unwrap().to_owned()
+    };
+    let items = |n: u8| vec![json!({ "n": n }); 5_000];
+    let too_long = detail(json!({ "patch": items(0) }));
+    assert!(too_long.ends_with("length is greater than 10 (and 5000 more)"), "{too_long}");
+    let hidden = detail(json!({ "page": { "in": items(1) }, "hidden": [{ "n": 0 }] }));
+    assert!(hidden.contains("/hidden/0/n"), "{hidden}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use futures_util::FutureExt;
 use http_body_util::BodyExt;
 
 use crate::api::{TreesClient, TreesServer};
-use crate::svc::{Forest, Found, Groups, Reply, Rule, RuleError, Trees};
+use crate::svc::{Batch, Forest, Found, Groups, Item, Reply, Rule, RuleError, Trees};
 
 struct Handlers;
 
@@ -23,6 +23,14 @@ impl Trees for Handlers {
     }
 
     async fn post_groups(&self, _: Groups) -> Result<()> {
+        Ok(())
+    }
+
+    async fn post_batch(&self, _: Batch) -> Result<()> {
+        Ok(())
+    }
+
+    async fn post_items(&self, _: Vec<Item>) -> Result<()> {
         Ok(())
     }
 

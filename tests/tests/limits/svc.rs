@@ -1,7 +1,7 @@
 //! A service with types that are costly to decode or to report errors for.
 #![allow(clippy::use_self, reason = "recursive types are spelled as most users spell them")]
 
-use doudou_rt::{EventStream, Result, Upload};
+use doudou_rt::{EventStream, Maybe, Result, Upload};
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -13,6 +13,8 @@ pub trait Trees {
     async fn post_forest(&self, #[query] page: Option<u8>, forest: Forest) -> Result<()>;
     async fn post_form(&self, file: Upload, rule: Option<Rule>) -> Result<Option<String>>;
     async fn post_groups(&self, groups: Groups) -> Result<()>;
+    async fn post_batch(&self, batch: Batch) -> Result<()>;
+    async fn post_items(&self, items: Vec<Item>) -> Result<()>;
     async fn get_rules(&self, levels: u8) -> Result<Vec<Rule>>;
     async fn get_reply(&self, levels: u8) -> Result<Reply>;
     async fn get_events(&self, levels: u8) -> Result<EventStream<Rule>>;
@@ -119,4 +121,44 @@ pub struct Groups {
 pub struct Item {
     #[garde(range(min = 1))]
     pub n: u32,
+}
+
+/// Every way to hold any number of validated values.
+#[derive(Debug, Default, Serialize, Deserialize, Validate)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Batch {
+    #[garde(inner(range(min = 1)))]
+    pub plain_numbers: Vec<u32>,
+    #[garde(inner(inner(pattern("^x"))))]
+    pub words: Option<Vec<String>>,
+    #[garde(dive)]
+    #[serde(skip_serializing_if = "Maybe::is_absent")]
+    pub patch: Maybe<Items>,
+    #[garde(dive)]
+    pub page: Option<Box<Page<Item>>>,
+    #[garde(dive)]
+    pub tree: Option<Tree>,
+    /// Generated code can't read this field.
+    #[garde(dive)]
+    hidden: Vec<Item>,
+}
+
+#[derive(Debug, Serialize, Deserialize, Validate)]
+pub struct Items(#[garde(length(max = 10), dive)] pub Vec<Item>);
+
+#[derive(Debug, Serialize, Deserialize, Validate)]
+pub struct Page<T: Validate<Context = ()>> {
+    #[garde(dive)]
+    pub r#in: Vec<T>,
+}
+
+#[derive(Debug, Serialize, Deserialize, Validate)]
+pub enum Tree {
+    Leaf(#[garde(dive)] Item),
+    Pair {
+        #[garde(dive)]
+        left: Box<Tree>,
+        #[garde(dive)]
+        right: Box<Tree>,
+    },
 }

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod api;
+mod declarations;
 mod documents;
 mod service;
 

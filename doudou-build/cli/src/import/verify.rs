@@ -51,8 +51,8 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
             // A warning never costs more than the rules, such as a pattern that isn't portable.
             let start = span.range().start;
             let is_pattern = source.text.get(..start).is_some_and(|it| it.ends_with("pattern("));
-            let part =
-                source.part_at(start).filter(|_| found.severity == Severity::Error || is_pattern);
+            let is_mistake = found.severity == Severity::Error || found.is_tolerated;
+            let part = source.part_at(start).filter(|_| is_mistake || is_pattern);
             refused.extend(part.map(|part| (part, &*found.message)));
         }
         // Backwards, so that a removal doesn't shift the remaining indices.

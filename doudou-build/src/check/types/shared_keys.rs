@@ -72,7 +72,7 @@ pub(super) fn check_flattened(
         let keys = Keys::of(service, &field.ty.ty);
         for (name, span) in &keys.of_enums {
             if let Some(first) = names.get(*name) {
-                diagnostics.push(super::duplicate(name, *span, *first));
+                diagnostics.push(super::duplicate(name, *span, *first).tolerated());
             }
         }
         for (other, its) in &earlier {
@@ -103,7 +103,10 @@ pub(super) fn check_tagged(service: &Service, ty: &Type, tag: &str) -> Option<Di
     {
         return None;
     }
-    Keys::of(service, ty).of_enums.get(tag).map(|span| super::duplicate(tag, *span, None))
+    Keys::of(service, ty)
+        .of_enums
+        .get(tag)
+        .map(|span| super::duplicate(tag, *span, None).tolerated())
 }
 
 /// Whether serde leaves the keys of a flattened type for the flattened fields after it.

@@ -25,6 +25,15 @@ impl Modules {
         })
     }
 
+    /// Returns a path to an item that is valid wherever the item `other` can be named.
+    pub(crate) fn reach_like(&mut self, id: ItemId, other: ItemId) -> Option<String> {
+        let entry = self.path(self.entry?).to_vec();
+        let depths = usize::from(self.crate_name.is_none())..=entry.len();
+        let mut viewers = depths.map(|depth| &entry[..depth]);
+        let viewer = viewers.find(|it| self.visible_path(&Target::Item(other), it, 0).is_some())?;
+        self.visible_path(&Target::Item(id), viewer, 0)
+    }
+
     fn visible_path(&mut self, target: &Target, viewer: &[String], depth: usize) -> Option<String> {
         let (home, name) = match *target {
             Target::Item(id) => (id.0, declaration(&self.item(id))?.0),

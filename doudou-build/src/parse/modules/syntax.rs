@@ -63,7 +63,7 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
         span = span.part(within.start + 1..within.end + 1);
     }
     let diagnostic = Diagnostic::error(finding.message, span, finding.label);
-    Diagnostic { reporter, help: finding.help, ..diagnostic }
+    Diagnostic { reporter, help: finding.help, ..diagnostic }.tolerated_if(finding.is_tolerated)
 }
 
 /// Returns the offset at which nesting is deep enough to overflow the parser's stack. Brackets in

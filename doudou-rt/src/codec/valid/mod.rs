@@ -1,7 +1,11 @@
 //! Validates parameters and bodies against their `#[garde(…)]` rules.
 
+mod checkable;
+mod survey;
 mod violation;
 
+pub use checkable::{Checkable, Unchecked};
+pub use survey::Survey;
 pub use violation::Violations;
 
 use super::pointer::{self, InBody};
@@ -100,6 +104,9 @@ pub struct Findings {
     /// The violations that the response lists.
     listed: Vec<Violation>,
     count: usize,
+    /// The result of a survey, which replaces the next validation: violations to list, and the
+    /// number of the others.
+    surveyed: Option<(Report, usize)>,
 }
 
 impl Findings {
@@ -140,6 +147,18 @@ impl Findings {
         self.record(rule, result, &|| Location::Parameter { parameter: None, place });
     }
 
+    /// Counts the violations in the parts of the value that is validated next, if it is large.
+    ///
+    /// If there are more than a response lists, they replace that validation, which would keep all
+    /// of them in memory.
+    pub fn survey<T: Validate<Context: Default>>(
+        &mut self,
+        value: &T,
+        visit: impl Fn(&Survey<'_, T::Context>, &T),
+    ) {
+        self.surveyed = survey::run(&|survey| visit(survey, value));
+    }
+
     /// Validates a parameter against the rules of its type.
     pub fn parameter<T: Validate<Context: Default>>(
         &mut self,
@@ -148,14 +167,14 @@ impl Findings {
         value: &T,
         names: &'static Names,
     ) {
-        if let Err(report) = value.validate() {
+        if let Err(report) = self.validate(value) {
             self.report(&report, names, &|_| Location::parameter(place, name));
         }
     }
 
     /// Validates a JSON body against the rules of its type.
     pub fn body<T: Validate<Context: Default>>(&mut self, value: &T, names: &'static Names) {
-        if let Err(report) = value.validate() {
+        if let Err(report) = self.validate(value) {
             self.report(&report, names, &|segments| Location::Body {
                 pointer: pointer_to(segments),
             });
@@ -169,7 +188,7 @@ impl Findings {
         value: &T,
         names: &'static Names,
     ) {
-        if let Err(report) = value.validate() {
+        if let Err(report) = self.validate(value) {
             self.report(&report, names, &|segments| {
                 let parameter = segments.first().map(|&name| name.to_owned());
                 Location::Parameter { parameter, place }
@@ -184,7 +203,7 @@ impl Findings {
         value: &T,
         names: &'static Names,
     ) {
-        if let Err(report) = value.validate() {
+        if let Err(report) = self.validate(value) {
             self.report(&report, names, &|segments| Location::part(name, pointer_to(segments)));
         }
     }
@@ -214,6 +233,12 @@ impl Findings {
             return Ok(());
         }
         Err(super::failed(E::from(Violations(self.listed))))
+    }
+
+    fn validate<T: Validate<Context: Default>>(&mut self, value: &T) -> Result<(), Report> {
+        let Some((report, unlisted)) = self.surveyed.take() else { return value.validate() };
+        self.count += unlisted;
+        Err(report)
     }
 
     fn record(&mut self, rule: &'static str, result: garde::Result, at: &dyn Fn() -> Location) {

@@ -68,13 +68,13 @@ fn changes_of_tables_are_logged_although_the_server_never_starts() {
         let mut example = Example::spawn(home(), &variables);
         assert_eq!(example.exit_code(), Some(1));
         let errors = example.output("stderr");
-        let line = errors.lines().find(|line| line.contains("syncing"))?.to_owned();
+        let line = errors.lines().find(|line| line.contains("table `users`"))?.to_owned();
         assert!(example.output("logs/app.log").contains(&line));
         Some(line)
     };
     assert!(is_of_sync(&logged(("GDD_LOG_FORMAT", "text")).unwrap()));
     let event: serde_json::Value = logged(("GDD_LOG_FORMAT", "json")).unwrap().parse().unwrap();
-    assert_eq!([&event["level"], &event["fields"]["table"]], ["INFO", "user"]);
+    assert_eq!([&event["level"], &event["fields"]["table"]], ["INFO", "users"]);
     assert_eq!(logged(("GDD_LOG_LEVEL", "warn")), None);
 }
 

@@ -1,7 +1,6 @@
 //! Generates the data layer of a domain from a build script.
 
 mod schema;
-mod statements;
 mod table;
 mod value;
 

@@ -5,7 +5,7 @@
 
 use doudou_build::syntax::Code;
 
-use super::statements;
+use super::table::escape;
 use crate::model::{
     Action, Check, Column, ColumnType, DefaultValue, ForeignKey, Generated, Index, IndexKey,
     IndexKind, IndexPart, Table, TableOptions,
@@ -13,24 +13,23 @@ use crate::model::{
 use crate::parse::bindings::{PREFIX, TableBinding};
 
 pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
-    code.push("\nmod doudou_schema {\nuse super::doudou_db::{Backend, Constant, Kind, Shape, Statements, model::*};");
-    for binding @ TableBinding { table, module, fields, .. } in tables {
+    code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, model::*};");
+    for TableBinding { table, module, fields, .. } in tables {
         let deleted = fields.iter().position(|field| field.deleted);
         code.push(&format!(
             "
             pub(super) static {}: Shape = Shape::new(
                 {module}_table,
                 {deleted:?},
-                &super::TABLES,",
-            module.to_uppercase(),
-        ));
-        statements::write(code, binding);
-        code.push(&format!(
-            ");
+                &super::TABLES,
+                super::{}::doudou_fields,
+            );
 
             fn {module}_table(prefix: &str) -> Table {{
                 {}
             }}",
+            module.to_uppercase(),
+            escape(module),
             table.source(false)
         ));
     }

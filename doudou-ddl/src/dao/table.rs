@@ -42,6 +42,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
         }}"
     ));
     new_row(code, binding, row);
+    field_types(code, binding, row);
     table_impl(code, binding, row);
     key_impl(code, binding, row);
     code.push(&format!(
@@ -50,8 +51,10 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
             const WIDTH: usize = {};
 
             fn read(cells: &mut db::Cells<'_>) -> db::Result<Self> {{
+                cells.expect(&{:?})?;
                 Ok(Self {{",
-        binding.fields.len()
+        binding.fields.len(),
+        binding.table.columns.iter().map(|column| &column.name).collect::<Vec<_>>()
     ));
     read_fields(code, &binding.layout);
     code.push("})\n}\n}\n}");
@@ -69,7 +72,7 @@ fn summary(code: &mut Code, docs: &str, fallback: &str) {
 }
 
 /// Escapes a module name that is a Rust keyword.
-fn escape(name: &str) -> String {
+pub(super) fn escape(name: &str) -> String {
     match name {
         "crate" | "self" | "super" => format!("{name}_"),
         _ if name == "gen" || syn::parse_str::<syn::Ident>(name).is_err() => format!("r#{name}"),
@@ -105,7 +108,7 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
 }
 
 /// Whether an insert must set the column.
-pub(super) fn is_required(column: &Column) -> bool {
+fn is_required(column: &Column) -> bool {
     let is_computed = column.auto_increment || column.generated.is_some();
     !(column.nullable || column.default.is_some() || is_computed)
 }
@@ -157,12 +160,25 @@ fn bind(field: &FieldBinding) -> String {
     let access = format!("self.{}", field.access);
     match &field.conversion {
         Conversion::None => format!("db::Field::bind(&{access})"),
-        Conversion::Json => format!("db::Bound::json(&{access})"),
+        Conversion::Json => format!("db::Bound::readable_json(&{access})"),
         Conversion::OptionalJson => {
-            format!("{access}.as_ref().map_or(db::Bound::Null, db::Bound::json)")
+            format!("{access}.as_ref().map_or(db::Bound::Null, db::Bound::readable_json)")
         }
         Conversion::TryFrom(ty) => format!("db::Bound::convert::<{ty}>({access}.clone())"),
     }
+}
+
+fn field_types(code: &mut Code, binding: &TableBinding, row: &str) {
+    code.push("\npub(super) const doudou_fields: &[db::FieldType] = &[");
+    for FieldBinding { ty, conversion, access, .. } in &binding.fields {
+        code.push(&match conversion {
+            Conversion::TryFrom(_) => {
+                format!("db::FieldType::converted::<{ty}, {row}, _>(|row| &row.{access}),")
+            }
+            _ => format!("db::FieldType::of::<{ty}>(),"),
+        });
+    }
+    code.push("];");
 }
 
 fn table_impl(code: &mut Code, binding: &TableBinding, row: &str) {

@@ -37,7 +37,8 @@ pub enum Error {
         /// a violation caused by a cascade.
         constraint: Option<String>,
     },
-    /// A value does not fit its column or a check, or a sort name, page or cursor is invalid.
+    /// A value does not fit its column or a check, a list is too long, or a sort name, page or
+    /// cursor is invalid.
     #[error("{message}")]
     #[non_exhaustive]
     Invalid {
@@ -81,6 +82,12 @@ pub enum Error {
     /// Another transaction held a lock for too long.
     #[error("timed out waiting for a lock of another transaction")]
     LockTimeout,
+    /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped.
+    ///
+    /// Outside a transaction, a write may still have taken effect if it ended at that moment or
+    /// the server could not be reached.
+    #[error("the statement took longer than DB_TIMEOUT_MS; make it faster, or raise that limit")]
+    Timeout,
     /// A transaction's closure used an outer `Db` handle instead of the one it received.
     #[error("this handle is outside the open transaction; use the `db` that the closure receives")]
     Outside,

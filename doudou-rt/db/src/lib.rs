@@ -13,6 +13,7 @@
 //!
 //! The guide is `docs/guides/data-layer.md` in the repository.
 
+mod backend;
 mod db;
 mod driver;
 mod env;
@@ -24,17 +25,18 @@ mod sql;
 mod table;
 mod value;
 
-pub use db::{Db, Isolation, Page, Slice, Transaction};
+pub use backend::Backend;
+pub use db::{Db, Page, Slice, Transaction};
 pub use doudou_macros::Value;
 pub use error::{BoxError, Error, Index, Result};
 #[doc(hidden)]
 pub use metrics::gather;
-pub use options::{Options, SyncMode};
+pub use options::{Isolation, Options, SyncMode};
 pub use query::{
     Aggregate, Assign, Column, Condition, Expr, Filter, Insert, IntoInsert, IntoQuery, Maybe, Now,
     Operand, Optional, Order, Presence, Query, Required, Selection, Set, Sortable, count, now,
 };
-pub use sql::{Backend, Sql};
+pub use sql::Sql;
 pub use table::{Keyed, Shape, Table, Tables};
 pub use value::{Arguments, Bound, Cell, Cells, Field, Json, Number, Read, Value};
 
@@ -75,6 +77,6 @@ macro_rules! include_tables {
 pub mod __private {
     pub use doudou_ddl::model;
 
-    pub use crate::table::{Constant, Kind, Statements};
+    pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
 }

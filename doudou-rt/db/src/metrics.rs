@@ -61,7 +61,7 @@ pub fn gather() -> Vec<MetricFamily> {
     let pools = metrics.pools.lock().unwrap_or_else(PoisonError::into_inner);
     let sizes = pools.iter().filter_map(Weak::upgrade).map(|pool| pool.size());
     let (open, idle) = sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1));
-    metrics.connections.with_label_values(&["idle"]).set(idle);
-    metrics.connections.with_label_values(&["busy"]).set((open - idle).max(0));
+    metrics.connections.with_label_values(&["idle"]).set(idle as i64);
+    metrics.connections.with_label_values(&["busy"]).set(open.saturating_sub(idle) as i64);
     metrics.registry.gather()
 }

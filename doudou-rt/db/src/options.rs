@@ -23,6 +23,31 @@ pub enum SyncMode {
     Off,
 }
 
+/// An isolation level. Transactions on SQLite are always serializable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Isolation {
+    /// Reads see uncommitted changes.
+    ReadUncommitted,
+    /// Each read sees the latest committed state.
+    ReadCommitted,
+    /// All reads see one snapshot. This is MySQL's default.
+    RepeatableRead,
+    /// Reads lock their rows against writers.
+    Serializable,
+}
+
+impl Isolation {
+    pub(crate) fn as_sql(self) -> &'static str {
+        match self {
+            Self::ReadUncommitted => "READ UNCOMMITTED",
+            Self::ReadCommitted => "READ COMMITTED",
+            Self::RepeatableRead => "REPEATABLE READ",
+            Self::Serializable => "SERIALIZABLE",
+        }
+    }
+}
+
 /// The settings of a connection pool. Each field names its variable.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -34,6 +59,9 @@ pub struct Options {
     pub pool_size: u32,
     /// `DB_WAIT_MS`: the longest wait for a connection, or for SQLite's lock. Default: 30 s.
     pub wait: Duration,
+    /// `DB_TIMEOUT_MS`: the longest time of one statement; a longer one is stopped and fails with
+    /// [`Error::Timeout`]. Default: no limit, also written as 0.
+    pub timeout: Option<Duration>,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
@@ -56,7 +84,7 @@ impl Target {
                 let (options, ignored) =
                     ConnectOptions::parse_url(url).map_err(|error| error.to_string())?;
                 for name in ignored {
-                    tracing::warn!("ignoring the parameter `{name}` of the database URL");
+                    doudou_text::log!(WARN, "ignoring the parameter `{name}` of the database URL");
                 }
                 Ok(Self::MySql(Box::new(options)))
             }
@@ -87,6 +115,7 @@ impl Options {
             prefix: String::new(),
             pool_size: 10,
             wait: Duration::from_secs(30),
+            timeout: None,
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
             warn_unindexed: development,
@@ -148,6 +177,7 @@ impl Options {
             prefix: get("DB_PREFIX").unwrap_or_default(),
             pool_size: number(get, "DB_POOL_SIZE")?.map_or(base.pool_size, NonZeroU32::get),
             wait: number(get, "DB_WAIT_MS")?.map(NonZeroU32::get).map_or(base.wait, millis),
+            timeout: number(get, "DB_TIMEOUT_MS")?.filter(|limit| *limit > 0).map(millis),
             slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
             sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
                 None => base.sync,

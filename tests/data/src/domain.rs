@@ -138,3 +138,30 @@ pub struct Reading {
     #[dd(default = 0.1)]
     pub level: f32,
 }
+
+/// A table that some tests create as another tool would.
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Sale {
+    #[dd(pk, auto)]
+    pub id: i64,
+    pub at: DateTime<Utc>,
+    pub price: Decimal,
+    pub token: uuid::Uuid,
+    pub paid: bool,
+}
+
+/// Columns that can hold more than their fields can read.
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Narrow {
+    #[dd(pk, auto, type = "int")]
+    pub id: u8,
+    #[dd(type = "int")]
+    pub small: Option<u8>,
+    #[sqlx(try_from = "u32")]
+    #[dd(default = 0)]
+    pub digit: u8,
+    #[dd(type = "varchar(20)", default = "'nowhere'")]
+    pub dept: Dept,
+    pub stats: doudou_db::Json<std::collections::HashMap<String, Option<f64>>>,
+    pub document: Option<serde_json::Value>,
+}

@@ -7,12 +7,11 @@ use std::time::Instant;
 
 use super::lease::{Lease, Slot};
 use super::session::Session;
+use crate::backend::{self, Backend};
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::metrics::METRICS;
-use crate::options::{Options, Target};
-use crate::sql::{Backend, Dialect, Statement};
-use crate::value::Row;
+use crate::options::Options;
 
 tokio::task_local! {
     /// Identities of the handles on which the running transactions were begun. Using one inside the
@@ -23,7 +22,7 @@ tokio::task_local! {
 /// A database: a pool, a single connection or a transaction. Clones are cheap and share it.
 ///
 /// Every operation is atomic, and fails with an [`Error`]. If its future is dropped, it either
-/// takes full effect or none.
+/// takes full effect or none, and its statement is stopped.
 #[derive(Clone)]
 pub struct Db {
     /// The fixed connection, if any, and the transaction depth of this handle.
@@ -33,8 +32,8 @@ pub struct Db {
 
 pub(super) struct Shared {
     pub(super) pool: Arc<Pool>,
-    pub(super) dialect: Dialect,
     pub(super) options: Options,
+    pub(super) uses_returning: bool,
     /// Removes a test database when the last handle is dropped.
     pub(super) cleanup: OnceLock<Box<dyn Send + Sync>>,
 }
@@ -55,38 +54,28 @@ impl Db {
     /// Connects with the given options. Fails at once with [`Error::Connection`] if the database is
     /// not reachable.
     pub async fn connect_with(options: Options) -> Result<Self> {
-        let (pool, dialect) = Box::pin(Pool::open(&options)).await?;
-        Ok(Self::new(Arc::new(pool), dialect, options))
+        Ok(Self::new(Box::pin(backend::open(&options)).await?, options))
     }
 
-    fn new(pool: Arc<Pool>, dialect: Dialect, options: Options) -> Self {
+    pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
-        Self {
-            pinned: None,
-            shared: Arc::new(Shared { pool, dialect, options, cleanup: OnceLock::new() }),
-        }
+        let shared = Shared { pool, options, uses_returning: true, cleanup: OnceLock::new() };
+        Self { pinned: None, shared: Arc::new(shared) }
     }
 
-    /// Treats MariaDB as MySQL, which lacks `RETURNING`. For tests, on a handle without clones.
+    /// Acts as on a server that lacks `RETURNING`. For tests, on a handle without clones.
     #[doc(hidden)]
     #[must_use]
     pub fn without_returning(mut self) -> Self {
         if let Some(shared) = Arc::get_mut(&mut self.shared) {
-            shared.dialect.returning = shared.dialect.is_sqlite();
+            shared.uses_returning = shared.pool.source.builder().can.update_returns;
         }
         self
     }
 
     /// Returns the kind of database.
     pub fn backend(&self) -> Backend {
-        self.dialect().backend
-    }
-
-    /// Returns sqlx's pool if the database is SQLite. It is outside any transaction.
-    ///
-    /// From then on, every operation returns its connection to that pool, which is slower.
-    pub fn sqlite_pool(&self) -> Option<&sqlx::SqlitePool> {
-        self.shared.pool.share()
+        Backend::of(&self.shared.options.target)
     }
 
     /// Returns a handle that keeps one connection until its last clone is dropped.
@@ -102,25 +91,31 @@ impl Db {
 
     /// Checks that the database answers.
     pub async fn ping(&self) -> Result<()> {
-        self.fetch("ping", self.dialect().raw("SELECT 1", &[])?).await.map(drop)
+        self.run_script("ping", "SELECT 1", Vec::new(), false).await.map(drop)
     }
 
     /// Returns a readiness check for `Server::ready_check`.
+    ///
+    /// It fails if the database does not answer, and with [`Error::ReadOnly`] if a server that
+    /// accepted writes no longer does. A replica that never accepted any passes.
     pub fn ready(&self) -> impl Fn() -> Check + Clone + Send + Sync + use<> {
         let db = self.clone();
         move || {
             let db = db.clone();
-            Box::pin(async move { db.ping().await })
+            Box::pin(async move {
+                let check = async || db.session("").await?.lease.connection()?.check().await;
+                match check().await {
+                    // A new connection may reach the new primary.
+                    Err(Error::ReadOnly) => check().await,
+                    result => result,
+                }
+            })
         }
     }
 
     /// Closes the pool, after waiting for the connections that are in use.
     pub async fn close(&self) {
         self.shared.pool.close().await;
-    }
-
-    pub(super) fn dialect(&self) -> &Dialect {
-        &self.shared.dialect
     }
 
     pub(super) fn identity(&self) -> usize {
@@ -134,8 +129,8 @@ impl Db {
         if OUTSIDE.try_with(|outside| outside.contains(&self.identity())).unwrap_or(false) {
             return Err(Error::Outside);
         }
-        let Shared { pool, dialect, options, .. } = &*self.shared;
-        let (lease, depth) = if let Some((slot, depth)) = &self.pinned {
+        let Shared { pool, options, .. } = &*self.shared;
+        let (mut lease, depth) = if let Some((slot, depth)) = &self.pinned {
             let guard = tokio::time::timeout(options.wait, Arc::clone(slot).lock_owned()).await;
             let mut lease = Lease::Nested(guard.map_err(|_| Error::PoolTimeout)?);
             // A nested transaction that was dropped has left its savepoint open.
@@ -147,26 +142,14 @@ impl Db {
             METRICS.waits.observe(start.elapsed().as_secs_f64());
             (Lease::Pooled(connection?), 0)
         };
-        Ok(Session { lease, dialect, options, operation, depth })
-    }
-
-    pub(super) async fn fetch(
-        &self,
-        operation: &'static str,
-        statement: Statement,
-    ) -> Result<Vec<Row>> {
-        Ok(self.session(operation).await?.run(statement, true).await?.rows)
-    }
-}
-
-/// Uses an existing pool, without a table prefix.
-///
-/// Sorting decimals fails unless the pool came from [`Db::sqlite_pool`]: it needs a collation.
-impl From<sqlx::SqlitePool> for Db {
-    fn from(pool: sqlx::SqlitePool) -> Self {
-        let url = format!("sqlite:{}", pool.connect_options().get_filename().display());
-        let options = Options::defaults(Target::Sqlite(url), cfg!(debug_assertions));
-        Self::new(Arc::new(Pool::shared(pool)), Dialect::new(Backend::Sqlite, ""), options)
+        lease.connection()?.refresh().await?;
+        Ok(Session {
+            lease,
+            builder: pool.source.builder(),
+            shared: &self.shared,
+            operation,
+            depth,
+        })
     }
 }
 

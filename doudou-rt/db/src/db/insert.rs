@@ -1,25 +1,27 @@
 //! Inserts.
 
 use std::mem::discriminant;
-use std::slice;
 
+use doudou_ddl::model::DefaultValue;
 use futures_util::future::BoxFuture;
 
 use super::handle::Db;
 use super::session::Session;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
-use crate::sql::tree::{Change, Changes, Rows};
-use crate::table::{Shape, Table as _};
-use crate::value::{Bound, Row};
+use crate::sql::tree::{Change, Changes, Function, Node, Projection, Rows, Select, Term};
+use crate::sql::{Capabilities, InsertMode};
+use crate::table::{Shape, Table as _, Type};
+use crate::value::{Bound, Fetched};
 
-/// SQLite's limit on arguments per statement; MySQL's is 65,535.
-const MAX_ARGUMENTS: usize = 32_766;
+/// Limits of one statement of `insert_many`, below those of the database.
+const MAX_ROWS: usize = 1000;
+const MAX_BYTES: usize = 32 << 20;
 
 /// Returns the values of a new row. An `auto` column that is 0 is left to the database.
 pub(super) fn values<I: IntoInsert>(row: I) -> Changes {
     let (mut changes, columns) = (row.into_insert().0, I::Table::shape().columns());
-    if let Some(at) = changes.0.iter().position(|(column, _)| columns[*column].auto_increment)
+    if let Some(at) = changes.0.iter().position(|(column, _)| columns[*column].is_auto)
         && matches!(changes.0[at].1, Change::To(Bound::Integer(0) | Bound::Null))
     {
         changes.0.remove(at);
@@ -30,8 +32,9 @@ pub(super) fn values<I: IntoInsert>(row: I) -> Changes {
 impl Db {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     pub async fn insert<I: IntoInsert>(&self, row: I) -> Result<I::Table> {
-        let row = values(row);
-        self.session("insert").await?.insert(I::Table::shape(), &row, None).await?.read(0)
+        let (row, mut session) = (values(row), self.session("insert").await?);
+        let inserted = session.insert(I::Table::shape(), row, None).await;
+        session.end_with_row(inserted).await
     }
 
     /// Inserts all rows in order, or none. Returns their number.
@@ -46,19 +49,16 @@ impl Db {
     }
 
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
-        let batches = batches(&mut rows, self.dialect().max_packet.unwrap_or(64 << 20) / 2);
         let mut session = self.session("insert_many").await?;
-        if batches.len() < 2 {
-            return session.insert_batches(shape, batches).await;
-        }
-        session.begin().await?;
-        let result = session.insert_batches(shape, batches).await;
-        session.end(result).await
+        let batches = batches(&mut rows, &session.builder.can);
+        let inserted = session.insert_batches(shape, batches).await;
+        session.end(inserted).await
     }
 }
 
 /// Splits rows into the statements of `insert_many`.
-fn batches(rows: &mut [Changes], max_bytes: usize) -> Vec<&mut [Changes]> {
+fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
+    let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
     let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
     let size = |(_, change): &(usize, Change)| match change {
         Change::To(Bound::Text(text) | Bound::Decimal(text)) => 48 + text.len(),
@@ -68,7 +68,7 @@ fn batches(rows: &mut [Changes], max_bytes: usize) -> Vec<&mut [Changes]> {
     let (mut batches, mut rest) = (Vec::new(), rows);
     while let Some(first) = rest.first() {
         let mut bytes = 0;
-        let most = MAX_ARGUMENTS.checked_div(first.0.len()).unwrap_or(1).min(1000);
+        let most = can.max_arguments.checked_div(first.0.len()).unwrap_or(1).min(MAX_ROWS);
         let fitting = rest.iter().take(most).take_while(|row| {
             let is_alike = row.0.iter().zip(&first.0).all(|(own, first)| {
                 bytes += size(own);
@@ -90,54 +90,79 @@ impl Session<'_> {
         shape: &'static Shape,
         batches: Vec<&mut [Changes]>,
     ) -> Result<u64> {
+        let narrow_id = shape.columns().iter().position(|column| column.outgrows_field());
+        if batches.len() > 1 || narrow_id.is_some() {
+            self.begin().await?;
+        }
         let mut inserted = 0;
         for batch in batches {
-            inserted += self
-                .write(self.dialect.insert_many(shape, batch)?, false, batch, None)
-                .await?
-                .affected;
+            self.check_defaults(shape, &batch[0])?;
+            let statement = self.builder.insert(shape, batch, InsertMode::default())?;
+            inserted += self.write(statement, false, batch, None).await?.affected;
+        }
+        if let Some(column) = narrow_id {
+            let largest = Projection::Terms(vec![Term { column, function: Some(Function::Max) }]);
+            let rows = Rows::new(shape, Node::Absent).with_deleted();
+            let found = self.select(&Select { projection: largest, ..Select::new(rows) }).await?;
+            shape.columns()[column].check_all(&found)?;
         }
         Ok(inserted)
     }
 
-    /// Inserts a row and returns it. For `lock`, see `Dialect::insert_or_lock`.
+    /// Fails if a row would get a literal default that its field cannot read.
+    fn check_defaults(&self, shape: &'static Shape, row: &Changes) -> Result<()> {
+        for (at, column) in shape.columns().iter().enumerate() {
+            if let Some(DefaultValue::Literal(text)) = &column.default
+                && !column.is_always_readable
+                && !matches!(column.ty, Type::Time(_))
+                && row.get(at).is_none()
+            {
+                self.builder.check(shape, at, Bound::Text(text.clone()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Inserts a row and returns it. It may leave a transaction for [`Self::end`].
+    ///
+    /// For `lock`, see [`InsertMode::lock`].
     pub(super) async fn insert(
         &mut self,
         shape: &'static Shape,
-        row: &Changes,
+        row: Changes,
         lock: Option<Index>,
-    ) -> Result<Row> {
-        let (rows, table) = (slice::from_ref(row), shape.name());
-        let statement = match lock {
-            Some(index) => self.dialect.insert_or_lock(shape, row, index)?,
-            None => self.dialect.insert(shape, row, self.dialect.returning)?,
-        };
-        if self.dialect.returning {
-            let mut outcome = self.write(statement, true, rows, None).await?;
-            return outcome.rows.pop().ok_or(Error::NotFound { table });
-        }
-        let is_known = |column: &usize| {
-            row.value(*column).is_some() || shape.columns()[*column].auto_increment
-        };
-        if shape.key().is_empty() || !shape.key().iter().all(is_known) {
+    ) -> Result<Fetched> {
+        let (table, columns) = (shape.name(), shape.columns());
+        let returning = self.builder.can.insert_returns && self.shared.uses_returning;
+        let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
+        if !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known)) {
             return Err(Error::Unsupported(format!(
-                "MySQL cannot return a row of `{table}` without its key; set it or use `insert_many`"
+                "{} cannot return a row of `{table}` without its key; set it or use `insert_many`",
+                self.builder.can.name
             )));
         }
-        self.begin().await?;
-        let result = match self.run(statement, false).await {
-            Ok(done) => {
-                let value = |column: &usize| {
-                    self.dialect.stored(
-                        row.value(*column).unwrap_or(&done.id.into()),
-                        &shape.columns()[*column],
-                    )
-                };
-                let key = shape.key().iter().map(value).collect();
+        self.check_defaults(shape, &row)?;
+        let stored = |at: &usize| Some(self.builder.stored(shape, *at, row.value(*at)?));
+        let key: Vec<_> = shape.key().iter().filter(|_| !returning).map(stored).collect();
+        let forms = self.builder.forms(shape);
+        let is_unsure = |at: usize| {
+            let is_computed = columns[at].may_compute_unreadable();
+            (is_computed || forms[at].is_foreign && !columns[at].is_auto) && row.get(at).is_none()
+        };
+        let needs_undo = !returning || (0..columns.len()).any(is_unsure);
+        let mut rows = [row];
+        let statement = self.builder.insert(shape, &mut rows, InsertMode { returning, lock })?;
+        if needs_undo {
+            self.begin().await?;
+        }
+        let result = match self.write(statement, returning, &rows, None).await {
+            Ok(done) if !returning => {
+                let key = key.into_iter().map(|value| value.unwrap_or(done.id.into())).collect();
                 self.read_back(Rows::by(shape, shape.key(), key).with_deleted()).await
             }
-            Err(error) => Err(error),
+            Ok(done) if done.rows.is_empty() => Err(Error::NotFound { table }),
+            other => other.map(|done| done.rows),
         };
-        self.end(result).await
+        self.undo_failed(result).await
     }
 }

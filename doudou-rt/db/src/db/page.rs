@@ -3,14 +3,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::{Stream, TryStreamExt as _, stream};
-use sea_query::BinOper::{And, Equal, GreaterThan, Or, SmallerThan};
+use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
 use super::handle::Db;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Node, Right, Select, Sort};
 use crate::table::Keyed;
-use crate::value::{Bound, Read as _, Row};
+use crate::value::{Bound, Fetched, Read as _};
 
 /// The result of [`Db::page`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Db {
         let (rows, total) =
             self.page_rows(self.prepare(query), number, size, Q::Row::WIDTH).await?;
         let has_next = u64::from(number) * u64::from(size) < total;
-        Ok(Page { items: Row::read_all(rows)?, total, has_next })
+        Ok(Page { items: rows.all()?, total, has_next })
     }
 
     async fn page_rows(
@@ -56,16 +56,18 @@ impl Db {
         number: u32,
         size: u32,
         width: usize,
-    ) -> Result<(Vec<Row>, u64)> {
+    ) -> Result<(Fetched, u64)> {
         check_pageable(&select, size)?;
         let before =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
         (select.limit, select.offset) = (Some(size.into()), u64::from(before) * u64::from(size));
-        let rows = self.fetch("page", self.dialect().page(&select)?).await?;
-        let total = match rows.first() {
-            Some(row) => row.read(width)?,
-            None if before == 0 => 0,
-            None => self.count_rows("page", &Select { limit: None, offset: 0, ..select }).await?,
+        let mut session = self.session("page").await?;
+        let rows = session.run(session.builder.page(&select)?, true).await?.rows;
+        drop(session);
+        let total = match rows.len() {
+            1.. => rows.read(0, width)?,
+            0 if before == 0 => 0,
+            0 => self.count_rows("page", &Select { limit: None, offset: 0, ..select }).await?,
         };
         Ok((rows, total))
     }
@@ -110,22 +112,22 @@ impl Db {
         cursor: Option<&str>,
         size: u32,
     ) -> Result<Slice<T>> {
-        let select = continue_at(select, cursor, size)?;
-        let mut items: Vec<T> = Row::read_all(self.select(operation, &select).await?)?;
+        let (select, ranges) = continue_at(select, cursor, size)?;
+        let mut session = self.session(operation).await?;
+        let rows = session.run(session.builder.select_ranges(&select, ranges)?, true).await?.rows;
+        let sorted_bytes = session.builder.can.sorted_bytes;
+        drop(session);
+        let mut items: Vec<T> = rows.all()?;
         let following = if items.len() > size as usize { items.pop() } else { None };
         let Some((last, following)) = items.last().zip(following) else {
             return Ok(Slice { items, next: None });
         };
         let next = Some(write_cursor(&select, &|column| last.bind_column(column)));
         let is_tied = |sort: &Sort| {
-            share_sorted_prefix(
-                last.bind_column(sort.term.column),
-                following.bind_column(sort.term.column),
-            )
+            let [one, other] = [last, &following].map(|row| row.bind_column(sort.term.column));
+            sorted_bytes.is_some_and(|bytes| share_prefix(one, other, bytes))
         };
-        if next.as_deref() == cursor
-            || !self.dialect().is_sqlite() && select.sorts.iter().any(is_tied)
-        {
+        if next.as_deref() == cursor || select.sorts.iter().any(is_tied) {
             return Err(Error::Unsupported(format!(
                 "cannot page `{}` by key: a sort value is too long or inexact; use `page`",
                 T::shape().name()
@@ -135,14 +137,16 @@ impl Db {
     }
 }
 
-/// Returns whether two values share a prefix so long that MySQL may sort them as equal. It sorts by
-/// the first 1,024 bytes only, but compares whole values, so a cursor could skip rows.
-fn share_sorted_prefix(one: Bound, other: Bound) -> bool {
+/// Returns whether two values may share the leading bytes by which a server sorts them. It compares
+/// whole values, so a cursor could skip rows.
+fn share_prefix(one: Bound, other: Bound, bytes: usize) -> bool {
+    // Up to four of the bytes hold the length.
+    let bytes = bytes - 4;
     match (one, other) {
         (Bound::Text(a), Bound::Text(b)) => {
-            a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() > 255
+            a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() > bytes / 4
         }
-        (Bound::Bytes(a), Bound::Bytes(b)) => a.len() > 1020 && a.get(..1020) == b.get(..1020),
+        (Bound::Bytes(a), Bound::Bytes(b)) => a.len() > bytes && a.get(..bytes) == b.get(..bytes),
         _ => false,
     }
 }
@@ -168,40 +172,42 @@ fn write_cursor(select: &Select, value: &dyn Fn(usize) -> Bound) -> String {
     URL_SAFE_NO_PAD.encode(serde_json::Value::from_iter(parts).to_string())
 }
 
-/// Returns the condition for the rows after a cursor. `NULL` sorts before every value.
-fn read_cursor(select: &Select, cursor: &str) -> Option<Node> {
+/// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
+/// range of an index. `NULL` sorts before every value.
+fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
     let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
-    let mut later: Option<Node> = None;
-    for (&sort, part) in select.sorts.iter().zip(&parts).rev() {
+    let (mut tied, mut ranges) = (Node::Absent, Vec::new());
+    for (&sort, part) in select.sorts.iter().zip(&parts) {
         let value = Bound::from_tagged(part.strip_prefix(&label(select, sort))?)?;
         let compare = |operator| Node::Compare(sort.term, operator, Right::Value(value.clone()));
         let null = Node::IsNull(sort.term, true);
-        let nullable = select.rows.shape.columns()[sort.term.column].nullable;
-        let (beyond, equal) = match (&value, sort.descending) {
-            (Bound::Null, false) => (Node::IsNull(sort.term, false), null),
-            (Bound::Null, true) => (Node::Constant(false), null),
-            (_, false) => (compare(GreaterThan), compare(Equal)),
-            (_, true) if nullable => (compare(SmallerThan).combine(Or, null), compare(Equal)),
-            (_, true) => (compare(SmallerThan), compare(Equal)),
+        let is_nullable = select.rows.shape.columns()[sort.term.column].is_nullable;
+        let (farthest_first, equal) = match (&value, sort.descending) {
+            (Bound::Null, false) => (vec![Node::IsNull(sort.term, false)], null),
+            (Bound::Null, true) => (vec![], null),
+            (_, false) => (vec![compare(GreaterThan)], compare(Equal)),
+            (_, true) if is_nullable => (vec![null, compare(SmallerThan)], compare(Equal)),
+            (_, true) => (vec![compare(SmallerThan)], compare(Equal)),
         };
-        later =
-            Some(beyond.combine(Or, later.map_or(Node::Absent, |later| equal.combine(And, later))));
+        ranges.extend(farthest_first.into_iter().map(|range| tied.clone().combine(And, range)));
+        tied = tied.combine(And, equal);
     }
-    later.filter(|_| parts.len() == select.sorts.len())
+    ranges.reverse();
+    (parts.len() == select.sorts.len()).then_some(ranges)
 }
 
-/// Restricts a query to the page after a cursor, plus one row that shows whether more follow.
-fn continue_at(mut select: Select, cursor: Option<&str>, size: u32) -> Result<Select> {
+/// Returns the query for a page plus one row that shows whether more follow, and its ranges.
+fn continue_at(select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;
     if select.sorts.iter().any(|sort| sort.term.function.is_some()) {
         return Err(Error::Unsupported(
             "pages by key cannot be sorted by a function; use `page`".into(),
         ));
     }
-    if let Some(cursor) = cursor.filter(|cursor| !cursor.is_empty()) {
-        let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");
-        let later = read_cursor(&select, cursor).ok_or_else(invalid)?;
-        select.rows.node = select.rows.node.combine(And, later);
-    }
-    Ok(Select { limit: Some(u64::from(size) + 1), ..select })
+    let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");
+    let ranges = match cursor.filter(|cursor| !cursor.is_empty()) {
+        Some(cursor) => read_cursor(&select, cursor).ok_or_else(invalid)?,
+        None => vec![Node::Absent],
+    };
+    Ok((Select { limit: Some(u64::from(size) + 1), ..select }, ranges))
 }

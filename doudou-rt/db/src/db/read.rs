@@ -3,12 +3,15 @@
 use std::collections::HashMap;
 
 use super::handle::Db;
-use super::session::warn_if_unindexed;
+use super::unindexed::warn_if_unindexed;
 use crate::error::{Error, Result};
 use crate::query::{Column, IntoQuery};
 use crate::sql::tree::{Node, Projection, Relation, Right, Rows, Select, Term};
 use crate::table::{Keyed, Shape, Table};
-use crate::value::{Arguments, Bound, Field, Read, Row, Value as _};
+use crate::value::{Bound, Fetched, Field, Value as _};
+
+/// The batch and the position of each child, by the key of its parent.
+type Groups = HashMap<String, Vec<(usize, usize)>>;
 
 fn first_only(select: Select) -> Select {
     Select { limit: Some(select.limit.unwrap_or(1).min(1)), ..select }
@@ -17,20 +20,19 @@ fn first_only(select: Select) -> Select {
 impl Db {
     /// Returns the row with this key, or [`Error::NotFound`].
     pub async fn get<T: Keyed>(&self, key: T::Key) -> Result<T> {
-        let statement = self.dialect().get(T::shape(), T::bind_key(key))?;
-        let row = self.fetch("get", statement).await?.pop();
-        row.ok_or(Error::NotFound { table: T::shape().name() })?.read(0)
+        let shape = T::shape();
+        let select = Select::new(Rows::by(shape, shape.key(), T::bind_key(key)));
+        self.select("get", &select).await?.first()?.ok_or(Error::NotFound { table: shape.name() })
     }
 
     /// Returns the first row of a query, if there is one.
     pub async fn find<Q: IntoQuery>(&self, query: Q) -> Result<Option<Q::Row>> {
-        let rows = self.select("find", &first_only(self.prepare(query))).await?;
-        rows.first().map(|row| row.read(0)).transpose()
+        self.select("find", &first_only(self.prepare(query))).await?.first()
     }
 
     /// Returns all rows of a query, in key order unless it is sorted.
     pub async fn list<Q: IntoQuery>(&self, query: Q) -> Result<Vec<Q::Row>> {
-        Row::read_all(self.select("list", &self.prepare(query)).await?)
+        self.select("list", &self.prepare(query)).await?.all()
     }
 
     /// Returns the number of rows that [`list`](Self::list) would return.
@@ -54,11 +56,12 @@ impl Db {
         let relation = column.relation();
         let keys: Vec<Bound> =
             parents.iter().map(|parent| parent.bind_column(relation.target_column)).collect();
-        let key_of = |row: &Row| Ok(row.read::<V::Plain>(C::WIDTH)?.into_bound());
-        let groups = self.child_rows(C::shape(), relation, &keys, key_of).await?;
+        let key_of = |rows: &Fetched, row| Ok(rows.read::<V::Plain>(row, C::WIDTH)?.into_bound());
+        let (batches, groups) = self.child_rows(C::shape(), relation, &keys, key_of).await?;
         let pair = |(parent, key): (P, Bound)| {
             let rows = groups.get(&key.to_tagged()).into_iter().flatten();
-            Ok((parent, rows.map(|row| row.read(0)).collect::<Result<_>>()?))
+            let rows = rows.map(|&(batch, row)| batches[batch].read(row, 0));
+            Ok((parent, rows.collect::<Result<_>>()?))
         };
         parents.into_iter().zip(keys).map(pair).collect()
     }
@@ -68,9 +71,9 @@ impl Db {
         shape: &'static Shape,
         relation: Relation,
         keys: &[Bound],
-        key_of: fn(&Row) -> Result<Bound>,
-    ) -> Result<HashMap<String, Vec<Row>>> {
-        let mut groups = HashMap::new();
+        key_of: fn(&Fetched, usize) -> Result<Bound>,
+    ) -> Result<(Vec<Fetched>, Groups)> {
+        let (mut batches, mut groups) = (Vec::new(), Groups::new());
         let keys: Vec<&Bound> = keys
             .iter()
             .filter(|key| groups.insert(key.to_tagged(), Vec::new()).is_none())
@@ -80,22 +83,14 @@ impl Db {
             let mut select =
                 Select::new(Rows::new(shape, Node::In(Term::column(relation.column), keys)));
             (select.projection, select.sorts) = (Projection::Child(relation), select.total_order());
-            for row in self.select("children", &select).await? {
-                groups.entry(key_of(&row)?.to_tagged()).or_default().push(row);
+            let rows = self.select("children", &select).await?;
+            for row in 0..rows.len() {
+                let group = groups.entry(key_of(&rows, row)?.to_tagged()).or_default();
+                group.push((batches.len(), row));
             }
+            batches.push(rows);
         }
-        Ok(groups)
-    }
-
-    /// Runs handwritten SQL with a `?` for each argument, and reads its columns by position.
-    pub async fn query<R: Read>(
-        &self,
-        sql: &'static str,
-        arguments: impl Arguments,
-    ) -> Result<Vec<R>> {
-        Row::read_all(
-            self.fetch("query", self.dialect().raw(sql, &arguments.into_arguments())?).await?,
-        )
+        Ok((batches, groups))
     }
 
     pub(super) fn prepare(&self, query: impl IntoQuery) -> Select {
@@ -104,18 +99,13 @@ impl Db {
         select
     }
 
-    pub(super) async fn select(
-        &self,
-        operation: &'static str,
-        select: &Select,
-    ) -> Result<Vec<Row>> {
-        self.fetch(operation, self.dialect().select(select)?).await
+    pub(super) async fn select(&self, operation: &'static str, select: &Select) -> Result<Fetched> {
+        self.session(operation).await?.select(select).await
     }
 
     pub(super) async fn count_rows(&self, operation: &'static str, select: &Select) -> Result<u64> {
-        self.fetch(operation, self.dialect().count(select)?)
-            .await?
-            .first()
-            .map_or(Ok(0), |row| row.read(0))
+        let mut session = self.session(operation).await?;
+        let outcome = session.run(session.builder.count(select)?, true).await?;
+        Ok(outcome.rows.first()?.unwrap_or(0))
     }
 }

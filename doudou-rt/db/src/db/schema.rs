@@ -8,7 +8,7 @@ use doudou_ddl::{Change, Kept, Plan, Schema, Sign, Statement, sqlite};
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::handle::Db;
-use crate::driver::{classify, connect_mysql};
+use crate::backend::{self, mysql};
 use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
@@ -54,17 +54,17 @@ impl Db {
         if self.shared.options.sync == SyncMode::Off {
             return Ok(());
         }
-        let (db, schema) = (self.clone(), tables.schema(&self.dialect().prefix));
+        let (db, schema) = (self.clone(), tables.schema(&self.shared.options.prefix));
         // A task of its own cannot be cancelled halfway, with SQLite's foreign keys off.
         tokio::spawn(async move { db.sync_schema(&schema).await }).await.map_err(failed)?
     }
 
     async fn sync_schema(&self, schema: &Schema) -> Result<()> {
         let mut options = doudou_ddl::Options::default();
-        (options.prefix, options.ignore_order) = (self.dialect().prefix.clone(), true);
+        (options.prefix, options.ignore_order) = (self.shared.options.prefix.clone(), true);
         options.keep_undeclared = true;
         if let Target::MySql(target) = &self.shared.options.target {
-            let mut link = connect_mysql(target).await?;
+            let mut link = mysql::connect(target).await?;
             if self.should_apply(
                 schema,
                 &database::plan(&mut link, schema, &options).await.map_err(failed)?.plan,
@@ -81,7 +81,9 @@ impl Db {
                     )));
                 }
             }
-        } else if let Some(link) = self.shared.pool.acquire(Instant::now()).await?.sqlite() {
+        } else if let Some(link) =
+            backend::sqlite::driver(&mut self.shared.pool.acquire(Instant::now()).await?)
+        {
             let foreign = sqlite::foreign_tables(link, schema).await.map_err(failed)?;
             if !foreign.is_empty() {
                 return Err(Error::Schema(format!(
@@ -182,9 +184,9 @@ impl Db {
 /// Runs a statement about the target's schema, whose name replaces `{}`.
 async fn administer(target: &ConnectOptions, sql: &str) -> Result<()> {
     let server = ConnectOptions { schema: "information_schema".to_owned(), ..target.clone() };
-    let (mut link, _) = connect_mysql(&server).await?.into_driver();
+    let (mut link, _) = mysql::connect(&server).await?.into_driver();
     let sql = AssertSqlSafe(sql.replace("{}", &target.schema));
-    link.execute(sql).await.map(drop).map_err(|error| classify(error, None))
+    link.execute(sql).await.map(drop).map_err(|error| Error::Other(error.into()))
 }
 
 /// A test schema on a server.

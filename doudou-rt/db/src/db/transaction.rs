@@ -7,26 +7,13 @@ use std::time::Duration;
 use super::handle::{Db, OUTSIDE};
 use super::lease::Slot;
 use crate::error::{Error, Result};
-
-/// An isolation level. Transactions on SQLite are always serializable.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Isolation {
-    /// Reads see uncommitted changes.
-    ReadUncommitted,
-    /// Each read sees the latest committed state.
-    ReadCommitted,
-    /// All reads see one snapshot. This is MySQL's default.
-    RepeatableRead,
-    /// Reads lock their rows against writers.
-    Serializable,
-}
+use crate::options::Isolation;
 
 /// The settings of [`Db::transaction_with`].
 #[derive(Debug, Clone, Copy, Default)]
 #[must_use]
 pub struct Transaction {
-    isolation: Option<&'static str>,
+    isolation: Option<Isolation>,
     retries: u32,
 }
 
@@ -38,12 +25,6 @@ impl Transaction {
 
     /// Sets the isolation level. A nested transaction then fails with [`Error::Unsupported`].
     pub const fn isolation(self, level: Isolation) -> Self {
-        let level = match level {
-            Isolation::ReadUncommitted => "READ UNCOMMITTED",
-            Isolation::ReadCommitted => "READ COMMITTED",
-            Isolation::RepeatableRead => "REPEATABLE READ",
-            Isolation::Serializable => "SERIALIZABLE",
-        };
         Self { isolation: Some(level), ..self }
     }
 

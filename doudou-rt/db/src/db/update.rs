@@ -3,12 +3,14 @@
 use std::slice;
 
 use super::handle::Db;
-use super::session::{Session, warn_if_unindexed};
+use super::session::Session;
+use super::unindexed::warn_if_unindexed;
+use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
 use crate::sql::tree::{Change, Changes, Rows, Select};
-use crate::table::{Keyed, Kind, Shape, Table};
-use crate::value::{Arguments, Bound, Row};
+use crate::table::{Keyed, Shape, Table};
+use crate::value::{Bound, Fetched};
 
 fn found(shape: &'static Shape, rows: u64) -> Result<()> {
     if rows == 0 { Err(Error::NotFound { table: shape.name() }) } else { Ok(()) }
@@ -17,7 +19,7 @@ fn found(shape: &'static Shape, rows: u64) -> Result<()> {
 /// Returns the change that marks a row as deleted, if the table has a column for it.
 fn mark(shape: &Shape) -> Option<Changes> {
     let column = shape.deleted?;
-    let is_time = shape.columns()[column].nullable;
+    let is_time = shape.columns()[column].is_nullable;
     Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
 }
 
@@ -29,7 +31,9 @@ impl Db {
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> Result<T> {
         let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
-        self.session("patch").await?.patch(shape, shape.key(), key, &changes, false).await?.read(0)
+        let mut session = self.session("patch").await?;
+        let patched = session.patch(shape, shape.key(), key, &changes, false).await;
+        session.end_with_row(patched).await
     }
 
     /// Stores a whole row under its key, or fails with [`Error::NotFound`].
@@ -39,9 +43,10 @@ impl Db {
         let (shape, mut changes) = (T::shape(), whole_row(row));
         let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
         changes.0.retain(|(column, _)| {
-            !shape.key().contains(column) && shape.columns()[*column].on_update.is_none()
+            !shape.key().contains(column) && !shape.columns()[*column].is_touched
         });
-        self.change_row("update", Kind::Update, shape, key, Some(changes)).await
+        let rows = Rows::by(shape, shape.key(), key);
+        found(shape, self.change_rows("update", rows, Some(changes)).await?)
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
@@ -50,7 +55,7 @@ impl Db {
         condition: Condition<T>,
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> Result<u64> {
-        self.change_rows("update_where", condition.0, Some(changes(sets))).await
+        self.change_where("update_where", condition.0, Some(changes(sets))).await
     }
 
     /// Deletes the row with this key, or fails with [`Error::NotFound`].
@@ -58,49 +63,20 @@ impl Db {
     /// If the table has a `#[dd(deleted)]` column, the row is only marked.
     pub async fn delete<T: Keyed>(&self, key: T::Key) -> Result<()> {
         let shape = T::shape();
-        self.change_row("delete", Kind::Delete, shape, T::bind_key(key), mark(shape)).await
+        let rows = Rows::by(shape, shape.key(), T::bind_key(key));
+        found(shape, self.change_rows("delete", rows, mark(shape)).await?)
     }
 
     /// Deletes the matching rows and returns their number. If the table has a `#[dd(deleted)]`
     /// column, the rows are only marked as deleted.
     pub async fn delete_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
         let rows = Rows { with_deleted: false, ..condition.0 };
-        self.change_rows("delete_where", rows, mark(T::shape())).await
+        self.change_where("delete_where", rows, mark(T::shape())).await
     }
 
     /// Permanently removes the matching rows, including soft-deleted ones. Returns their number.
     pub async fn purge_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
-        self.change_rows("purge_where", condition.0.with_deleted(), None).await
-    }
-
-    /// Runs handwritten SQL with a `?` for each argument. Returns the number of affected rows.
-    ///
-    /// Do not use it to begin or end transactions.
-    pub async fn execute(&self, sql: &'static str, arguments: impl Arguments) -> Result<u64> {
-        let statement = self.dialect().raw(sql, &arguments.into_arguments())?;
-        Ok(self.session("execute").await?.run(statement, false).await?.affected)
-    }
-
-    /// Updates the row with this key, or deletes it if `changes` is `None`. Fails with
-    /// `Error::NotFound` if there is no such row.
-    async fn change_row(
-        &self,
-        operation: &'static str,
-        kind: Kind,
-        shape: &'static Shape,
-        key: Vec<Bound>,
-        changes: Option<Changes>,
-    ) -> Result<()> {
-        let constant = self.dialect().by_key(shape, kind, changes.as_ref(), &key).transpose()?;
-        let rows = Rows::by(shape, shape.key(), key);
-        let Some(statement) = constant else {
-            return found(shape, self.change_rows(operation, rows, changes).await?);
-        };
-        let mut session = self.session(operation).await?;
-        found(
-            shape,
-            session.write(statement, false, changes.as_slice(), Some(&rows)).await?.affected,
-        )
+        self.change_where("purge_where", condition.0.with_deleted(), None).await
     }
 
     /// Updates rows, or deletes them if `changes` is `None`.
@@ -110,21 +86,47 @@ impl Db {
         rows: Rows,
         changes: Option<Changes>,
     ) -> Result<u64> {
-        warn_if_unindexed(&self.shared.options, &rows);
-        let statement = match &changes {
-            Some(changes) if changes.0.is_empty() => {
-                return self.count_rows(operation, &Select::new(rows)).await;
-            }
-            Some(changes) => self.dialect().update(&rows, changes)?,
-            None => self.dialect().delete(&rows)?,
-        };
+        if changes.as_ref().is_some_and(|changes| changes.0.is_empty()) {
+            return self.count_rows(operation, &Select::new(rows)).await;
+        }
         let mut session = self.session(operation).await?;
-        Ok(session.write(statement, false, changes.as_slice(), Some(&rows)).await?.affected)
+        let result = match &changes {
+            Some(changes) => session.update(&rows, changes, false).await,
+            None => session.write(session.builder.delete(&rows)?, false, &[], Some(&rows)).await,
+        };
+        session.end(result.map(|done| done.affected)).await
+    }
+
+    /// Like [`Self::change_rows`], for a condition of the caller.
+    async fn change_where(
+        &self,
+        operation: &'static str,
+        rows: Rows,
+        changes: Option<Changes>,
+    ) -> Result<u64> {
+        warn_if_unindexed(&self.shared.options, &rows);
+        self.change_rows(operation, rows, changes).await
     }
 }
 
 impl Session<'_> {
-    /// Updates and returns the row that has `values` in the unique `columns`.
+    /// Updates rows. It may leave a transaction for [`Self::end`].
+    async fn update(&mut self, rows: &Rows, changes: &Changes, returning: bool) -> Result<Outcome> {
+        let statement = self.builder.update(rows, changes, returning)?;
+        for (at, change) in &changes.0 {
+            // The column accepts sums that its field could not read.
+            let column = &rows.shape.columns()[*at];
+            if matches!(change, Change::By(_)) && !column.is_always_readable {
+                self.begin().await?;
+                let preview = self.builder.preview(rows, *at, change.clone())?;
+                column.check_all(&self.run(preview, true).await?.rows)?;
+            }
+        }
+        self.write(statement, returning, slice::from_ref(changes), Some(rows)).await
+    }
+
+    /// Updates and returns the row that has `values` in the unique `columns`. It may leave a
+    /// transaction for [`Self::end`].
     pub(super) async fn patch(
         &mut self,
         shape: &'static Shape,
@@ -132,16 +134,14 @@ impl Session<'_> {
         mut values: Vec<Bound>,
         changes: &Changes,
         with_deleted: bool,
-    ) -> Result<Row> {
+    ) -> Result<Fetched> {
         let rows = Rows { with_deleted, ..Rows::by(shape, columns, values.clone()) };
         if changes.0.is_empty() {
             return self.read_back(rows).await;
         }
         for (column, value) in columns.iter().zip(&mut values) {
             match changes.get(*column) {
-                Some(Change::To(new)) => {
-                    *value = self.dialect.stored(new, &shape.columns()[*column]);
-                }
+                Some(Change::To(new)) => *value = self.builder.stored(shape, *column, new),
                 Some(_) => {
                     return Err(Error::Unsupported(
                         "`patch` cannot compute a key; use `update_where`".into(),
@@ -150,18 +150,19 @@ impl Session<'_> {
                 None => {}
             }
         }
-        let statement = self.dialect.update(&rows, changes)?;
-        if self.dialect.is_sqlite() {
-            let outcome =
-                self.write(statement.returning(shape), true, slice::from_ref(changes), Some(&rows));
-            return outcome.await?.rows.pop().ok_or(Error::NotFound { table: shape.name() });
+        let returning = self.builder.can.update_returns;
+        let is_unsure = shape.columns().iter().any(|column| !column.is_always_readable)
+            || self.builder.forms(shape).iter().any(|form| form.is_foreign);
+        if !returning || is_unsure {
+            self.begin().await?;
         }
-        self.begin().await?;
-        let result =
-            match self.run(statement, false).await.and_then(|done| found(shape, done.affected)) {
-                Ok(()) => self.read_back(Rows::by(shape, columns, values).with_deleted()).await,
-                Err(error) => Err(error),
-            };
-        self.end(result).await
+        let result = match self.update(&rows, changes, returning).await {
+            Ok(done) if returning => found(shape, done.rows.len() as u64).map(|()| done.rows),
+            Ok(done) if done.affected > 0 => {
+                self.read_back(Rows::by(shape, columns, values).with_deleted()).await
+            }
+            other => other.and(Err(Error::NotFound { table: shape.name() })),
+        };
+        self.undo_failed(result).await
     }
 }

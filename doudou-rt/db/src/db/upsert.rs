@@ -9,100 +9,136 @@ use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Change, Changes, Rows, Select};
 use crate::table::{Shape, Table};
-use crate::value::{Bound, Row};
+use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
 const RETRIES: u32 = 10;
 
 /// Reads the primary key of a whole row.
-type KeyOf = fn(&Row) -> Result<Vec<Bound>>;
+type KeyOf = fn(&Fetched) -> Result<Vec<Bound>>;
 
-fn key_of<T: Table>(row: &Row) -> Result<Vec<Bound>> {
-    let row: T = row.read(0)?;
+fn key_of<T: Table>(found: &Fetched) -> Result<Vec<Bound>> {
+    let row: T = found.read(0, 0)?;
     Ok(T::shape().key().iter().map(|column| row.bind_column(*column)).collect())
+}
+
+struct Upsert {
+    shape: &'static Shape,
+    index: Index,
+    /// The columns of the index, and the row's values in them.
+    columns: Vec<usize>,
+    values: Vec<Bound>,
+    /// The values for a new row, and for an existing one.
+    row: Changes,
+    changes: Changes,
+    key_of: KeyOf,
 }
 
 impl Db {
     /// Inserts a row, or updates the one that has its values in `index`. Returns the stored row.
     ///
     /// An update sets the given columns except the primary key, and restores a soft-deleted row.
-    /// A conflict with another row in another index is [`Error::Duplicate`].
+    /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
+    /// database. A conflict with another row in another index is [`Error::Duplicate`].
     pub async fn upsert<I: IntoInsert>(&self, row: I, index: Index) -> Result<I::Table> {
-        self.upsert_row(I::Table::shape(), values(row), index, key_of::<I::Table>).await?.read(0)
-    }
-
-    async fn upsert_row(
-        &self,
-        shape: &'static Shape,
-        row: Changes,
-        index: Index,
-        key_of: KeyOf,
-    ) -> Result<Row> {
-        let (mut session, mut retries) = (self.session("upsert").await?, 0);
-        loop {
-            match session.upsert(shape, &row, index, key_of).await {
-                Err(Error::Deadlock) if session.depth == 0 && retries < RETRIES => retries += 1,
-                result => return result,
-            }
-        }
+        let (row, mut session) = (values(row), self.session("upsert").await?);
+        let upsert =
+            session.plan(I::Table::shape(), row, index, I::IS_WHOLE_ROW, key_of::<I::Table>)?;
+        let stored = session.upsert(&upsert).await;
+        session.end_with_row(stored).await
     }
 }
 
 impl Session<'_> {
-    /// Inserts a row, or updates the one that has its values in `index`. A plain
-    /// `ON DUPLICATE KEY UPDATE` would react to every unique index, and could change a wrong row.
-    async fn upsert(
-        &mut self,
+    fn plan(
+        &self,
         shape: &'static Shape,
-        row: &Changes,
+        row: Changes,
         index: Index,
+        is_whole_row: bool,
         key_of: KeyOf,
-    ) -> Result<Row> {
-        let (columns, key) = unique_values(shape, row, index).ok_or_else(|| {
+    ) -> Result<Upsert> {
+        let (columns, values) = unique_values(shape, &row, index).ok_or_else(|| {
             Error::Unsupported(format!(
                 "`upsert` needs a unique index of `{}` and a value for each of its columns, but got `{}` of `{}`",
                 shape.name(), index.name, index.table
             ))
         })?;
-        let stored = |(value, column): (&Bound, &usize)| {
-            self.dialect.stored(value, &shape.columns()[*column])
-        };
-        let key: Vec<Bound> = key.iter().zip(&columns).map(stored).collect();
+        let stored = |(value, column): (&Bound, &usize)| self.builder.stored(shape, *column, value);
+        let values = values.iter().zip(&columns).map(stored).collect();
         let mut changes = row.clone();
-        changes.0.retain(|(column, _)| !columns.contains(column) && !shape.key().contains(column));
+        changes.0.retain(|(column, _)| {
+            let is_stale = is_whole_row && shape.columns()[*column].is_touched;
+            !(is_stale || columns.contains(column) || shape.key().contains(column))
+        });
         if let Some(column) = shape.deleted.filter(|column| row.get(*column).is_none()) {
-            let is_time = shape.columns()[column].nullable;
+            let is_time = shape.columns()[column].is_nullable;
             changes.set(column, Change::To(if is_time { Bound::Null } else { false.into() }));
         }
-        let keeps_locks = self.depth > 0 && !self.dialect.is_sqlite();
-        // A failed insert also locks gaps, which blocks other keys. So look for the row first,
-        // unless that read would itself take a shared lock.
-        if keeps_locks && !self.lease.connection()?.reads_lock {
-            let existing = Select::new(Rows::by(shape, &columns, key.clone()).with_deleted());
-            if let Some(found) = self.run(self.dialect.select(&existing)?, true).await?.rows.pop() {
+        Ok(Upsert { shape, index, columns, values, row, changes, key_of })
+    }
+
+    async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {
+        if !self.builder.can.locks_rows {
+            self.begin().await?;
+            let Upsert { shape, columns, values, changes, .. } = upsert;
+            let rows = Rows::by(shape, columns, values.clone()).with_deleted();
+            return match self.select(&Select::new(rows)).await?.is_empty() {
+                true => self.insert(shape, upsert.row.clone(), None).await,
+                false => self.patch(shape, columns, values.clone(), changes, true).await,
+            };
+        }
+        if self.depth > 0 {
+            // An upsert waits for another of the same key and then writes the row that it left.
+            self.lease.connection()?.write_latest(true).await?;
+            let result = self.upsert_with_row_locks(upsert).await;
+            let restored = async { self.lease.connection()?.write_latest(false).await }.await;
+            return result.and_then(|row| restored.map(|()| row));
+        }
+        let mut retries = 0;
+        loop {
+            match self.upsert_with_row_locks(upsert).await {
+                Err(Error::Deadlock) if retries < RETRIES => retries += 1,
+                result => return result,
+            }
+        }
+    }
+
+    /// A plain `ON DUPLICATE KEY UPDATE` would react to every unique index, could change a wrong
+    /// row, and would use up an id each time.
+    async fn upsert_with_row_locks(&mut self, upsert: &Upsert) -> Result<Fetched> {
+        let Upsert { shape, index, columns, values, row, changes, key_of } = upsert;
+        // A failed insert uses up an id and locks gaps, which blocks other keys. So look for the
+        // row first, unless that read would itself take a shared lock.
+        if !self.lease.connection()?.link()?.reads_lock() {
+            let rows = Rows::by(shape, columns, values.clone()).with_deleted();
+            let found = self.select(&Select::new(rows)).await?;
+            if !found.is_empty() {
                 // Access by the primary key locks no index entry that a concurrent upsert needs.
-                let columns = [shape.key(), &columns].concat();
-                let key = [key_of(&found)?, key.clone()].concat();
-                match self.patch(shape, &columns, key, &changes, true).await {
+                let (columns, values) = match key_of(&found) {
+                    Ok(key) => ([shape.key(), columns].concat(), [key, values.clone()].concat()),
+                    Err(_) => (columns.clone(), values.clone()),
+                };
+                match self.patch(shape, &columns, values, changes, true).await {
                     Err(Error::NotFound { .. }) => {}
                     other => return other,
                 }
             }
         }
         for attempt in 0..4 {
-            let lock = (keeps_locks && attempt == 0).then_some(index);
-            let hit = match self.insert(shape, row, lock).await {
+            let lock = (self.depth > 0 && attempt == 0).then_some(*index);
+            let hit = match self.insert(shape, row.clone(), lock).await {
                 Err(Error::Duplicate(hit)) => hit,
                 other => return other,
             };
-            match self.patch(shape, &columns, key.clone(), &changes, true).await {
+            match self.patch(shape, columns, values.clone(), changes, true).await {
                 // The row was deleted meanwhile, or the locked row conflicts in another index.
-                Err(Error::NotFound { .. }) if hit == index => {}
+                Err(Error::NotFound { .. }) if hit == *index => {}
                 Err(Error::NotFound { .. }) => return Err(Error::Duplicate(hit)),
                 other => return other,
             }
         }
-        Err(Error::Duplicate(index))
+        Err(Error::Duplicate(*index))
     }
 }
 
@@ -112,9 +148,7 @@ fn unique_values(shape: &Shape, row: &Changes, index: Index) -> Option<(Vec<usiz
         shape.indexes().find(|own| own.name == index.name && shape.name() == index.table)?;
     let columns: Vec<usize> = declared.columns().filter_map(|name| shape.position(name)).collect();
     let value = |column: &usize| {
-        row.value(*column)
-            .cloned()
-            .or(shape.columns()[*column].auto_increment.then_some(Bound::Null))
+        row.value(*column).cloned().or(shape.columns()[*column].is_auto.then_some(Bound::Null))
     };
     let values = columns.iter().map(value).collect::<Option<_>>()?;
     let is_unique = matches!(declared.kind, IndexKind::Primary | IndexKind::Unique);

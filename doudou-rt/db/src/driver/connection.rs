@@ -1,28 +1,30 @@
-//! A pooled connection that tracks its transaction.
+//! A pooled connection that tracks its transaction and limits the time of its statements.
 //!
 //! sqlx's transactions do not notice a rollback by the server, after which further statements
-//! would commit one by one. On MySQL, a cancelled `BEGIN` would return to the pool still open.
+//! would commit one by one, and a cancelled `BEGIN` would return to the pool still open.
 
-use sea_query::Value;
-use sqlx::{Arguments as _, AssertSqlSafe, Executor as _, MySql, Sqlite, SqliteConnection};
+use std::time::Duration;
 
-use super::classify::{classify, is_multirow_subquery};
-use super::reserve::{Link, Loan};
+use tokio::runtime::Handle;
+use tokio::time::timeout;
+
+use super::link::{Attempt, Damage, Link, Outcome, Script, Step};
+use super::pool::Place;
 use crate::error::{Error, Result};
+use crate::options::Isolation;
 use crate::sql::Statement;
-use crate::value::Row;
+
+/// The time for which a caller whose statement took too long waits until it has been stopped.
+const STOP_WAIT: Duration = Duration::from_millis(500);
+/// The time after which the rollback of a dropped transaction is stopped like a statement.
+const ROLLBACK_WAIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Connection {
-    /// The driver's connection. It is `None` only while this value is being dropped.
-    link: Option<Link>,
+    /// `None` after a statement took too long.
+    held: Option<(Box<dyn Link>, Place)>,
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
-    /// Whether the open transaction was begun as `SERIALIZABLE`, where reads take shared locks.
-    pub(crate) reads_lock: bool,
     state: State,
-    /// Whether the pool must test the connection before its next use.
-    needs_test: bool,
-    loan: Loan,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,143 +38,88 @@ enum State {
     },
 }
 
-#[derive(Default)]
-pub(crate) struct Outcome {
-    pub(crate) rows: Vec<Row>,
-    pub(crate) affected: u64,
-    /// The generated id, on MySQL.
-    pub(crate) id: u64,
-}
-
-/// Binds the values of a statement. `$unsigned` converts a `u64` for the driver.
-macro_rules! bound {
-    ($database:ty, $statement:expr, $unsigned:expr) => {{
-        let mut arguments = <$database as sqlx::Database>::Arguments::default();
-        arguments.reserve($statement.values.len(), $statement.values.len() * 16);
-        for value in $statement.values {
-            match value {
-                Value::BigInt(number) => arguments.add(number),
-                Value::BigUnsigned(Some(number)) => arguments.add($unsigned(number)),
-                Value::Double(number) => arguments.add(number),
-                Value::String(text) => arguments.add(text),
-                Value::Bytes(bytes) => arguments.add(bytes),
-                _ => arguments.add(None::<i64>),
-            }
-            .map_err(Error::Other)?;
-        }
-        sqlx::query_with::<$database, _>($statement.text, arguments)
-    }};
-}
-
 impl Connection {
-    pub(super) fn new(link: Link, loan: Loan) -> Self {
-        Self {
-            link: Some(link),
-            depth: 0,
-            reads_lock: false,
-            state: State::Ready,
-            needs_test: false,
-            loan,
-        }
+    pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
+        Self { held: Some((link, place)), depth: 0, state: State::Ready }
     }
 
-    /// Returns the driver's connection, if the database is SQLite.
-    pub(crate) fn sqlite(&mut self) -> Option<&mut SqliteConnection> {
-        self.needs_test = true;
-        if let Some(Link::Sqlite(link)) = &mut self.link { Some(link) } else { None }
+    pub(crate) fn link(&mut self) -> Result<&mut dyn Link> {
+        let held = self.held.as_mut().filter(|_| self.state == State::Ready);
+        Ok(&mut *held.ok_or(Error::Aborted)?.0)
     }
 
     pub(crate) fn is_deadlocked(&self) -> bool {
         self.state == State::Failed { deadlock: true }
     }
 
-    fn start(&mut self) -> Result<&mut Link> {
-        let link =
-            self.link.as_mut().filter(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
+    async fn attempt<T>(
+        &mut self,
+        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T>,
+    ) -> Result<T> {
+        let held = self.held.as_mut().filter(|_| self.state == State::Ready);
+        let (link, place) = held.ok_or(Error::Aborted)?;
         self.state = State::Unknown;
-        Ok(link)
-    }
-
-    fn finish<T>(&mut self, result: Result<T>) -> Result<T> {
-        use Error::{Duplicate, ForeignKey, Invalid, Schema};
-        self.needs_test |= result.is_err();
-        self.state = match &result {
-            // These errors undo only their own statement.
-            Ok(_) | Err(Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_)) => {
-                State::Ready
-            }
-            Err(Error::Connection(_)) => State::Unknown,
-            Err(_) if self.depth == 0 => State::Ready,
-            Err(error) => State::Failed { deadlock: matches!(error, Error::Deadlock) },
+        let result = match place.0.timeout {
+            None => Ok(work(&mut **link).await),
+            Some(limit) => timeout(limit, work(&mut **link)).await,
         };
-        result
+        let Ok(result) = result else {
+            if let Some(stopping) = self.give_up() {
+                let _ = timeout(STOP_WAIT, stopping).await;
+            }
+            return Err(Error::Timeout);
+        };
+        self.state = match result.as_ref().map_err(|failure| (failure.damage, &failure.error)) {
+            Err((Damage::Connection, _)) => State::Unknown,
+            Err((Damage::Transaction, error)) if self.depth > 0 => {
+                State::Failed { deadlock: matches!(error, Error::Deadlock) }
+            }
+            _ => State::Ready,
+        };
+        result.map_err(|failure| failure.error)
     }
 
     /// Runs a statement, and returns its rows if `fetch` is set.
     pub(crate) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
-        let Statement { shape, conflict, .. } = statement;
-        let rows = |rows| Outcome { rows, ..Outcome::default() };
-        let done = |affected, id| Outcome { rows: Vec::new(), affected, id };
-        let result = match self.start()? {
-            Link::Sqlite(link) => match bound!(Sqlite, statement, u64::cast_signed) {
-                query if fetch => link
-                    .fetch_all(query)
-                    .await
-                    .map(|all| rows(all.into_iter().map(Row::Sqlite).collect())),
-                query => link.execute(query).await.map(|result| done(result.rows_affected(), 0)),
-            },
-            Link::MySql(link) => match bound!(MySql, statement, std::convert::identity) {
-                query if fetch => link
-                    .fetch_all(query)
-                    .await
-                    .map(|all| rows(all.into_iter().map(Row::MySql).collect())),
-                query => link
-                    .execute(query)
-                    .await
-                    .map(|result| done(result.rows_affected(), result.last_insert_id())),
-            },
-        };
-        self.finish(result.map_err(|error| match conflict {
-            Some(index) if is_multirow_subquery(&error) => Error::Duplicate(index),
-            _ => classify(error, shape),
-        }))
+        self.attempt(|link| link.run(statement, fetch)).await
     }
 
-    /// Runs a statement such as `BEGIN` or `COMMIT`. On success, the transaction depth is `depth`.
-    async fn control(&mut self, sql: String, depth: usize) -> Result<()> {
-        let result = match self.start()? {
-            Link::Sqlite(link) => link.execute(AssertSqlSafe(sql)).await.map(drop),
-            Link::MySql(link) => link.execute(AssertSqlSafe(sql)).await.map(drop),
-        };
-        self.finish(result.map_err(|error| classify(error, None)))?;
+    pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
+        self.attempt(|link| link.run_script(script)).await
+    }
+
+    pub(crate) async fn check(&mut self) -> Result<()> {
+        self.attempt(|link| link.check()).await
+    }
+
+    /// Brings the builder of statements up to date.
+    pub(crate) async fn refresh(&mut self) -> Result<()> {
+        if self.link()?.is_outdated() { self.attempt(|link| link.refresh()).await } else { Ok(()) }
+    }
+
+    /// See [`Step::WriteLatest`].
+    pub(crate) async fn write_latest(&mut self, is_on: bool) -> Result<()> {
+        self.control(Step::WriteLatest(is_on), self.depth).await
+    }
+
+    /// Runs a step. On success, the transaction depth is `depth`.
+    async fn control(&mut self, step: Step, depth: usize) -> Result<()> {
+        self.attempt(|link| link.control(step)).await?;
         self.depth = depth;
         Ok(())
     }
 
     /// Begins a transaction or a savepoint.
-    pub(crate) async fn begin(&mut self, isolation: Option<&str>) -> Result<()> {
-        if self.depth == 0 {
-            self.reads_lock = isolation == Some("SERIALIZABLE");
-        }
-        let sql = match (self.depth, &self.link, isolation) {
-            // A deferred transaction fails without waiting when it upgrades its lock.
-            (0, Some(Link::Sqlite(_)), _) => "BEGIN IMMEDIATE".to_owned(),
-            (0, _, Some(level)) => format!("SET TRANSACTION ISOLATION LEVEL {level}; BEGIN"),
-            (0, ..) => "BEGIN".to_owned(),
-            (depth, ..) => format!("SAVEPOINT doudou_{depth}"),
-        };
-        self.control(sql, self.depth + 1).await
+    pub(crate) async fn begin(&mut self, isolation: Option<Isolation>) -> Result<()> {
+        let step =
+            if self.depth == 0 { Step::Begin(isolation) } else { Step::Savepoint(self.depth) };
+        self.control(step, self.depth + 1).await
     }
 
     /// Commits the transaction or savepoint that was begun at `depth`.
     pub(crate) async fn commit(&mut self, depth: usize) -> Result<()> {
         self.roll_back(depth + 1).await?;
-        let sql = if depth == 0 {
-            "COMMIT".to_owned()
-        } else {
-            format!("RELEASE SAVEPOINT doudou_{depth}")
-        };
-        self.control(sql, depth).await
+        self.control(if depth == 0 { Step::Commit } else { Step::Release(depth) }, depth).await
     }
 
     /// Rolls back everything that is deeper than `depth`.
@@ -180,33 +127,39 @@ impl Connection {
         if self.depth <= depth {
             return Ok(());
         }
-        if depth > 0 {
-            let sql =
-                format!("ROLLBACK TO SAVEPOINT doudou_{depth}; RELEASE SAVEPOINT doudou_{depth}");
-            return self.control(sql, depth).await;
-        }
-        if matches!(self.state, State::Failed { .. }) {
+        if depth == 0 && matches!(self.state, State::Failed { .. }) {
             self.state = State::Ready;
         }
-        self.control("ROLLBACK".to_owned(), 0).await
+        self.control(if depth == 0 { Step::Rollback } else { Step::RollbackTo(depth) }, depth).await
+    }
+
+    /// Returns the connection to the pool. If the database still has work or a transaction of it,
+    /// a task ends these first and keeps the place in the pool until then.
+    fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
+        let ((mut link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
+        if self.state == State::Ready && self.depth == 0 {
+            place.release(link, runtime);
+            return None;
+        }
+        let stopping = match self.state {
+            State::Unknown => link.stop(),
+            _ => Box::pin(async move {
+                match timeout(ROLLBACK_WAIT, link.control(Step::Rollback)).await {
+                    Ok(Ok(())) => Some(link),
+                    _ => link.stop().await,
+                }
+            }),
+        };
+        Some(runtime.clone().spawn(async move {
+            if let Some(link) = stopping.await {
+                place.release(link, runtime);
+            }
+        }))
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        let is_clean = self.depth == 0 && self.state == State::Ready;
-        match (self.link.take(), tokio::runtime::Handle::try_current()) {
-            (Some(link), Ok(runtime)) if is_clean && !self.needs_test => {
-                self.loan.keep(link, runtime);
-            }
-            (_, Ok(_)) if is_clean => {}
-            // Closing would lose a database in memory.
-            (Some(Link::Sqlite(mut link)), Ok(runtime)) => {
-                runtime.spawn(async move { link.execute("ROLLBACK").await });
-            }
-            (Some(Link::Sqlite(link)), _) => drop(link.detach()),
-            (Some(Link::MySql(link)), _) => drop(link.detach()),
-            (None, _) => {}
-        }
+        self.give_up();
     }
 }

@@ -1,10 +1,12 @@
-//! Pools, connections and errors of sqlx, behind types that are the same for every database.
+//! The pool and its connections, on top of the traits that each database implements.
 
-mod classify;
 mod connection;
+pub(crate) mod errors;
+mod link;
 mod pool;
-mod reserve;
+mod prepared;
 
-pub(crate) use classify::classify;
-pub(crate) use connection::{Connection, Outcome};
-pub(crate) use pool::{Pool, connect_mysql};
+pub(crate) use connection::Connection;
+pub(crate) use link::{Attempt, Damage, Failure, Link, Outcome, Script, Source, Step, bind};
+pub(crate) use pool::Pool;
+pub(crate) use prepared::{Keep, Prepared};

@@ -51,7 +51,7 @@ pub(crate) fn changes<T>(sets: impl IntoIterator<Item = Set<T>>) -> Changes {
 /// Returns the values of all columns that are not generated.
 pub(crate) fn whole_row<T: Table>(row: &T) -> Changes {
     let columns = T::shape().columns().iter().enumerate();
-    let stored = columns.filter(|(_, column)| column.generated.is_none());
+    let stored = columns.filter(|(_, column)| !column.is_generated);
     let mut changes = Vec::with_capacity(T::WIDTH);
     changes.extend(stored.map(|(column, _)| (column, Change::To(row.bind_column(column)))));
     Changes(changes)
@@ -65,6 +65,8 @@ pub(crate) fn whole_row<T: Table>(row: &T) -> Changes {
 pub trait IntoInsert {
     /// The table.
     type Table: Table;
+    #[doc(hidden)]
+    const IS_WHOLE_ROW: bool = false;
 
     /// Returns the values to insert.
     fn into_insert(self) -> Insert<Self::Table>;
@@ -80,6 +82,7 @@ impl<T: Table> IntoInsert for Insert<T> {
 
 impl<T: Table> IntoInsert for &T {
     type Table = T;
+    const IS_WHOLE_ROW: bool = true;
 
     fn into_insert(self) -> Insert<T> {
         Insert(whole_row(self), PhantomData)

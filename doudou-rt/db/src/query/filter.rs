@@ -62,8 +62,10 @@ impl<T: Table, P: Presence> Filter<T, P> {
     }
 
     /// Creates a condition from SQL, with a `?` for each argument.
-    pub fn raw(sql: &'static str, arguments: impl Arguments) -> Self {
-        Self::new(Node::Raw(sql, arguments.into_arguments()))
+    ///
+    /// The text can be built at run time, but values from outside belong in `arguments`.
+    pub fn raw(sql: &str, arguments: impl Arguments) -> Self {
+        Self::new(Node::Raw(sql.into(), arguments.into_arguments()))
     }
 
     /// Matches rows that match both sides. An omitted side leaves only the other.

@@ -13,7 +13,7 @@ wrapper!(Order<T>: Copy);
 
 impl<T> Order<T> {
     pub(super) const fn new(term: Term, descending: bool) -> Self {
-        Self(Sort { term, descending }, PhantomData)
+        Self(Sort { term, descending, breaks_ties: false }, PhantomData)
     }
 
     /// Returns the same sort key with the opposite direction.

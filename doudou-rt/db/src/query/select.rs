@@ -7,9 +7,10 @@ use super::column::{Aggregate, Column};
 use super::expr::Expr;
 use super::filter::Filter;
 use super::order::Order;
+use crate::backend::Backend;
 use crate::error::Result;
+use crate::sql::Sql;
 use crate::sql::tree::{Projection, Select, Term};
-use crate::sql::{Backend, Dialect, Sql};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -81,7 +82,7 @@ impl<T, R> Query<T, R> {
     /// # Errors
     /// As `Db::list`, if a value or the query is invalid.
     pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
-        Ok(Dialect::new(backend, "").select(&self.clone().finish())?.into_sql())
+        Ok(backend.builder()?.select(&self.clone().finish())?.into_sql())
     }
 
     /// Returns the untyped query, with the extra sort keys that break ties.

@@ -1,97 +1,182 @@
-//! Reuses the text of queries that differ only in their values.
+//! Reuses the text of statements that differ only in their values.
 
 use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock};
+use std::sync::PoisonError;
 
-use doudou_ddl::model::{Column, ColumnType};
-use sea_query::{BinOper, Value};
+use sea_query::{BinOper, Expr, Value};
 use sqlx::SqlStr;
 
-use super::dialect::{Dialect, Statement};
-use super::encode::Purpose;
-use super::statement::window;
-use super::tree::{Node, Projection, Right, Select, Term};
+use super::builder::{Builder, Statement};
+use super::dialect::Equality;
+use super::scope::Scope;
+use super::select::window;
+use super::tree::{Node, Projection, Right, Rows, Select, Term};
+use super::write::InsertMode;
 use crate::error::Result;
+use crate::table::Shape;
 use crate::value::Bound;
 
 /// A full cache is emptied, since requests can choose filters and sort orders without limit.
-const MAX_TEXTS: usize = 512;
-const MAX_KEY_LENGTH: usize = 128;
+const MAX_BYTES: usize = 2 << 20;
+const MAX_KEY_LENGTH: usize = 256;
 
-/// Query texts by [`Outline::key`].
-pub(super) type Texts = RwLock<BTreeMap<Vec<usize>, SqlStr>>;
+/// Statement texts by [`Outline::key`].
+#[derive(Default)]
+pub(super) struct Texts {
+    texts: BTreeMap<Vec<usize>, SqlStr>,
+    bytes: usize,
+}
 
-impl Dialect {
+impl Builder {
     /// Returns the result of `build`, without calling it if the text is known.
     pub(super) fn cached(
         &self,
-        select: &Select,
-        with_total: bool,
+        outline: Option<Outline>,
         build: impl Fn() -> Result<Statement>,
     ) -> Result<Statement> {
-        let Some(Outline { key, values, .. }) = Outline::new(self, select, with_total) else {
-            return build();
-        };
-        let known = self.texts.read().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
-        if let Some(text) = known {
-            debug_assert!(
-                build().is_ok_and(|it| it.text.as_str() == text.as_str() && it.values == values)
-            );
-            return Ok(Statement { text, values, shape: Some(select.rows.shape), conflict: None });
+        let Some(Outline { shape, key, values }) = outline else { return build() };
+        let text = self.cached_text(key, || Ok(build()?.text))?;
+        debug_assert!(
+            build().is_ok_and(|it| it.text.as_str() == text.as_str() && it.values == values)
+        );
+        Ok(Statement::new(shape, text, values))
+    }
+
+    pub(super) fn cached_text(
+        &self,
+        key: Vec<usize>,
+        build: impl FnOnce() -> Result<SqlStr>,
+    ) -> Result<SqlStr> {
+        if let Some(text) =
+            self.texts.read().unwrap_or_else(PoisonError::into_inner).texts.get(&key)
+        {
+            return Ok(text.clone());
         }
-        let statement = build()?;
-        debug_assert_eq!(statement.values, values);
-        let mut texts = self.texts.write().unwrap_or_else(PoisonError::into_inner);
-        if texts.len() >= MAX_TEXTS {
-            texts.clear();
+        let text = build()?;
+        let mut cache = self.texts.write().unwrap_or_else(PoisonError::into_inner);
+        if cache.bytes > MAX_BYTES {
+            *cache = Texts::default();
         }
-        texts.insert(key, statement.text.clone());
-        Ok(statement)
+        cache.bytes += text.as_str().len() + size_of_val(&key[..]);
+        cache.texts.insert(key, text.clone());
+        Ok(text)
     }
 }
 
-/// A query, split into its structure and its arguments.
-struct Outline<'a> {
-    dialect: &'a Dialect,
-    columns: &'a [Column],
+#[derive(Clone, Copy)]
+enum Kind {
+    Select,
+    Union,
+    Insert,
+    Update,
+    Delete,
+}
+
+/// A statement, split into its structure and its arguments.
+///
+/// Only statements that compare columns with valid values have one.
+pub(super) struct Outline {
+    shape: &'static Shape,
     /// Everything that decides the text. Lists start with their length, and nodes with a tag.
     key: Vec<usize>,
     values: Vec<Value>,
 }
 
-impl<'a> Outline<'a> {
-    /// Returns `None` unless the query reads whole rows and compares columns with valid values.
-    fn new(dialect: &'a Dialect, select: &Select, with_total: bool) -> Option<Self> {
+impl Outline {
+    fn new(shape: &'static Shape, kind: Kind) -> Self {
+        let mut key = Vec::with_capacity(32);
+        key.extend([std::ptr::from_ref(shape).addr(), kind as usize]);
+        Self { shape, key, values: Vec::with_capacity(8) }
+    }
+
+    pub(super) fn select(builder: &Builder, select: &Select, with_total: bool) -> Option<Self> {
+        let mut outline = Self::new(select.rows.shape, Kind::Select);
+        outline.query(&builder.scope(select.rows.shape, None), select, with_total)?;
+        Some(outline)
+    }
+
+    pub(super) fn union(builder: &Builder, parts: &[Select]) -> Option<Self> {
+        let first = parts.first()?;
+        let mut outline = Self::new(first.rows.shape, Kind::Union);
+        let scope = builder.scope(first.rows.shape, None);
+        parts.iter().try_for_each(|part| outline.query(&scope, part, false))?;
+        outline.values.extend(window(first).into_iter().flatten().map(Value::from));
+        Some(outline)
+    }
+
+    /// `row` has an argument or the database's clock for each column.
+    pub(super) fn insert_key(
+        shape: &'static Shape,
+        row: &[(usize, Expr)],
+        count: usize,
+        mode: InsertMode,
+    ) -> Vec<usize> {
+        let mut outline = Self::new(shape, Kind::Insert);
+        outline.key.extend([count, mode.returning.into(), mode.lock.is_some().into()]);
+        outline.columns(row);
+        outline.key
+    }
+
+    /// `values` has an argument or the database's clock for each column.
+    pub(super) fn update(
+        scope: &Scope<'_>,
+        rows: &Rows,
+        values: &[(usize, Expr)],
+        returning: bool,
+    ) -> Option<Self> {
+        let mut outline = Self::new(rows.shape, Kind::Update);
+        outline.key.push(returning.into());
+        outline.columns(values);
+        for (_, value) in values {
+            if let Expr::Value(value) = value {
+                outline.values.push(value.clone());
+            }
+        }
+        outline.rows(scope, rows).map(|()| outline)
+    }
+
+    pub(super) fn delete(scope: &Scope<'_>, rows: &Rows) -> Option<Self> {
+        let mut outline = Self::new(rows.shape, Kind::Delete);
+        outline.rows(scope, rows).map(|()| outline)
+    }
+
+    fn columns(&mut self, values: &[(usize, Expr)]) {
+        self.key.push(values.len());
+        let is_argument = |value| usize::from(matches!(value, &Expr::Value(_)));
+        self.key.extend(values.iter().map(|(column, value)| column << 1 | is_argument(value)));
+    }
+
+    fn query(&mut self, scope: &Scope<'_>, select: &Select, with_total: bool) -> Option<()> {
         let Select { rows, projection: Projection::Row, sorts, limit, offset, for_update } = select
         else {
             return None;
         };
-        let (key, values) = (Vec::with_capacity(32), Vec::with_capacity(8));
-        let mut outline = Self { dialect, columns: rows.shape.columns(), key, values };
-        let flags = [with_total, rows.with_deleted, limit.is_some(), *offset > 0, *for_update];
+        let flags = [with_total, limit.is_some(), *offset > 0, *for_update];
         let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
-        outline.key.extend([std::ptr::from_ref(rows.shape).addr(), flags, sorts.len()]);
+        self.key.extend([flags, sorts.len()]);
         for sort in sorts {
-            outline.column(sort.term, true)?;
-            outline.key.push(sort.descending.into());
+            self.column(scope, sort.term, true)?;
+            self.key.push(sort.descending.into());
         }
-        outline.node(&rows.node)?;
+        self.rows(scope, rows)?;
         if with_total {
-            outline.values.extend_from_within(..);
+            self.values.extend_from_within(..);
         }
-        outline.values.extend(window(select).into_iter().flatten().map(Value::from));
-        Some(outline)
+        self.values.extend(window(select).into_iter().flatten().map(Value::from));
+        Some(())
     }
 
-    fn column(&mut self, term: Term, is_ordered: bool) -> Option<&'a Column> {
+    fn rows(&mut self, scope: &Scope<'_>, rows: &Rows) -> Option<()> {
+        self.key.push(rows.with_deleted.into());
+        self.node(scope, &rows.node)
+    }
+
+    fn column(&mut self, scope: &Scope<'_>, term: Term, is_ordered: bool) -> Option<()> {
         self.key.push(term.column);
-        let column = self.columns.get(term.column).filter(|_| term.function.is_none())?;
-        match column.ty {
-            // A decimal's scale is part of the text, and an enum's order needs more arguments.
-            ColumnType::Decimal { .. } => None,
-            ColumnType::Enum(_) if is_ordered => None,
-            _ => Some(column),
-        }
+        let column = &scope.definitions[term.column];
+        // An enum's order needs more arguments, and JSON has none.
+        let is_special = is_ordered && (column.members().is_some() || column.is_json());
+        (term.function.is_none() && !is_special).then_some(())
     }
 
     fn operator(&mut self, operator: BinOper) -> Option<()> {
@@ -109,24 +194,33 @@ impl<'a> Outline<'a> {
         Some(())
     }
 
-    fn node(&mut self, node: &Node) -> Option<()> {
+    fn node(&mut self, scope: &Scope<'_>, node: &Node) -> Option<()> {
         match node {
             Node::Absent | Node::Constant(true) => self.key.push(0),
             Node::Compare(term, operator, Right::Value(value)) if !matches!(value, Bound::Null) => {
                 self.key.push(1);
                 self.operator(*operator)?;
                 let is_ordered = !matches!(operator, BinOper::Equal | BinOper::NotEqual);
-                let column = self.column(*term, is_ordered)?;
-                self.values.push(self.dialect.encode(value, Some(column), Purpose::Compare).ok()?);
+                self.column(scope, *term, is_ordered)?;
+                match (scope.equality(*term), value) {
+                    (Equality::Flag, Bound::Integer(flag)) if !is_ordered => {
+                        self.key.push(usize::from(*flag != 0));
+                    }
+                    (Equality::Operator, _) => match scope.argument(*term, value.clone()) {
+                        Ok(Expr::Value(value)) => self.values.push(value),
+                        _ => return None,
+                    },
+                    _ => return None,
+                }
             }
             Node::IsNull(term, is_null) => {
                 self.key.extend([2, usize::from(*is_null)]);
-                self.column(*term, false)?;
+                self.column(scope, *term, false)?;
             }
             Node::List(operator, nodes) => {
                 self.key.extend([3, nodes.len()]);
                 self.operator(*operator)?;
-                nodes.iter().try_for_each(|node| self.node(node))?;
+                nodes.iter().try_for_each(|node| self.node(scope, node))?;
             }
             _ => return None,
         }

@@ -1,51 +1,18 @@
-//! Builds expressions and conditions.
+//! Builds conditions.
 
-use std::time::SystemTime;
+use sea_query::BinOper::{
+    self, Equal, GreaterThan, GreaterThanOrEqual, NotEqual, SmallerThanOrEqual,
+};
+use sea_query::{Expr, ExprTrait as _, Query};
 
-use chrono::{DateTime, Utc};
-use doudou_ddl::model::{Column, ColumnType};
-use sea_query::{BinOper, DynIden, Expr, ExprTrait as _, Func, Query, Token, Tokenizer, Value};
-
-use super::decimal;
-use super::dialect::Dialect;
-use super::encode::Purpose;
-use super::tree::{Change, Function, Node, Pattern, Right, Rows, Term};
-use crate::error::{Error, Result};
-use crate::table::Shape;
+use super::coerce::Purpose;
+use super::dialect::Equality;
+use super::scope::{Scope, invalid};
+use super::tree::{Node, Relation, Right, Rows, Term};
+use crate::error::Result;
 use crate::value::Bound;
 
-/// A table within a statement.
-pub(super) struct Scope<'a> {
-    pub(super) dialect: &'a Dialect,
-    pub(super) shape: &'static Shape,
-    /// Qualifies the columns if the statement has several tables.
-    pub(super) qualifier: Option<DynIden>,
-}
-
-impl Dialect {
-    pub(super) fn scope(&self, shape: &'static Shape, qualifier: Option<DynIden>) -> Scope<'_> {
-        Scope { dialect: self, shape, qualifier }
-    }
-
-    /// Encodes the arguments of handwritten SQL. SQLite would take missing ones for `NULL`.
-    pub(super) fn arguments(&self, sql: &str, arguments: &[Bound]) -> Result<Vec<Value>> {
-        let tokens = Tokenizer::new(sql).iter();
-        let expected = tokens.filter(|token| matches!(token, Token::Punctuation("?"))).count();
-        if expected != arguments.len() {
-            let given = arguments.len();
-            return Err(Error::Unsupported(format!(
-                "`{sql}` has {expected} `?`, but the number of arguments is {given}"
-            )));
-        }
-        arguments.iter().map(|value| self.encode(value, None, Purpose::Store)).collect()
-    }
-}
-
-fn call(function: &'static str, argument: Expr) -> Expr {
-    Func::cust(function).arg(argument).into()
-}
-
-/// Joins expressions in a balanced tree: SQLite limits the depth, and so does the stack.
+/// Joins expressions in a balanced tree: databases limit the depth, and so does the stack.
 fn balanced(operator: BinOper, mut parts: Vec<Expr>) -> Expr {
     if parts.len() > 8 {
         let right = parts.split_off(parts.len() / 2);
@@ -56,235 +23,125 @@ fn balanced(operator: BinOper, mut parts: Vec<Expr>) -> Expr {
 }
 
 impl Scope<'_> {
-    fn definition(&self, column: usize) -> &'static Column {
-        &self.shape.columns()[column]
-    }
-
-    /// Returns the column whose type a term has, if any.
-    fn typed(&self, term: Term) -> Option<&'static Column> {
-        term.function.is_none().then(|| self.definition(term.column))
-    }
-
-    pub(super) fn column(&self, column: usize) -> Expr {
-        let name = self.definition(column).name.as_str();
-        match &self.qualifier {
-            Some(table) => Expr::col((table.clone(), name)),
-            None => Expr::col(name),
-        }
-    }
-
-    pub(super) fn columns(&self) -> impl Iterator<Item = Expr> {
-        (0..self.shape.columns().len()).map(|column| self.column(column))
-    }
-
-    /// Returns the scale of a decimal column that is stored as text.
-    fn text_decimal(&self, column: usize) -> Option<u8> {
-        match self.definition(column).ty {
-            ColumnType::Decimal { scale, .. } if self.dialect.is_sqlite() => Some(scale),
-            _ => None,
-        }
-    }
-
-    /// Converts decimal text to an integer count of its smallest unit, for exact arithmetic.
-    fn units(text: Expr) -> Expr {
-        Self::exact(Expr::cust_with_expr("(replace(?, '.', '') + 0)", text))
-    }
-
-    /// Makes the statement fail if integer arithmetic has overflowed into a float.
-    fn exact(number: Expr) -> Expr {
-        // `abs` of the smallest integer raises "integer overflow".
-        let sql = "iif(typeof(?) = 'real', abs(-9223372036854775807 - 1), ?)";
-        Expr::cust_with_exprs(sql, [number.clone(), number])
-    }
-
-    /// Reverses [`Self::units`].
-    fn decimal_text(units: Expr, scale: u8) -> Expr {
-        let digits = format!("printf('%0{}d', abs(?))", scale + 1);
-        let sql = match scale {
-            0 => "CAST(? AS TEXT)".to_owned(),
-            _ => format!(
-                "(substr('-', 1, ? < 0) || substr({digits}, -{scale}, -99) || '.' || substr({digits}, -{scale}))"
-            ),
-        };
-        Expr::cust_with_exprs(sql, [units.clone(), units.clone(), units])
-    }
-
-    /// Makes decimal text compare by value.
-    fn collated(&self, column: usize, expr: Expr) -> Expr {
-        match self.text_decimal(column) {
-            Some(_) => Expr::cust_with_expr("? COLLATE decimal", expr),
-            None => expr,
-        }
-    }
-
-    pub(super) fn term(&self, term: Term) -> Expr {
-        let column = self.column(term.column);
-        let Some(function) = term.function else { return column };
-        match function {
-            Function::Lower => call("lower", column),
-            Function::Upper => call("upper", column),
-            Function::Length if self.dialect.is_sqlite() => call("length", column),
-            Function::Length => call("char_length", column),
-            Function::Date => call("date", column),
-            Function::Count => Expr::cust("count(*)"),
-            Function::CountDistinct => Func::count_distinct(column).into(),
-            Function::Min => call("min", self.collated(term.column, column)),
-            Function::Max => call("max", self.collated(term.column, column)),
-            // MySQL would round the average of exact numbers to four more digits.
-            Function::Average => Expr::cust_with_expr("avg(? + 0e0)", column),
-            Function::Sum => {
-                let sum = |values| Expr::cust_with_expr("coalesce(sum(?), 0)", values);
-                match self.text_decimal(term.column) {
-                    Some(scale) => Self::decimal_text(sum(Self::units(column)), scale),
-                    None => sum(column),
-                }
-            }
-        }
-    }
-
-    /// Returns a term for sorting and for `<` and `>`. Enums are in declaration order.
-    pub(super) fn ordered(&self, term: Term) -> Expr {
-        match self.typed(term).map(|column| &column.ty) {
-            Some(ColumnType::Enum(members)) if self.dialect.is_sqlite() => {
-                let arms: String =
-                    (1..=members.len()).map(|n| format!(" WHEN ? THEN {n}")).collect();
-                let values = [self.term(term)].into_iter().chain(members.iter().map(Expr::val));
-                Expr::cust_with_exprs(format!("CASE ?{arms} END"), values)
-            }
-            _ => self.collated(term.column, self.term(term)),
-        }
-    }
-
-    fn value(&self, value: &Bound, column: Option<&Column>, purpose: Purpose) -> Result<Expr> {
-        Ok(match (self.dialect.encode(value, column, purpose)?, column.map(|column| &column.ty)) {
-            // With a text operand, MySQL would compute in floating point.
-            (Value::String(Some(text)), Some(ColumnType::Decimal { .. }))
-                if !self.dialect.is_sqlite() =>
-            {
-                let scale = Ord::min(decimal::scale(&text), 30);
-                Expr::cust_with_values(format!("CAST(? AS DECIMAL(65, {scale}))"), [text])
-            }
-            (value, _) => Expr::Value(value),
-        })
-    }
-
-    /// Returns the database's current time. SQLite shares the clock of this process.
-    fn now(&self, column: Option<&Column>, purpose: Purpose) -> Result<Expr> {
-        if self.dialect.is_sqlite() {
-            return self.value(&DateTime::<Utc>::from(SystemTime::now()).into(), column, purpose);
-        }
-        let digits = match (purpose, column.map(|column| &column.ty)) {
-            (
-                Purpose::Store,
-                Some(ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)),
-            ) => *digits,
-            _ => 6,
-        };
-        Ok(call("now", Expr::Constant(digits.into())))
-    }
-
     fn right(&self, left: Term, right: &Right) -> Result<Expr> {
         match right {
-            Right::Value(value) => self.value(value, self.typed(left), Purpose::Compare),
-            Right::Term(term) => Ok(self.term(*term)),
-            Right::Now => self.now(self.typed(left), Purpose::Compare),
+            Right::Value(value) => self.argument(left, value.clone()),
+            Right::Term(term) => self.term(*term),
+            Right::Now => (self.dialect.now(self.compared(left), Purpose::Compare))
+                .map_err(|reason| invalid(None, &reason)),
         }
     }
 
-    /// Returns a term in a form that can be compared with one of another column.
-    fn comparable(&self, term: Term) -> Expr {
-        match (self.typed(term).map(|column| &column.ty), self.dialect.is_sqlite()) {
-            (Some(ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)), true) => {
-                let padding = if *digits == 0 { ".000000" } else { "00000" };
-                let sql = format!("substr(rtrim(?, 'Z') || '{padding}', 1, 26)");
-                Expr::cust_with_expr(sql, self.term(term))
-            }
-            (Some(ColumnType::Enum(_)), false) => Expr::cust_with_expr("? + 0", self.term(term)),
-            _ => self.ordered(term),
-        }
+    pub(super) fn equality(&self, term: Term) -> Equality {
+        term.function.map_or(self.forms[term.column].equality, |_| Equality::Operator)
+    }
+
+    fn members(&self, term: Term) -> Option<Vec<&str>> {
+        self.definitions[term.column].members().filter(|_| term.function.is_none())
     }
 
     fn compare(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
-        let is_equality = matches!(operator, BinOper::Equal | BinOper::NotEqual);
-        let members = |term| match &self.typed(term)?.ty {
-            ColumnType::Enum(members) => Some(members),
-            _ => None,
-        };
-        let (left, right) = match (right, members(left)) {
-            (Right::Term(right), own) if own == members(*right) => {
-                (self.comparable(left), self.comparable(*right))
+        if !matches!(operator, Equal | NotEqual) {
+            return self.compare_order(left, operator, right);
+        }
+        let equal = match (self.equality(left), right) {
+            (Equality::Flag, Right::Value(Bound::Integer(flag))) => {
+                let operator = if (*flag == 0) == (operator == Equal) { Equal } else { NotEqual };
+                return Ok(self.column(left.column).binary(operator, Expr::Constant(0.into())));
             }
-            (Right::Value(Bound::Text(text)), Some(members)) if !is_equality => {
-                let position = (1_i64..).zip(members).find(|(_, member)| *member == text);
-                (self.comparable(left), Expr::val(position.map_or(0, |(position, _)| position)))
+            (Equality::AnyOf(spellings), Right::Value(value)) => {
+                self.column(left.column).is_in(spellings(value))
             }
-            (_, None) if !is_equality => (self.ordered(left), self.right(left, right)?),
-            _ => (self.term(left), self.right(left, right)?),
+            (Equality::Template(template), _) => {
+                Expr::cust_with_exprs(template, [self.term(left)?, self.right(left, right)?])
+            }
+            (_, Right::Term(right)) if self.members(left).is_none() => {
+                return Ok(self.comparable(left)?.binary(operator, self.comparable(*right)?));
+            }
+            _ => return Ok(self.term(left)?.binary(operator, self.right(left, right)?)),
         };
-        Ok(left.binary(operator, right))
+        Ok(if operator == Equal { equal } else { equal.not() })
     }
 
-    fn matches(&self, term: Term, pattern: Pattern, text: &str) -> Expr {
-        // `!` escapes, since the meaning of a backslash depends on MySQL's `sql_mode`.
-        let escaped = || text.replace('!', "!!").replace('%', "!%").replace('_', "!_");
-        let (like, like_any_case) = ("? LIKE ? ESCAPE '!'", "lower(?) LIKE lower(?) ESCAPE '!'");
-        // SQLite's `LIKE` ends both texts at their first NUL.
-        let (sql, text) = match (pattern, self.dialect.is_sqlite()) {
-            (Pattern::Like, _) => (like, like_pattern(text)),
-            _ if text.is_empty() => (like, "%".to_owned()),
-            (Pattern::Contains, false) => (like_any_case, format!("%{}%", escaped())),
-            (Pattern::EndsWith, false) => (like_any_case, format!("%{}", escaped())),
-            (Pattern::StartsWith, false) => (like, escaped() + "%"),
-            (Pattern::Contains, true) => ("instr(lower(?), lower(?)) > 0", text.to_owned()),
-            (Pattern::StartsWith, true) => ("instr(lower(?), lower(?)) = 1", text.to_owned()),
-            (Pattern::EndsWith, true) => {
-                let sql =
-                    "substr(CAST('-' || lower(?) AS BLOB), max(2, octet_length(?) + 2 - ?)) = ?";
-                let suffix = text.to_ascii_lowercase().into_bytes();
-                let length = Expr::val(suffix.len() as u64);
-                return Expr::cust_with_exprs(
-                    sql,
-                    [self.term(term), self.term(term), length, suffix.into()],
-                );
+    fn compare_order(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
+        self.check_order(left)?;
+        Ok(match (right, self.members(left)) {
+            (Right::Term(right), own) if own == self.members(*right) => {
+                self.comparable(left)?.binary(operator, self.comparable(*right)?)
             }
-        };
-        Expr::cust_with_exprs(sql, [self.term(term), text.into()])
+            // A list of members can use an index, which their positions cannot.
+            (Right::Value(Bound::Text(text)), Some(members)) => {
+                let is_included = matches!(operator, GreaterThan | SmallerThanOrEqual);
+                let position = members.iter().position(|member| member == text);
+                let earlier = &members[..position.map_or(0, |at| at + usize::from(is_included))];
+                let earlier = earlier.iter().map(|member| self.argument(left, (*member).into()));
+                let (earlier, view) = (earlier.collect::<Result<Vec<_>>>()?, self.term(left)?);
+                match (matches!(operator, GreaterThan | GreaterThanOrEqual), earlier.is_empty()) {
+                    (true, false) => view.is_not_in(earlier),
+                    (false, false) => view.is_in(earlier),
+                    // Unlike a constant, these are `NULL` for `NULL`.
+                    (true, true) => view.clone().eq(view),
+                    (false, true) => view.clone().ne(view),
+                }
+            }
+            (_, Some(_)) => self.term(left)?.binary(operator, self.right(left, right)?),
+            (_, None) => self.ordered(left)?.binary(operator, self.right(left, right)?),
+        })
     }
 
-    fn node(&self, node: &Node) -> Result<Expr> {
+    /// Returns a term in a form that can be compared with one of another column.
+    fn comparable(&self, term: Term) -> Result<Expr> {
+        let value = self.ordered(term)?;
+        Ok(self.compared(term).into_iter().fold(value, |it, ty| self.dialect.comparable(it, ty)))
+    }
+
+    fn is_in(&self, term: Term, values: &[Right]) -> Result<Expr> {
+        let has_columns = values.iter().any(|value| matches!(value, Right::Term(_)));
+        if values.is_empty() || has_columns || matches!(self.equality(term), Equality::Template(_))
+        {
+            let equal = values.iter().map(|value| self.compare(term, Equal, value));
+            return Ok(balanced(BinOper::Or, equal.collect::<Result<_>>()?));
+        }
+        let values = values.iter().map(|value| self.right(term, value));
+        Ok(self.term(term)?.is_in(values.collect::<Result<Vec<_>>>()?))
+    }
+
+    fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
+        let table = self.builder.table(rows.shape);
+        let target = self.builder.scope(rows.shape, Some(table.clone().into()));
+        let key = target.column(relation.target_column);
+        let mut keys = Query::select();
+        keys.expr_as(key.clone(), "k").from(table).and_where(key.is_not_null());
+        keys.and_where_option(target.filter(rows)?);
+        if std::ptr::eq(rows.shape, self.shape) {
+            // Some servers change a table that a subquery reads only if that is materialized.
+            keys = Query::select().column("k").from_subquery(keys.distinct().take(), "t").take();
+        }
+        // The null tests make `not()` match the rows without a reference.
+        let column = self.column(relation.column);
+        Ok(column.clone().is_not_null().and(column.in_subquery(keys)))
+    }
+
+    /// Returns a term without the view of its column, for tests that need no conversion.
+    fn bare(&self, term: Term) -> Result<Expr> {
+        if term.function.is_none() { Ok(self.column(term.column)) } else { self.term(term) }
+    }
+
+    pub(super) fn node(&self, node: &Node) -> Result<Expr> {
         Ok(match node {
             Node::Absent => Expr::Constant(true.into()),
             Node::Constant(value) => Expr::Constant((*value).into()),
             Node::Compare(left, operator, right) => self.compare(*left, *operator, right)?,
-            Node::In(_, values) if values.is_empty() => Expr::Constant(false.into()),
-            Node::In(term, values) => {
-                let values = values.iter().map(|value| self.right(*term, value));
-                self.term(*term).is_in(values.collect::<Result<Vec<_>>>()?)
+            Node::In(term, values) => self.is_in(*term, values)?,
+            Node::IsNull(term, true) => self.bare(*term)?.is_null(),
+            Node::IsNull(term, false) => self.bare(*term)?.is_not_null(),
+            Node::Matches(term, pattern, text) => {
+                self.dialect.matches(self.bare(*term)?, *pattern, text)
             }
-            Node::IsNull(term, true) => self.term(*term).is_null(),
-            Node::IsNull(term, false) => self.term(*term).is_not_null(),
-            Node::Matches(term, pattern, text) => self.matches(*term, *pattern, text),
             Node::Raw(sql, values) => {
-                Expr::cust_with_values(format!("({sql})"), self.dialect.arguments(sql, values)?)
+                self.dialect.condition(sql, values, &self.builder.table(self.shape))?
             }
-            Node::Has(relation, rows) => {
-                let table = self.dialect.table(rows.shape);
-                let target = self.dialect.scope(rows.shape, Some(table.clone()));
-                let key = target.column(relation.target_column);
-                let mut keys = Query::select();
-                keys.expr_as(key.clone(), "k").from(table).and_where(key.is_not_null());
-                keys.and_where_option(target.filter(rows)?);
-                if std::ptr::eq(rows.shape, self.shape) {
-                    // MySQL cannot change a table that a subquery reads, unless it is materialized.
-                    keys = Query::select()
-                        .column("k")
-                        .from_subquery(keys.distinct().take(), "t")
-                        .take();
-                }
-                // The null tests make `not()` match the rows without a reference.
-                let column = self.column(relation.column);
-                column.clone().is_not_null().and(column.in_subquery(keys))
-            }
+            Node::Has(relation, rows) => self.has(*relation, rows)?,
             Node::Not(node) => self.node(node)?.not(),
             Node::List(operator, nodes) => balanced(
                 *operator,
@@ -296,9 +153,10 @@ impl Scope<'_> {
     /// Returns the condition that excludes soft-deleted rows, if the table can have any.
     pub(super) fn not_deleted(&self) -> Option<Expr> {
         let column = self.shape.deleted?;
-        Some(match self.definition(column).nullable {
-            true => self.column(column).is_null(),
-            false => self.column(column).eq(Expr::Constant(0.into())),
+        Some(match (self.definitions[column].is_nullable, self.forms[column].is_foreign) {
+            (true, _) => self.column(column).is_null(),
+            (false, true) => self.view(column).eq(Expr::Constant(0.into())),
+            (false, false) => self.column(column).eq(Expr::Constant(0.into())),
         })
     }
 
@@ -313,40 +171,11 @@ impl Scope<'_> {
             .chain(self.not_deleted().filter(|_| !rows.with_deleted))
             .reduce(Expr::and))
     }
-
-    /// Returns the new value of a column.
-    pub(super) fn change(&self, column: usize, change: &Change) -> Result<Expr> {
-        let definition = Some(self.definition(column));
-        match change {
-            Change::To(value) => {
-                self.dialect.encode(value, definition, Purpose::Store).map(Expr::Value)
-            }
-            Change::Now => self.now(definition, Purpose::Store),
-            Change::By(step) => {
-                let (operator, value) = &**step;
-                let (old, amount) =
-                    (self.column(column), self.value(value, definition, Purpose::Store)?);
-                let is_single =
-                    matches!(self.definition(column).ty, ColumnType::Float { double: false, .. });
-                Ok(match self.text_decimal(column) {
-                    Some(scale) => {
-                        let units = Self::units(old).binary(*operator, Self::units(amount));
-                        Self::decimal_text(Self::exact(units), scale)
-                    }
-                    // SQLite has only doubles. Veltkamp's splitting rounds one to an `f32`.
-                    None if is_single && self.dialect.is_sqlite() => Expr::cust_with_exprs(
-                        "(?) * 536870913.0 - ((?) * 536870913.0 - (?))",
-                        vec![old.binary(*operator, amount); 3],
-                    ),
-                    None => old.binary(*operator, amount),
-                })
-            }
-        }
-    }
 }
 
-/// Rewrites a pattern that escapes with a backslash to one that escapes with `!`.
-fn like_pattern(pattern: &str) -> String {
+/// Returns `value LIKE pattern`, for a pattern in which a backslash escapes.
+pub(crate) fn like(value: Expr, pattern: &str, ignore_case: bool) -> Expr {
+    // `!` escapes instead, since the meaning of a backslash can depend on the server's settings.
     let mut rewritten = String::with_capacity(pattern.len());
     let mut letters = pattern.chars();
     while let Some(first) = letters.next() {
@@ -356,5 +185,6 @@ fn like_pattern(pattern: &str) -> String {
         }
         rewritten.push(letter);
     }
-    rewritten
+    let sql = if ignore_case { "lower(?) LIKE lower(?) ESCAPE '!'" } else { "? LIKE ? ESCAPE '!'" };
+    Expr::cust_with_exprs(sql, [value, rewritten.into()])
 }

@@ -1,4 +1,4 @@
-//! Decimal numbers as text. MySQL's 65 digits exceed every fixed-size type.
+//! Decimal numbers as text. The 65 digits of a column exceed every fixed-size type.
 
 use std::cmp::Ordering;
 
@@ -11,7 +11,7 @@ fn split(text: &str) -> (bool, &str, &str) {
 }
 
 /// Returns the number of significant digits after the point.
-pub(super) fn scale(text: &str) -> usize {
+pub(crate) fn scale(text: &str) -> usize {
     split(text).2.len()
 }
 
@@ -20,7 +20,9 @@ pub(super) fn scale(text: &str) -> usize {
 /// Returns `None` if the text is not a number in plain notation.
 pub(super) fn rescale(text: &str, scale: usize) -> Option<String> {
     let (negative, whole, fraction) = split(text);
-    if text.is_empty() || !whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()) {
+    if !text.contains(|c: char| c.is_ascii_digit())
+        || !whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit())
+    {
         return None;
     }
     let padded = fraction.bytes().chain(std::iter::repeat(b'0')).take(scale);
@@ -36,7 +38,7 @@ pub(super) fn rescale(text: &str, scale: usize) -> Option<String> {
     Some(format!("{sign}{:0>1}{point}{fraction}", whole.trim_start_matches('0')))
 }
 
-/// Compares two numbers. SQLite connections have this as the collation `decimal`.
+/// Compares two numbers by value.
 pub(crate) fn compare(left: &str, right: &str) -> Ordering {
     let (left, right) = (split(left), split(right));
     let magnitude = (left.1.len(), left.1, left.2).cmp(&(right.1.len(), right.1, right.2));

@@ -1,107 +1,210 @@
-//! The target and the result of building a statement.
+//! What a database contributes to a statement: its spellings and its abilities.
 
-use std::borrow::Cow;
+use std::fmt::Write as _;
 
-use sea_query::{DynIden, Value};
-use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
+use sea_query::{
+    BinOper, Expr, InsertStatement, QueryBuilder, QueryStatement, SqlWriterValues, Value,
+};
 
-use super::cache::Texts;
-use crate::error::Index;
-use crate::table::Shape;
+use super::coerce::Purpose;
+use super::tree::Pattern;
+use crate::error::{Error, Result};
+use crate::table::{Column, Type};
 use crate::value::Bound;
 
-/// A kind of database.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Backend {
-    /// SQLite.
-    Sqlite,
-    /// MySQL or MariaDB.
-    MySql,
-}
-
-/// The text and arguments of a statement, as the database receives them.
-#[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
-pub struct Sql {
-    /// The text, with a `?` for each argument.
-    pub text: String,
-    /// The arguments, in order.
-    pub arguments: Vec<Bound>,
-}
-
-/// The properties of a database that decide the text of statements.
-#[derive(Debug)]
-pub(crate) struct Dialect {
-    pub(crate) backend: Backend,
-    pub(crate) prefix: String,
+/// The abilities and limits of a database that decide how an operation runs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Capabilities {
+    /// The name of the database, for messages.
+    pub(crate) name: &'static str,
     /// Whether `INSERT … RETURNING` is available.
-    pub(crate) returning: bool,
-    /// Maximum size of a statement with its arguments, in bytes, if it is known.
-    pub(crate) max_packet: Option<usize>,
-    pub(super) texts: Texts,
+    pub(crate) insert_returns: bool,
+    /// Whether `UPDATE … RETURNING` is available.
+    pub(crate) update_returns: bool,
+    /// Whether the database itself sets `on_update` columns.
+    pub(crate) touches_rows: bool,
+    /// Whether transactions run concurrently and lock rows. Otherwise each locks the database.
+    pub(crate) locks_rows: bool,
+    /// Whether an enum column sorts in declaration order.
+    pub(crate) sorts_enums: bool,
+    /// Whether one ordered scan of an index can serve several ranges that `OR` joins.
+    pub(crate) joins_ranges: bool,
+    /// Whether the error for a violated foreign key names it.
+    pub(crate) names_foreign_keys: bool,
+    /// The number of leading bytes by which values are sorted, if the others are ignored.
+    pub(crate) sorted_bytes: Option<usize>,
+    /// The maximum number of arguments of a statement.
+    pub(crate) max_arguments: usize,
+    /// The maximum size of a statement with its arguments, in bytes.
+    pub(crate) max_bytes: usize,
+    /// The end of an `INSERT` that sets no column.
+    pub(crate) default_row: &'static str,
 }
 
-impl Dialect {
-    pub(crate) fn new(backend: Backend, prefix: &str) -> Self {
+impl Capabilities {
+    /// Fails if a statement exceeds a limit. A server would close the connection for some.
+    pub(crate) fn check_size(&self, text: &str, values: &[Value]) -> Result<()> {
+        let Self { name, max_arguments, max_bytes, .. } = *self;
+        if values.len() > max_arguments {
+            return Err(Error::invalid(format!(
+                "the statement has {} arguments, but {name} accepts {max_arguments}; split the \
+                 list, and mind that `page` binds its filter twice",
+                values.len()
+            )));
+        }
+        let size = |value: &Value| match value {
+            Value::String(Some(text)) => text.len() + 3,
+            Value::Bytes(Some(bytes)) => bytes.len() + 3,
+            _ => 10,
+        };
+        let bytes = Ord::max(text.len(), values.iter().map(size).sum()) + 32;
+        if bytes > max_bytes {
+            return Err(Error::invalid(format!(
+                "the statement has {bytes} bytes, but {name} accepts {max_bytes}; send less at \
+                 once, or raise the server's limit"
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// How a column is written and compared so that the database agrees with the field.
+///
+/// Templates are SQL in which each `?` stands for the column.
+#[derive(Debug, Clone)]
+pub(crate) struct Form {
+    /// The type in which values are written.
+    pub(crate) stored: Type,
+    /// The type in which the arguments of comparisons are written.
+    pub(crate) compared: Type,
+    /// A template for the value as the field reads it, if the column compares differently.
+    pub(crate) view: Option<String>,
+    /// A template that is applied to the view for `<`, `>` and sorting.
+    pub(crate) order: Option<&'static str>,
+    pub(crate) equality: Equality,
+    /// Whether another tool made the column, so that it may hold values of any form.
+    pub(crate) is_foreign: bool,
+    /// The reason why the field cannot write or compare the column, if it cannot.
+    pub(crate) refusal: Option<&'static str>,
+}
+
+impl Form {
+    /// Returns the form of a column that compares as its field does.
+    pub(crate) fn plain(ty: Type) -> Self {
+        let (compared, equality) = (ty.clone(), Equality::Operator);
         Self {
-            backend,
-            prefix: prefix.to_owned(),
-            returning: backend == Backend::Sqlite,
-            max_packet: None,
-            texts: Texts::default(),
+            stored: ty,
+            compared,
+            view: None,
+            order: None,
+            equality,
+            is_foreign: false,
+            refusal: None,
         }
     }
 
-    pub(crate) fn is_sqlite(&self) -> bool {
-        self.backend == Backend::Sqlite
+    /// Compares `view` with arguments of the type `compared`.
+    pub(crate) fn viewed(self, view: impl Into<String>, compared: Type) -> Self {
+        Self { view: Some(view.into()), compared, ..self }
     }
 
-    pub(super) fn table(&self, shape: &'static Shape) -> DynIden {
-        if self.prefix.is_empty() || !shape.takes_prefix() {
-            return shape.name().into();
-        }
-        format!("{}{}", self.prefix, shape.name()).into()
-    }
-}
-
-/// A statement that is ready to run.
-pub(crate) struct Statement {
-    pub(crate) text: SqlStr,
-    pub(crate) values: Vec<Value>,
-    /// The main table; `None` for handwritten SQL.
-    pub(crate) shape: Option<&'static Shape>,
-    /// Set by [`Dialect::insert_or_lock`]: the index to report if its subquery fails.
-    pub(crate) conflict: Option<Index>,
-}
-
-impl Statement {
-    pub(super) fn new(
-        shape: &'static Shape,
-        text: impl Into<Cow<'static, str>>,
-        values: Vec<Value>,
-    ) -> Self {
-        Self {
-            text: AssertSqlSafe(text.into()).into_sql_str(),
-            values,
-            shape: Some(shape),
-            conflict: None,
-        }
-    }
-
-    pub(crate) fn into_sql(self) -> Sql {
-        let arguments = self.values.into_iter().map(to_bound);
-        Sql { text: self.text.as_str().to_owned(), arguments: arguments.collect() }
+    /// Treats every number but 0 as true, as a `bool` field does.
+    pub(crate) fn flag(self) -> Self {
+        Self { equality: Equality::Flag, ..self.viewed("(? <> 0)", Type::INTEGER) }
     }
 }
 
-pub(super) fn to_bound(value: Value) -> Bound {
-    match value {
-        Value::BigInt(number) => number.into(),
-        Value::BigUnsigned(number) => number.into(),
-        Value::Double(number) => number.into(),
-        Value::String(text) => text.into(),
-        Value::Bytes(bytes) => bytes.into(),
-        _ => Bound::Null,
+/// The test for whether a column equals a value.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Equality {
+    /// `=` and `IN` on the view.
+    Operator,
+    /// The column itself is compared with 0, so that an index can serve.
+    Flag,
+    /// The column itself is compared with each spelling of the value, so that an index can serve.
+    AnyOf(fn(&Bound) -> Vec<Value>),
+    /// A template with one `?` for the view and one for the value. `IN` is not available.
+    Template(&'static str),
+}
+
+/// The SQL of one database.
+pub(crate) trait Dialect: Send + Sync {
+    fn capabilities(&self) -> &Capabilities;
+
+    /// Returns an empty statement with this database's placeholders.
+    fn writer(&self) -> SqlWriterValues;
+
+    fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues);
+
+    fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues);
+
+    fn quote(&self, name: &str) -> String;
+
+    /// Returns the form of a column of the table with this full name.
+    fn form(&self, table: &str, column: &Column) -> Form;
+
+    /// Encodes a value that was coerced to `ty`, or one of unknown type. The error is a reason.
+    fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String>;
+
+    /// Returns an encoded value as the operand of a comparison or a sum.
+    fn operand(&self, value: Value, ty: &Type) -> Expr;
+
+    /// Returns the current time for a column of this type: a value or a function of the database.
+    fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String>;
+
+    /// Returns a value of this type in a form that compares with one of another precision.
+    fn comparable(&self, value: Expr, ty: &Type) -> Expr;
+
+    /// Returns the number of characters of a text.
+    fn length(&self, text: Expr) -> Expr;
+
+    fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr;
+
+    /// Returns the sum of a column's view, or 0.
+    fn sum(&self, view: Expr, column: &Column, form: &Form) -> Result<Expr>;
+
+    /// Returns a column's view plus or minus an amount, in the form that the column stores.
+    fn step(&self, view: Expr, step: (BinOper, Expr), column: &Column, form: &Form)
+    -> Result<Expr>;
+
+    /// Makes an insert lock a conflicting row exclusively and then fail as a duplicate.
+    fn lock_conflict(&self, insert: &mut InsertStatement, column: &str);
+
+    /// Returns a handwritten condition on the table with this full name.
+    fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr>;
+}
+
+/// Replaces each `?` of a template with an expression.
+pub(crate) fn fill(template: &str, expr: Expr) -> Expr {
+    Expr::cust_with_exprs(template.to_owned(), vec![expr; template.matches('?').count()])
+}
+
+/// Implements [`Dialect::write`] with a builder of sea-query.
+pub(crate) fn write_query(
+    query: &QueryStatement,
+    by: &impl QueryBuilder,
+    sql: &mut SqlWriterValues,
+) {
+    match query {
+        QueryStatement::Select(query) => by.prepare_select_statement(query, sql),
+        QueryStatement::Insert(query) => by.prepare_insert_statement(query, sql),
+        QueryStatement::Update(query) => by.prepare_update_statement(query, sql),
+        QueryStatement::Delete(query) => by.prepare_delete_statement(query, sql),
+    }
+}
+
+/// Implements [`Dialect::write_window`]. The limit comes with a text that follows it.
+pub(crate) fn write_window(
+    (limit, suffix): (u64, &str),
+    offset: Option<u64>,
+    by: &impl QueryBuilder,
+    sql: &mut SqlWriterValues,
+) {
+    let _ = sql.write_str(" LIMIT ");
+    by.prepare_value(limit.into(), sql);
+    let _ = sql.write_str(suffix);
+    if let Some(offset) = offset {
+        let _ = sql.write_str(" OFFSET ");
+        by.prepare_value(offset.into(), sql);
     }
 }

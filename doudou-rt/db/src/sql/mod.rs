@@ -1,14 +1,20 @@
-//! Turns untyped queries into SQL with bound values, using sea-query.
+//! Turns untyped queries into SQL with bound values, using sea-query and a database's [`Dialect`].
 
+mod builder;
 mod cache;
+mod coerce;
 mod condition;
-mod constant;
 pub(crate) mod decimal;
 mod dialect;
-mod encode;
-mod insert;
-mod statement;
+mod scope;
+mod select;
+pub(crate) mod tokens;
 pub(crate) mod tree;
+mod write;
 
-pub use dialect::{Backend, Sql};
-pub(crate) use dialect::{Dialect, Statement};
+pub use builder::Sql;
+pub(crate) use builder::{Builder, Statement};
+pub(crate) use coerce::{Purpose, clock_text, coerce, date_text};
+pub(crate) use condition::like;
+pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};
+pub(crate) use write::InsertMode;

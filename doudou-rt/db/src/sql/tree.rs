@@ -72,7 +72,7 @@ pub(crate) enum Node {
     In(Term, Vec<Right>),
     IsNull(Term, bool),
     Matches(Term, Pattern, String),
-    Raw(&'static str, Vec<Bound>),
+    Raw(Box<str>, Vec<Bound>),
     Has(Relation, Box<Rows>),
     Not(Box<Self>),
     /// `AND` or `OR` of at least two conditions.
@@ -125,6 +125,8 @@ impl Rows {
 pub(crate) struct Sort {
     pub(crate) term: Term,
     pub(crate) descending: bool,
+    /// Whether the data layer added it to make the order unique.
+    pub(crate) breaks_ties: bool,
 }
 
 /// The columns that a query returns.
@@ -187,7 +189,7 @@ impl Select {
             .into_iter()
             .flatten()
             .chain(key.iter().copied().map(Term::column))
-            .map(|term| Sort { term, descending });
+            .map(|term| Sort { term, descending, breaks_ties: true });
         let mut sorts: Vec<Sort> = Vec::new();
         for sort in self.sorts.iter().copied().chain(rest) {
             if sorts.iter().all(|earlier| earlier.term != sort.term) {

@@ -35,11 +35,6 @@ pub enum Bound {
 }
 
 impl Bound {
-    /// Serializes a value as JSON text.
-    pub fn json(value: &impl serde::Serialize) -> Self {
-        serde_json::to_string(value).map_or_else(Self::invalid, Self::Text)
-    }
-
     pub(crate) fn invalid(reason: impl Display) -> Self {
         Self::Invalid(reason.to_string())
     }

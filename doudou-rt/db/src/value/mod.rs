@@ -2,6 +2,10 @@
 
 mod bound;
 mod cell;
+mod field;
+mod finite;
+mod json;
+mod names;
 mod row;
 mod times;
 mod traits;
@@ -9,7 +13,9 @@ mod types;
 
 pub use bound::Bound;
 pub use cell::Cell;
-pub(crate) use row::Row;
+pub(crate) use cell::{Content, parse_date_time};
+pub use field::{FieldKind, FieldType, kind_of};
+pub use json::Json;
 pub use row::{Arguments, Cells, Read};
+pub(crate) use row::{Fetched, ResultRows};
 pub use traits::{Field, Number, Value};
-pub use types::Json;

@@ -2,31 +2,68 @@
 
 use std::fmt;
 
-use sqlx::mysql::MySqlRow;
-use sqlx::sqlite::SqliteRow;
-use sqlx::{Column, Row as _, ValueRef as _};
-
 use super::bound::Bound;
 use super::cell::Cell;
+use super::names::Placement;
 use super::traits::{Field, Value};
 use crate::error::{BoxError, Error, Result};
 
-/// A result row of either driver.
-pub(crate) enum Row {
-    Sqlite(SqliteRow),
-    MySql(MySqlRow),
+/// The result rows of a statement, as a driver holds them.
+pub(crate) trait ResultRows: Send + Sync {
+    fn len(&self) -> usize;
+
+    /// Returns a value, or `None` for `NULL`.
+    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError>;
+
+    /// Returns whether a column exists and is `NULL`.
+    fn is_null(&self, row: usize, column: usize) -> bool;
+
+    /// Returns the names of a row's columns.
+    fn names(&self, row: usize) -> Vec<String>;
+
+    /// Returns whether a row has other columns than the one before it. A script or a procedure can
+    /// have several results.
+    fn starts_result(&self, row: usize) -> bool;
 }
 
-impl Row {
-    /// Reads a value that starts at the column `position`.
-    pub(crate) fn read<R: Read>(&self, position: usize) -> Result<R> {
-        R::read(&mut Cells { row: self, position })
+/// The result rows of a statement.
+pub(crate) struct Fetched(pub(crate) Box<dyn ResultRows>);
+
+impl Fetched {
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
     }
 
-    pub(crate) fn read_all<R: Read>(rows: Vec<Self>) -> Result<Vec<R>> {
-        let mut items = Vec::with_capacity(rows.len());
-        for row in rows {
-            items.push(row.read(0)?);
+    pub(crate) fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Reads a value that starts at the column `position`.
+    pub(crate) fn read<R: Read>(&self, row: usize, position: usize) -> Result<R> {
+        R::read(&mut Cells { rows: &*self.0, row, position, placement: None })
+    }
+
+    pub(crate) fn first<R: Read>(&self) -> Result<Option<R>> {
+        (!self.is_empty()).then(|| self.read(0, 0)).transpose()
+    }
+
+    pub(crate) fn all<R: Read>(&self) -> Result<Vec<R>> {
+        let mut items = Vec::with_capacity(self.len());
+        for row in 0..self.len() {
+            items.push(self.read(row, 0)?);
+        }
+        Ok(items)
+    }
+
+    /// Reads the rows of handwritten SQL, where the columns of a table are found by their names.
+    pub(crate) fn all_by_name<R: Read>(&self, has_star: bool) -> Result<Vec<R>> {
+        let (rows, mut items, mut placement) = (&*self.0, Vec::with_capacity(self.len()), None);
+        for row in 0..self.len() {
+            if row == 0 || rows.starts_result(row) {
+                placement = Some(Placement::new(rows.names(row), R::WIDTH, has_star));
+            }
+            let placement = placement.as_mut();
+            items.push(R::read(&mut Cells { rows, row, position: 0, placement })?);
         }
         Ok(items)
     }
@@ -34,8 +71,11 @@ impl Row {
 
 /// The values of a result row, read from left to right.
 pub struct Cells<'a> {
-    row: &'a Row,
+    rows: &'a dyn ResultRows,
+    row: usize,
+    /// The number of values that were read.
     position: usize,
+    placement: Option<&'a mut Placement>,
 }
 
 impl<'a> Cells<'a> {
@@ -50,35 +90,40 @@ impl<'a> Cells<'a> {
         V::try_from(self.read()?).map_err(|error| self.error(error.to_string().into()))
     }
 
+    /// Announces that the next values are the columns of a table, with these names.
+    #[doc(hidden)]
+    #[inline]
+    pub fn expect(&mut self, names: &[&'static str]) -> Result<()> {
+        self.placement.as_mut().map_or(Ok(()), |placement| placement.place(self.position, names))
+    }
+
+    fn column(&self, position: usize) -> Option<usize> {
+        self.placement.as_ref().map_or(Some(position), |placement| placement.column(position))
+    }
+
     fn next(&mut self) -> Result<Cell<'a>, BoxError> {
+        const SHIFTED: &str = "`*` gives more columns than the table's struct has, so the \
+                               position of this value is unknown; list the columns";
+        const NULL: &str = "the value is NULL or a zero date, but the type is not an `Option`";
         self.position += 1;
-        match self.row {
-            Row::Sqlite(row) => Cell::sqlite(row.try_get_raw(self.position - 1)?),
-            Row::MySql(row) => Cell::mysql(row.try_get_raw(self.position - 1)?),
-        }
+        let column = self.column(self.position - 1).ok_or(SHIFTED)?;
+        Ok(self.rows.cell(self.row, column)?.ok_or(NULL)?)
     }
 
     /// Skips the next `width` columns if all of them are `NULL`.
     fn skip_nulls(&mut self, width: usize) -> bool {
-        let nulls = (self.position..self.position + width).all(|at| match self.row {
-            Row::Sqlite(row) => row.try_get_raw(at).is_ok_and(|value| value.is_null()),
-            Row::MySql(row) => row.try_get_raw(at).is_ok_and(|value| value.is_null()),
-        });
+        let nulls = (self.position..self.position + width)
+            .all(|at| self.column(at).is_some_and(|column| self.rows.is_null(self.row, column)));
         self.position += if nulls { width } else { 0 };
         nulls
     }
 
-    /// Blames the column that was read last.
+    /// Returns an error that names the column that was read last.
     #[cold]
     fn error(&self, reason: BoxError) -> Error {
-        let name = match self.row {
-            Row::Sqlite(row) => row.columns().get(self.position - 1).map(Column::name),
-            Row::MySql(row) => row.columns().get(self.position - 1).map(Column::name),
-        };
-        Error::Decode {
-            column: name.map_or_else(|| self.position.to_string(), str::to_owned),
-            reason,
-        }
+        let column = self.column(self.position - 1);
+        let name = column.and_then(|column| self.rows.names(self.row).into_iter().nth(column));
+        Error::Decode { column: name.unwrap_or_else(|| self.position.to_string()), reason }
     }
 }
 

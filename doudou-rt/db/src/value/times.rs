@@ -6,6 +6,7 @@ use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, TimeZone,
 
 use super::bound::Bound;
 use super::cell::Cell;
+use super::field::FieldKind;
 use super::traits::Value;
 use super::types::value;
 use crate::error::BoxError;
@@ -24,25 +25,31 @@ fn time_of_day(cell: Cell<'_>) -> Result<Duration, BoxError> {
     }
 }
 
-value!(NaiveDate, |date| Bound::Date(*date), |cell| cell.date_time()?.date());
-value!(NaiveDateTime, |time| Bound::DateTime(*time), |cell| cell.date_time()?);
+value!(NaiveDate, Date, |date| Bound::Date(*date), |cell| cell.date_time()?.date());
+value!(NaiveDateTime, DateTime, |time| Bound::DateTime(*time), |cell| cell.date_time()?);
 // A leap second would exceed the day.
 value!(
     NaiveTime,
+    Time,
     |time| (*time - Self::MIN).min(TimeDelta::microseconds(86_399_999_999)).to_bound(),
     |cell| Self::MIN + time_of_day(cell)?
 );
-value!(TimeDelta, |time| duration(time.num_microseconds()), |cell| Self::microseconds(
+value!(TimeDelta, Time, |time| duration(time.num_microseconds()), |cell| Self::microseconds(
     i64::from_cell(cell)?
 ));
-value!(Duration, |time| duration(time.as_micros().try_into().ok()), |cell| Self::from_micros(
-    u64::from_cell(cell)?
-));
+value!(
+    Duration,
+    Time,
+    |time| duration(time.as_micros().try_into().ok()),
+    |cell| Self::from_micros(u64::from_cell(cell)?)
+);
 
 impl<Zone: TimeZone> Value for DateTime<Zone>
 where
     Self: From<DateTime<Utc>>,
 {
+    const KIND: FieldKind = FieldKind::DateTime;
+
     fn to_bound(&self) -> Bound {
         Bound::Timestamp(self.naive_utc())
     }
@@ -57,7 +64,8 @@ mod time_crate {
     use time::{Date, Duration, OffsetDateTime, PrimitiveDateTime, Time, UtcDateTime};
 
     use super::{
-        Bound, BoxError, Cell, DateTime, NaiveDateTime, Value, duration, time_of_day, value,
+        Bound, BoxError, Cell, DateTime, FieldKind, NaiveDateTime, Value, duration, time_of_day,
+        value,
     };
 
     fn bind(time: OffsetDateTime, variant: fn(NaiveDateTime) -> Bound) -> Bound {
@@ -72,20 +80,23 @@ mod time_crate {
         Ok(OffsetDateTime::from_unix_timestamp_nanos(i128::from(micros) * 1000)?)
     }
 
-    value!(OffsetDateTime, |time| bind(*time, Bound::Timestamp), |cell| read(cell)?);
-    value!(UtcDateTime, |time| bind((*time).into(), Bound::Timestamp), |cell| read(cell)?.into());
-    value!(PrimitiveDateTime, |time| bind(time.assume_utc(), Bound::DateTime), |cell| read(cell)
-        .map(
-        |time| Self::new(time.date(), time.time())
-    )?);
+    value!(OffsetDateTime, DateTime, |time| bind(*time, Bound::Timestamp), |cell| read(cell)?);
+    value!(UtcDateTime, DateTime, |time| bind((*time).into(), Bound::Timestamp), |cell| read(
+        cell
+    )?
+    .into());
+    value!(PrimitiveDateTime, DateTime, |time| bind(time.assume_utc(), Bound::DateTime), |cell| {
+        read(cell).map(|time| Self::new(time.date(), time.time()))?
+    });
     value!(
+        Date,
         Date,
         |date| bind(date.midnight().assume_utc(), |time| Bound::Date(time.date())),
         |cell| read(cell)?.date()
     );
-    value!(Time, |time| (*time - Self::MIDNIGHT).to_bound(), |cell| Self::MIDNIGHT
+    value!(Time, Time, |time| (*time - Self::MIDNIGHT).to_bound(), |cell| Self::MIDNIGHT
         + time_of_day(cell)?);
-    value!(Duration, |time| duration(time.whole_microseconds().try_into().ok()), |cell| {
+    value!(Duration, Time, |time| duration(time.whole_microseconds().try_into().ok()), |cell| {
         Self::microseconds(i64::from_cell(cell)?)
     });
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use super::bound::Bound;
 use super::cell::Cell;
+use super::field::FieldKind;
 use crate::error::BoxError;
 
 /// A type that a column can hold.
@@ -32,6 +33,9 @@ use crate::error::BoxError;
     note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
 )]
 pub trait Value: Sized {
+    #[doc(hidden)]
+    const KIND: FieldKind = FieldKind::Other;
+
     /// Converts the value to a statement argument.
     fn to_bound(&self) -> Bound;
 
@@ -61,6 +65,8 @@ pub trait Field {
     fn bind(&self) -> Bound;
     #[doc(hidden)]
     fn bind_owned(self) -> Bound;
+    #[doc(hidden)]
+    fn wrap(value: Self::Plain) -> Self;
 }
 
 impl<V: Value> Field for V {
@@ -75,6 +81,10 @@ impl<V: Value> Field for V {
     fn bind_owned(self) -> Bound {
         self.into_bound()
     }
+
+    fn wrap(value: V) -> Self {
+        value
+    }
 }
 
 impl<V: Value> Field for Option<V> {
@@ -88,6 +98,10 @@ impl<V: Value> Field for Option<V> {
 
     fn bind_owned(self) -> Bound {
         self.map_or(Bound::Null, V::into_bound)
+    }
+
+    fn wrap(value: V) -> Self {
+        Some(value)
     }
 }
 

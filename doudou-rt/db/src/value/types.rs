@@ -1,19 +1,23 @@
-//! [`Value`] for numbers, texts, binary data and JSON.
+//! [`Value`] for numbers, texts and binary data.
 
 use rust_decimal::Decimal;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::bound::Bound;
 use super::cell::Cell;
+use super::field::FieldKind;
 use super::traits::{Number, Value};
 use crate::error::BoxError;
 
-/// Implements [`Value`] from two expressions: to a [`Bound`], and from a [`Cell`].
+/// Implements [`Value`] from a [`FieldKind`] and two expressions: to a [`Bound`], and from a [`Cell`].
 macro_rules! value {
-    ($ty:ty, |$value:ident| $bind:expr, |$cell:ident| $read:expr $(, owned: $variant:path)?) => {
+    ($ty:ty, $kind:expr, |$value:ident| $bind:expr, |$cell:ident| $read:expr $(, owned: $variant:path)?) => {
         impl Value for $ty {
+            const KIND: FieldKind = {
+                use FieldKind::*;
+                $kind
+            };
+
             #[inline]
             fn to_bound(&self) -> Bound {
                 let $value = self;
@@ -44,7 +48,12 @@ macro_rules! numbers {
 
 macro_rules! integers {
     ($($ty:ty),* => $sum:ty) => {$(
-        value!($ty, |number| Bound::Integer((*number).into()), |cell| cell.integer()?.try_into()?);
+        value!(
+            $ty,
+            Integer { min: Self::MIN as i128, max: Self::MAX as i128 },
+            |number| Bound::Integer((*number).into()),
+            |cell| cell.integer()?.try_into()?
+        );
         numbers!($ty => $sum);
     )*};
 }
@@ -56,24 +65,24 @@ numbers!(Decimal => Self);
 #[cfg(feature = "bigdecimal")]
 numbers!(bigdecimal::BigDecimal => Self);
 
-value!(bool, |flag| Bound::Integer((*flag).into()), |cell| cell.integer()? != 0);
-value!(f32, |number| Bound::Float((*number).into()), |cell| cell.float()? as Self);
-value!(f64, |number| Bound::Float(*number), |cell| cell.float()?);
-value!(char, |letter| Bound::Text(letter.to_string()), |cell| match cell.text()? {
-    // MySQL strips trailing spaces from a `char` column.
+value!(bool, Bool, |flag| Bound::Integer((*flag).into()), |cell| cell.integer()? != 0);
+value!(f32, Single, |number| Bound::Float((*number).into()), |cell| cell.float()? as Self);
+value!(f64, Double, |number| Bound::Float(*number), |cell| cell.float()?);
+value!(char, Char, |letter| Bound::Text(letter.to_string()), |cell| match &*cell.string()? {
+    // A `char` column may strip trailing spaces.
     "" => ' ',
     text => text.parse()?,
 });
-// SQLite stores text that looks like a number as a number, unless the column has text affinity.
-value!(String, |text| Bound::Text(text.clone()), |cell| cell.number()?.into_owned(), owned: Bound::Text);
-value!(Box<str>, |text| Bound::Text(text.to_string()), |cell| cell.number()?.into());
-value!(Vec<u8>, |bytes| Bound::Bytes(bytes.clone()), |cell| cell.bytes()?.to_vec(), owned: Bound::Bytes);
-value!(serde_json::Value, |json| Bound::json(json), |cell| serde_json::from_slice(cell.bytes()?)?);
-value!(Uuid, |uuid| Bound::Uuid(*uuid), |cell| match cell.bytes()? {
+value!(String, Text, |text| Bound::Text(text.clone()), |cell| cell.string()?.into_owned(), owned: Bound::Text);
+value!(Box<str>, Text, |text| Bound::Text(text.to_string()), |cell| cell.string()?.into());
+value!(Vec<u8>, Bytes, |bytes| Bound::Bytes(bytes.clone()), |cell| cell.bytes()?.to_vec(), owned: Bound::Bytes);
+value!(Uuid, Uuid, |uuid| Bound::Uuid(*uuid), |cell| match cell.bytes()? {
     bytes if bytes.len() == 16 => Self::from_slice(bytes)?,
     text => Self::try_parse_ascii(text)?,
 });
-value!(Decimal, |number| Bound::Decimal(number.to_string()), |cell| match &*cell.number()? {
+value!(Decimal, Decimal(28), |number| Bound::Decimal(number.to_string()), |cell| match &*cell
+    .string()?
+{
     text if text.contains('e') => Self::from_scientific(text)?,
     // Only trailing zeros may be dropped to make the number fit.
     text if text.contains('.') => Self::from_str_exact(text)
@@ -83,34 +92,22 @@ value!(Decimal, |number| Bound::Decimal(number.to_string()), |cell| match &*cell
 #[cfg(feature = "bigdecimal")]
 value!(
     bigdecimal::BigDecimal,
+    Decimal(u8::MAX),
     |number| match number.fractional_digit_count() {
         -1000..=1000 => Bound::Decimal(number.to_plain_string()),
         _ => Bound::invalid("the exponent is out of range"),
     },
-    |cell| cell.number()?.parse()?
+    |cell| cell.string()?.parse()?
 );
 
 impl<V: Value> Value for Box<V> {
+    const KIND: FieldKind = V::KIND;
+
     fn to_bound(&self) -> Bound {
         V::to_bound(self)
     }
 
     fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
         V::from_cell(cell).map(Self::new)
-    }
-}
-
-/// A value that is stored as JSON. It is also the column type of a field with `#[sqlx(json)]`.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Json<T>(pub T);
-
-impl<T: Serialize + DeserializeOwned> Value for Json<T> {
-    fn to_bound(&self) -> Bound {
-        Bound::json(&self.0)
-    }
-
-    fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
-        Ok(serde_json::from_slice(cell.bytes()?)?)
     }
 }

@@ -32,14 +32,22 @@ macro_rules! fails {
     }};
 }
 
+mod differential;
+mod faults;
+mod foreign;
+mod handwritten;
 mod journal;
 mod model;
 mod operations;
 mod pool;
+mod proxy;
 mod rebuild;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod setup;
+mod size;
+#[path = "../../../src/skip.rs"]
+mod skip;
 mod transactions;
 mod upserts;
 mod values;

@@ -34,7 +34,7 @@ async fn writes_with_a_prefix() {
     }
 }
 
-async fn writes(db: Db) {
+pub(crate) async fn writes(db: Db) {
     let ada = db.insert(named("Ada").with(user::EMAIL.set("a@x"))).await.unwrap();
     assert_eq!((ada.id, ada.dept, ada.times.updated_at), (1, Dept::Support, None));
     assert_eq!(db.get::<User>(1).await.unwrap(), ada);

@@ -19,11 +19,8 @@ async fn a_busy_connection_is_not_pinged_after_each_statement() {
         let sql = "SHOW SESSION STATUS LIKE 'Com_admin_commands'";
         db.query::<(String, u64)>(sql, ()).await.unwrap()[0].1
     };
-    // The number of pings follows the time, not the number of statements.
-    let before = pings().await;
-    assert!(u128::from(before) <= 1 + started.elapsed().as_millis() / 80, "{before}");
-    db.execute("nonsense", ()).await.unwrap_err();
-    assert!(pings().await > before);
+    // Only a connection that was idle for half a second is tested.
+    assert!(u128::from(pings().await) <= started.elapsed().as_millis() / 500);
 }
 
 #[tokio::test]

@@ -95,7 +95,9 @@ async fn sync_leaves_undeclared_checks_and_foreign_keys() {
 async fn bad_settings_and_unavailable_databases_are_typed_errors() {
     let ([file, server], _guard) = urls().await;
     assert!(options(&[]).unwrap_err().to_string().contains("DATABASE_URL"));
-    for name in ["DATABASE_URL", "DB_POOL_SIZE", "DB_WAIT_MS", "DB_SLOW_MS", "DB_SYNC"] {
+    for name in
+        ["DATABASE_URL", "DB_POOL_SIZE", "DB_WAIT_MS", "DB_TIMEOUT_MS", "DB_SLOW_MS", "DB_SYNC"]
+    {
         fails!(start(&file, &[(name, "x")]), Error::Config(_), name);
     }
     fails!(Db::connect(&file.replace("rwc", "rw")), Error::Connection(_), "a.db");
@@ -161,16 +163,8 @@ async fn statements_are_measured_and_logged_without_values() {
     let log = std::fs::read_to_string(&file).unwrap();
     assert!(log.contains("no struct declares the index `by_hand`"), "{log}");
     assert!(log.contains("no struct declares the check `CHECK (score)`"), "{log}");
-    // These statements are literals of the generated code.
-    let generated = include_str!(concat!(env!("OUT_DIR"), "/domain.tables.rs"));
     for operation in ["insert", "get", "update", "delete"] {
-        let labels = format!(" table=\"user\" operation={operation:?}");
-        let mut texts =
-            log.lines().filter_map(|line| line.split_once(&labels)?.0.split_once("statement: "));
-        assert!(
-            texts.any(|(_, sql)| generated.contains(&format!("{sql:?}"))),
-            "{operation}: {log}"
-        );
+        assert!(log.contains(&format!(" table=\"user\" operation={operation:?}")), "{log}");
     }
     db.execute("nonsense", ()).await.unwrap_err();
     let metrics = prometheus::TextEncoder::new().encode_to_string(&doudou_db::gather()).unwrap();

@@ -8,7 +8,21 @@ use tokio::task::JoinSet;
 
 use crate::{named, names, server, start};
 
-on_each!(concurrent_upserts_make_one_row);
+on_each!(concurrent_upserts_make_one_row, an_upsert_that_updates_takes_no_id_and_sets_on_update);
+
+async fn an_upsert_that_updates_takes_no_id_and_sets_on_update(db: Db) {
+    let old = chrono::DateTime::from_timestamp(1 << 30, 0);
+    let mut row = db.insert(named("a").with(user::UPDATED_AT.set(old))).await.unwrap();
+    row.score = Some(1);
+    assert!(db.upsert(&row, user::unique::NAME_IDX).await.unwrap().times.updated_at > old);
+    let given = named("a").with(user::UPDATED_AT.set(old));
+    assert_eq!(
+        db.upsert(given.clone(), user::unique::NAME_IDX).await.unwrap().times.updated_at,
+        old
+    );
+    db.transaction(async |db| db.upsert(given, user::unique::NAME_IDX).await).await.unwrap();
+    assert_eq!(db.insert(named("b")).await.unwrap().id, 2);
+}
 
 async fn concurrent_upserts_make_one_row(db: Db) {
     let upsert = |score: i32| db.upsert(named("a").with(SCORE.set(score)), user::unique::NAME_IDX);
@@ -54,7 +68,10 @@ async fn race(pool: &Db, name: &str, transaction: Option<Transaction>, commit: b
 #[tokio::test]
 async fn upserts_of_one_new_key_do_not_deadlock_and_fire_each_trigger_once() {
     use Isolation::{ReadCommitted, RepeatableRead, Serializable};
-    for server in server::servers() {
+    // This is the default from MariaDB 11.6.2.
+    let strict =
+        Box::leak(Box::new(server::private("-snapshot", &["--innodb-snapshot-isolation=ON"], &[])));
+    for server in server::servers().iter().chain([&*strict]) {
         let schema = server.database("upserts").await;
         let db = start(&schema.url, &[]).await.unwrap();
         let trigger =
@@ -67,5 +84,15 @@ async fn upserts_of_one_new_key_do_not_deadlock_and_fire_each_trigger_once() {
         race(&db, "committed", None, true).await;
         race(&db, "undone", None, false).await;
         assert_eq!(names(&db).await.len(), 5);
+        if std::ptr::eq(server, strict) {
+            // The rest of the transaction keeps its protection against lost updates.
+            let other = Db::connect(&schema.url).await.unwrap();
+            let stale = db.transaction(async |db| {
+                db.upsert(named("new"), user::unique::NAME_IDX).await?;
+                other.patch(1, SCORE.set(-1)).await?;
+                db.patch(1, SCORE.set(-2)).await
+            });
+            fails!(stale, doudou_db::Error::Deadlock);
+        }
     }
 }

@@ -1,4 +1,6 @@
-//! Finds the violated foreign key, which SQLite does not name.
+//! Finds the violated foreign key on a database that does not name it.
+
+use std::sync::Arc;
 
 use doudou_ddl::model::{Action, ForeignKey};
 
@@ -11,8 +13,8 @@ use crate::table::Shape;
 use crate::value::Bound;
 
 impl Session<'_> {
-    /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`. On
-    /// SQLite, uses them to find the name of a violated foreign key.
+    /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`. Uses
+    /// them to find the name of a violated foreign key.
     pub(super) async fn write(
         &mut self,
         statement: Statement,
@@ -21,29 +23,31 @@ impl Session<'_> {
         old: Option<&Rows>,
     ) -> Result<Outcome> {
         match (statement.shape, self.run(statement, fetch).await) {
-            (Some(shape), Err(Error::ForeignKey { constraint: None }))
-                if self.dialect.is_sqlite() =>
+            (shape, Err(Error::ForeignKey { constraint: None }))
+                if !self.builder.can.names_foreign_keys =>
             {
-                Err(Error::ForeignKey { constraint: Box::pin(self.blame(shape, new, old)).await })
+                Err(Error::ForeignKey {
+                    constraint: Box::pin(self.violated_key(shape, new, old)).await,
+                })
             }
             (_, result) => result,
         }
     }
 
-    async fn blame(
+    async fn violated_key(
         &mut self,
         shape: &'static Shape,
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Option<String> {
-        let dialect = self.dialect;
+        let builder = Arc::clone(&self.builder);
         let name = |shape: &Shape, at| {
-            Some((shape.define)(&dialect.prefix).foreign_keys.swap_remove(at).name)
+            Some((shape.define)(&builder.prefix).foreign_keys.swap_remove(at).name)
         };
         for (at, key) in shape.table().foreign_keys.iter().enumerate() {
             for changes in new {
                 let Some(parent) = parent(shape, key, changes) else { continue };
-                if self.run(dialect.select(&parent).ok()?, true).await.ok()?.rows.is_empty() {
+                if self.select(&parent).await.ok()?.is_empty() {
                     return name(shape, at);
                 }
             }
@@ -54,7 +58,7 @@ impl Session<'_> {
                 if key.table == shape.name()
                     && !matches!(action, Some(Action::Cascade | Action::SetNull))
                     && !self
-                        .run(dialect.referrer(child, key, old?).ok()?, true)
+                        .run(builder.referrer(child, key, old?).ok()?, true)
                         .await
                         .ok()?
                         .rows

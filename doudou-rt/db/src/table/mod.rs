@@ -1,12 +1,15 @@
 //! The description of tables that generated code provides.
 
+mod column;
+
 use std::fmt;
 use std::sync::OnceLock;
 
-use doudou_ddl::model::{self, Column, Schema, same_name};
+use doudou_ddl::model::{self, Schema, same_name};
 
-use crate::sql::Backend;
-use crate::value::{Bound, Read};
+pub(crate) use column::{Column, Type};
+
+use crate::value::{Bound, FieldType, Read};
 
 /// A struct that is a table row. `doudou_ddl::compile` implements it; do not implement it by hand.
 #[diagnostic::on_unimplemented(
@@ -59,47 +62,13 @@ pub struct Shape {
     /// Position of the `#[dd(deleted)]` column.
     pub(crate) deleted: Option<usize>,
     pub(crate) domain: &'static Tables,
+    fields: &'static [FieldType],
     details: OnceLock<Details>,
-    pub(crate) statements: Statements,
-}
-
-/// The SQL that the generator wrote for a table, without the table prefix.
-#[derive(Debug)]
-pub struct Statements {
-    /// The quoted names of all columns, separated by commas.
-    pub columns: &'static str,
-    /// The statements whose whole text is known at compile time.
-    pub constants: &'static [Constant],
-}
-
-/// A statement whose text is known at compile time.
-#[derive(Debug)]
-pub struct Constant {
-    /// The operation that the statement performs.
-    pub kind: Kind,
-    /// The database that the text is for; `None` for all.
-    pub backend: Option<Backend>,
-    /// The SQL text of the statement.
-    pub sql: &'static str,
-    /// Positions of the columns whose new values are the first arguments. The key follows.
-    pub columns: &'static [usize],
-}
-
-/// The operation of a [`Constant`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    /// Inserts one row. The text ends with `RETURNING` and all columns.
-    Insert,
-    /// Selects a row by its key.
-    Get,
-    /// Stores a whole row under its key.
-    Update,
-    /// Deletes or soft-deletes a row by its key.
-    Delete,
 }
 
 struct Details {
     table: model::Table,
+    columns: Vec<Column>,
     takes_prefix: bool,
     key: Vec<usize>,
 }
@@ -109,9 +78,9 @@ impl Shape {
         define: fn(&str) -> model::Table,
         deleted: Option<usize>,
         domain: &'static Tables,
-        statements: Statements,
+        fields: &'static [FieldType],
     ) -> Self {
-        Self { define, deleted, domain, details: OnceLock::new(), statements }
+        Self { define, deleted, domain, fields, details: OnceLock::new() }
     }
 
     fn details(&self) -> &Details {
@@ -119,7 +88,9 @@ impl Shape {
             let table = (self.define)("");
             let key = table.primary_key.iter().flat_map(model::Index::columns);
             let key = key.filter_map(|name| position(&table, name)).collect();
-            Details { takes_prefix: (self.define)("_").name != table.name, table, key }
+            let columns = table.columns.iter().zip(self.fields);
+            let columns = columns.map(|(it, field)| Column::new(&table, it, *field)).collect();
+            Details { takes_prefix: (self.define)("_").name != table.name, table, columns, key }
         })
     }
 
@@ -137,7 +108,7 @@ impl Shape {
     }
 
     pub(crate) fn columns(&self) -> &[Column] {
-        &self.table().columns
+        &self.details().columns
     }
 
     /// Returns the positions of the primary key's columns.

@@ -1,0 +1,245 @@
+//! The SQL of MySQL and MariaDB.
+
+use doudou_ddl::model::Server;
+use sea_query::{
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, OnConflict,
+    QueryStatement, SqlWriterValues, Value,
+};
+
+use super::handwritten;
+use crate::error::Result;
+use crate::sql::tree::Pattern;
+use crate::sql::{
+    Capabilities, Dialect, Equality, Form, Purpose, clock_text, date_text, decimal, fill, like,
+    write_query, write_window,
+};
+use crate::table::{Column, Type};
+use crate::value::{Bound, FieldKind};
+
+pub(super) struct MySqlDialect {
+    can: Capabilities,
+    /// Whether JSON is a type of its own. MariaDB stores it as text.
+    has_json_type: bool,
+    json_equality: Equality,
+}
+
+impl MySqlDialect {
+    /// Without a server, it is the dialect of MySQL.
+    pub(super) fn new(server: Option<&Server>, packet: usize) -> Self {
+        let is_mariadb = |minor| server.is_some_and(|server| server.mariadb(10, minor, 0));
+        let can = Capabilities {
+            name: if is_mariadb(0) { "MariaDB" } else { "MySQL" },
+            insert_returns: is_mariadb(5),
+            update_returns: false,
+            touches_rows: true,
+            locks_rows: true,
+            sorts_enums: true,
+            joins_ranges: true,
+            names_foreign_keys: true,
+            sorted_bytes: Some(1024),
+            max_arguments: 65_535,
+            max_bytes: packet,
+            default_row: "VALUES ()",
+        };
+        let json_equality = match (is_mariadb(0), is_mariadb(7)) {
+            (false, _) => Equality::Template("(? = CAST(? AS JSON))"),
+            (true, true) => Equality::Template("JSON_EQUALS(?, ?)"),
+            (true, false) => Equality::Operator,
+        };
+        Self { can, has_json_type: !is_mariadb(0), json_equality }
+    }
+}
+
+pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+    let time = |time, own: Type| match date_text(time, ' ', ty.unwrap_or(&own)) {
+        (text, false) => text,
+        (_, true) => date_text(time, ' ', &Type::MICROSECONDS).0,
+    };
+    Ok(match (value, ty) {
+        (Bound::Null | Bound::Invalid(_), _) => Value::String(None),
+        (Bound::Integer(1..=99), Some(&Type::YEAR)) if purpose == Purpose::Store => {
+            return Err("the server would add a century to it".into());
+        }
+        (Bound::Integer(number), _) => match (i64::try_from(number), u64::try_from(number)) {
+            (Ok(number), _) => number.into(),
+            (_, Ok(number)) => number.into(),
+            _ if purpose == Purpose::Compare => (number as f64).into(),
+            _ => return Err("it has more than 64 bits".into()),
+        },
+        (Bound::Float(number), _) => number.into(),
+        (Bound::Text(text), Some(Type::Enum(members) | Type::Set(members)))
+            if purpose == Purpose::Store
+                && text.trim().parse::<u64>().is_ok()
+                && !members.contains(&text) =>
+        {
+            return Err("it is not a member, and the server would take it for a position".into());
+        }
+        // The server strips trailing spaces from a `char` column, but may compare with them.
+        (Bound::Text(text), Some(Type::Text { is_fixed: true, .. })) => {
+            text.trim_end_matches(' ').into()
+        }
+        // Even strict mode cuts spaces that exceed the length.
+        (Bound::Text(text), Some(&Type::Text { length: Some(length), .. }))
+            if purpose == Purpose::Store
+                && text.ends_with(' ')
+                && text.chars().count() > length as usize =>
+        {
+            return Err(format!("it is longer than {length} characters"));
+        }
+        (Bound::Text(text) | Bound::Decimal(text), _) => text.into(),
+        (Bound::Bytes(mut bytes), Some(&Type::Binary { length: Some(length), is_fixed: true })) => {
+            bytes.resize(bytes.len().max(length as usize), 0);
+            bytes.into()
+        }
+        (Bound::Bytes(bytes), _) => bytes.into(),
+        (Bound::Uuid(uuid), _) => uuid.as_bytes().to_vec().into(),
+        (Bound::Date(date), _) => time(date.into(), Type::Date).into(),
+        (Bound::DateTime(at) | Bound::Timestamp(at), _) => {
+            time(at, Type::DateTime { digits: 0, is_utc: false }).into()
+        }
+        (Bound::Time(micros), None | Some(Type::Time(_))) => clock_text(micros).into(),
+        (Bound::Time(micros), _) => micros.into(),
+    })
+}
+
+impl Dialect for MySqlDialect {
+    fn capabilities(&self) -> &Capabilities {
+        &self.can
+    }
+
+    fn writer(&self) -> SqlWriterValues {
+        SqlWriterValues::new("?", false)
+    }
+
+    fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues) {
+        write_query(query, &MysqlQueryBuilder, sql);
+    }
+
+    fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
+        write_window((limit, ""), offset, &MysqlQueryBuilder, sql);
+    }
+
+    fn quote(&self, name: &str) -> String {
+        format!("`{}`", name.replace('`', "``"))
+    }
+
+    fn form(&self, _: &str, column: &Column) -> Form {
+        use FieldKind::{Bool, Date, DateTime, Decimal, Double, Integer, Single, Time};
+        let (ty, plain) = (&column.ty, Form::plain(column.ty.clone()));
+        // This makes text of an enum, a set, JSON or bytes.
+        let text = "CONVERT(? USING utf8mb4)";
+        let exact_text = format!("({text} COLLATE utf8mb4_bin)");
+        let cast = |to| format!("CAST({} AS {to})", if ty.is_string() { text } else { "?" });
+        match column.field.kind {
+            kind if matches!(ty, Type::Time(_)) && !matches!(kind, Time | FieldKind::Other) => {
+                Form { refusal: Some("a `time` needs a `NaiveTime` or a `TimeDelta`"), ..plain }
+            }
+            _ if column.is_json() => {
+                let view = match ty {
+                    Type::Json => "?".to_owned(),
+                    _ if self.has_json_type => cast("JSON"),
+                    _ => exact_text,
+                };
+                Form { equality: self.json_equality, ..plain.viewed(view, Type::TEXT) }
+            }
+            Bool if ty.is_string() => plain.viewed(format!("({text} + 0 <> 0)"), Type::INTEGER),
+            Bool if !column.is_indexed => plain.flag(),
+            Single if *ty != (Type::Float { is_single: true }) => {
+                plain.viewed(cast("FLOAT"), Type::DOUBLE)
+            }
+            Double if ty.is_string() => plain.viewed(format!("({text} + 0e0)"), Type::DOUBLE),
+            Integer { .. } | Decimal(_) | Time if ty.is_string() => {
+                plain.viewed(cast("DECIMAL(65, 30)"), Type::DIGITS)
+            }
+            Date if *ty != Type::Date => plain.viewed(cast("DATE"), Type::Date),
+            DateTime if ty.is_string() => plain.viewed(cast("DATETIME(6)"), Type::MICROSECONDS),
+            // A set sorts by its bits and JSON by its type, but their fields compare as text.
+            _ if matches!(ty, Type::Set(_)) => plain.viewed("CONCAT(?)", Type::TEXT),
+            _ if *ty == Type::Json && self.has_json_type => plain.viewed(exact_text, Type::TEXT),
+            // MariaDB's `min` and `max` return the digits of a `bit` as its bytes.
+            _ if column.is_bits => Form { order: Some("(? + 0)"), ..plain },
+            _ => plain,
+        }
+    }
+
+    fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+        encode(value, ty, purpose)
+    }
+
+    fn operand(&self, value: Value, ty: &Type) -> Expr {
+        match (value, ty) {
+            // With a text operand, the server would compute in floating point.
+            (Value::String(Some(text)), Type::Decimal { .. }) => {
+                let scale = Ord::min(decimal::scale(&text), 30);
+                Expr::cust_with_values(format!("CAST(? AS DECIMAL(65, {scale}))"), [text])
+            }
+            (value, _) => Expr::Value(value),
+        }
+    }
+
+    fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String> {
+        let digits = match (purpose, ty) {
+            (Purpose::Store, Some(Type::Date)) => return Ok(Func::cust("curdate").into()),
+            (Purpose::Store, Some(Type::DateTime { digits, .. })) => *digits,
+            // The server would store the digits of the date as a number.
+            (_, Some(ty)) => coerce_now(ty).map(|()| 6)?,
+            (_, None) => 6,
+        };
+        Ok(Func::cust("now").arg(Expr::Constant(digits.into())).into())
+    }
+
+    fn comparable(&self, value: Expr, _: &Type) -> Expr {
+        value
+    }
+
+    fn length(&self, text: Expr) -> Expr {
+        Func::cust("char_length").arg(text).into()
+    }
+
+    fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
+        let escaped = text.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_");
+        match pattern {
+            Pattern::Like => like(value, text, false),
+            Pattern::Contains => like(value, &format!("%{escaped}%"), true),
+            Pattern::EndsWith => like(value, &format!("%{escaped}"), true),
+            // Without `lower`, an index can serve.
+            Pattern::StartsWith => like(value, &format!("{escaped}%"), false),
+        }
+    }
+
+    fn sum(&self, view: Expr, _: &Column, _: &Form) -> Result<Expr> {
+        Ok(fill("coalesce(sum(?), 0)", view))
+    }
+
+    fn step(
+        &self,
+        view: Expr,
+        step: (BinOper, Expr),
+        column: &Column,
+        form: &Form,
+    ) -> Result<Expr> {
+        let new = view.binary(step.0, step.1);
+        Ok(match (column.ty.is_string(), form.compared == Type::DIGITS) {
+            // The decimal has 30 digits after its point.
+            (true, true) => fill("TRIM(TRAILING '.' FROM TRIM(TRAILING '0' FROM ?))", new),
+            (true, false) => fill("CONCAT(?)", new),
+            (false, _) => new,
+        })
+    }
+
+    fn lock_conflict(&self, insert: &mut InsertStatement, column: &str) {
+        // The subquery has two rows, so the update fails before it changes a row or fires a trigger.
+        let rows = fill("(SELECT ? UNION ALL SELECT NULL)", Expr::col(column.to_owned()));
+        insert.on_conflict(OnConflict::new().value(column.to_owned(), rows).to_owned());
+    }
+
+    fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
+        handwritten::condition(sql, arguments)
+    }
+}
+
+/// Fails unless a column of this type can hold a point in time.
+fn coerce_now(ty: &Type) -> Result<(), String> {
+    crate::sql::coerce(Bound::DateTime(chrono::NaiveDateTime::default()), Some(ty), Purpose::Store)
+        .map(drop)
+}

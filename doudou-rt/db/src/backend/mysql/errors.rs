@@ -1,0 +1,68 @@
+//! Recognizes the errors of the server by their numbers.
+
+use sqlx::error::DatabaseError;
+use sqlx::mysql::MySqlDatabaseError;
+
+use crate::driver::Failure;
+use crate::driver::errors::{self, duplicate, lost, missing};
+use crate::error::Error;
+use crate::table::Shape;
+
+/// "Subquery returns more than 1 row".
+pub(super) const MULTIROW_SUBQUERY: u16 = 1242;
+/// "This command is not supported in the prepared statement protocol".
+pub(super) const NOT_PREPARABLE: u16 = 1295;
+pub(super) const NO_SUCH_SAVEPOINT: u16 = 1305;
+pub(super) const TOO_MANY_PREPARED: u16 = 1461;
+
+pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
+    error.as_database_error()?.try_downcast_ref().map(MySqlDatabaseError::number)
+}
+
+/// Returns whether a login failed because the server or the account has too many connections.
+pub(super) fn is_full(error: &sqlx::Error) -> bool {
+    matches!(number(error), Some(1040 | 1203 | 1226))
+}
+
+pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
+    errors::classify(error, |error: &dyn DatabaseError| {
+        let error = error.try_downcast_ref::<MySqlDatabaseError>()?;
+        recognize(error.number(), error.message(), shape)
+    })
+}
+
+fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Option<Error> {
+    Some(match number {
+        1062 | 1586 => {
+            // The value comes first and may contain quotes. MySQL 8 writes `table.index`.
+            let key = message.rsplit('\'').nth(1)?;
+            let is_declared = shape.is_some_and(|shape| shape.table().index(key).is_some());
+            let (table, name) = key.split_once('.').filter(|_| !is_declared).unwrap_or(("", key));
+            duplicate(shape, table, name)
+        }
+        1216 | 1217 | 1451 | 1452 => {
+            let name = message
+                .split_once("CONSTRAINT ")
+                .and_then(|(_, rest)| rest.split(['`', '"']).nth(1));
+            Error::ForeignKey { constraint: name.map(str::to_owned) }
+        }
+        // NULL, out of range, truncated, malformed, too long, or against a check.
+        1048 | 1264 | 1265 | 1292 | 1366 | 1406 | 1416 | 1525 | 1690 | 3819 | 4025
+        // Malformed or too deep JSON, and too many arguments.
+        | 3140 | 3141 | 3157 | 1390 => Error::invalid(message),
+        // Two columns with different collations are a fault of the tables, not of a value.
+        1267 | 1270 | 1271 if message.matches("IMPLICIT").count() > 1 => missing(message),
+        1267 | 1270 | 1271 | 3854 | 3988 => Error::invalid(format!(
+            "{message}; the column's charset cannot hold this text: declare \
+             `#[dd(charset = \"utf8mb4\")]` and sync"
+        )),
+        1054 | 1146 | 1364 => missing(message),
+        1020 | 1213 => Error::Deadlock,
+        1205 => Error::LockTimeout,
+        1290 if !message.contains("read") => return None,
+        1036 | 1290 | 1792 | 1836 | 1874 => Error::ReadOnly,
+        // 1047 comes from a Galera node outside its cluster.
+        1047 | 1053 | 1153 | 1927 | 4031 => lost(message),
+        _ => return None,
+    })
+}

@@ -1,0 +1,202 @@
+//! Runs handwritten SQL, and keeps it from beginning or ending a transaction.
+//!
+//! Inside a transaction, a statement that is known to commit is refused, also within a procedure.
+//! Any statement but a plain query is also tested afterwards, with a savepoint.
+
+use std::collections::BTreeSet;
+
+use sea_query::{Expr, Value};
+use sqlx::{AssertSqlSafe, Executor as _, Row as _, SqlSafeStr as _};
+
+use super::dialect::encode;
+use super::errors;
+use super::link::MySqlLink;
+use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
+use crate::error::{Error, Result};
+use crate::sql::tokens::{self, Kind, Syntax, Token, is_at};
+use crate::sql::{Purpose, coerce};
+use crate::value::Bound;
+
+const SYNTAX: Syntax = Syntax {
+    backslash_escapes: true,
+    has_hash_comments: true,
+    has_brackets: false,
+    has_numbered_marks: false,
+};
+
+/// The first words of statements that cannot touch the transaction. Functions and triggers can't.
+const PLAIN: &str = "SELECT INSERT UPDATE DELETE REPLACE WITH VALUES TABLE DO (";
+
+/// Returns the syntax under which a statement has one `?` per argument, and the encoded arguments.
+fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
+    let count =
+        |syntax| tokens::with_comments(sql, syntax).filter(|it| it.kind == Kind::Mark).count();
+    // The session's `sql_mode` can turn escapes off.
+    let syntax = [SYNTAX, Syntax { backslash_escapes: false, ..SYNTAX }]
+        .into_iter()
+        .find(|syntax| count(*syntax) == arguments.len())
+        .ok_or_else(|| tokens::wrong_count(sql, count(SYNTAX), arguments.len()))?;
+    let encode = |value: &Bound| {
+        coerce(value.clone(), None, Purpose::Store)
+            .and_then(|value| encode(value, None, Purpose::Store))
+            .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
+    };
+    Ok((syntax, arguments.iter().map(encode).collect::<Result<_>>()?))
+}
+
+pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
+    let (syntax, values) = bind(sql, arguments)?;
+    tokens::condition(sql, syntax, values)
+}
+
+pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome, Failure> {
+    let Script { text, arguments, fetch } = script;
+    let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
+    link.check_size(&text, &values)?;
+    let mut tokens = tokens::split(&text, syntax);
+    while tokens.pop_if(|last| last.is(";")).is_some() {}
+    // A prepared statement cannot have a comment after its `;`.
+    let sql = &text[..tokens.last().map_or(text.len(), |last| last.range().end)];
+    let has_gate = tokens.iter().any(|token| token.kind == Kind::Gate);
+    let is_inside = link.is_in_transaction();
+    let is_plain = !has_gate
+        && (is_at(&tokens, 0, PLAIN)
+            || is_at(&tokens, 0, "SHOW")
+            || is_inside && tokens::is_own_savepoint(&tokens));
+    if is_inside && !is_plain {
+        if is_at(&tokens, 0, "EXECUTE") || commits(&tokens) || calls_commit(link, &tokens).await? {
+            return Err(Failure::refused(tokens::would_end_transaction(sql)));
+        }
+        link.send("SAVEPOINT doudou_guard").await?;
+    }
+    // These hold locks until the session ends.
+    link.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
+    let result = send(link, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;
+    let result = result.map_err(|error| link.failure(error, None));
+    let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
+        Damage::Statement => true,
+        Damage::Transaction => !is_inside,
+        Damage::Connection => false,
+    });
+    if is_testable && !is_plain {
+        if is_inside {
+            require_transaction(link, sql).await?;
+        } else if is_open(link).await? {
+            let mut failure =
+                result.err().unwrap_or_else(|| tokens::left_transaction_open(sql).into());
+            if link.control(Step::Rollback).await.is_err() {
+                failure.damage = Damage::Connection;
+            }
+            return Err(failure);
+        }
+    }
+    Ok(Outcome { has_star: tokens::has_star(&tokens), ..result? })
+}
+
+async fn send(
+    link: &mut MySqlLink,
+    sql: &str,
+    values: Vec<Value>,
+    fetch: bool,
+    is_query: bool,
+) -> sqlx::Result<Outcome> {
+    let text = AssertSqlSafe(sql.to_owned()).into_sql_str();
+    if !is_query && values.is_empty() {
+        // The attempt also proves that the text is a single statement.
+        match link.prepare(text.clone()).await {
+            Err(error) if errors::number(&error) == Some(errors::NOT_PREPARABLE) => {
+                return link.collect(text, fetch).await;
+            }
+            result => result?,
+        }
+    }
+    link.run_prepared(text, values, fetch).await
+}
+
+/// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.
+async fn is_open(link: &mut MySqlLink) -> Result<bool, Failure> {
+    match link.inner.execute("SAVEPOINT doudou_guard; RELEASE SAVEPOINT doudou_guard").await {
+        Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
+        Err(error) => Ok(errors::number(&error) != Some(errors::NO_SUCH_SAVEPOINT)),
+        Ok(_) => Ok(true),
+    }
+}
+
+/// Fails unless the transaction is the one in which the guard was set, and will end as usual.
+async fn require_transaction(link: &mut MySqlLink, sql: &str) -> Result<(), Failure> {
+    let test = "RELEASE SAVEPOINT doudou_guard; SELECT 1 FROM DUAL WHERE @@autocommit";
+    match link.inner.fetch_all(test).await {
+        Ok(rows) if !rows.is_empty() => Ok(()),
+        Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
+        _ => Err(Failure {
+            error: Error::Unsupported(format!(
+                "`{sql:.200}` interfered with the open transaction, whose earlier writes may be \
+                 committed; run it outside `Db::transaction`"
+            )),
+            damage: Damage::Transaction,
+        }),
+    }
+}
+
+/// Returns the token lists that begin where a statement can, also within a compound one.
+fn statements<'a, 't>(tokens: &'a [Token<'t>]) -> impl Iterator<Item = &'a [Token<'t>]> {
+    let is_start = |before: &Token<'_>| {
+        before.kind == Kind::Gate || before.is("; : BEGIN ATOMIC THEN ELSE DO LOOP REPEAT FOR")
+    };
+    (0..tokens.len())
+        .filter(move |at| *at == 0 || is_start(&tokens[at - 1]))
+        .map(|at| &tokens[at..])
+}
+
+/// Returns whether a statement ends the transaction, by itself or by an implicit commit.
+fn commits(tokens: &[Token<'_>]) -> bool {
+    const WORDS: &str = "COMMIT START XA ALTER RENAME TRUNCATE LOCK UNLOCK GRANT REVOKE OPTIMIZE \
+                         REPAIR CHECK FLUSH RESET CACHE INSTALL UNINSTALL STOP CHANGE BACKUP IMPORT";
+    statements(tokens).any(|rest| {
+        let is = |at, list| is_at(rest, at, list);
+        let next = rest.get(1).filter(|next| next.kind != Kind::Gate && next.text != ";");
+        // Some of the words are also functions, or names within `CASE … END`.
+        let is_name = next.is_some_and(|it| it.kind == Kind::Symbol || it.is("END ELSE WHEN"));
+        let mut words = rest.iter().take_while(|it| it.text != ";").filter_map(Token::name);
+        is(0, WORDS) && !is_name
+            || is(0, "BEGIN") && next.is_none_or(|next| next.is("WORK"))
+            || is(0, "ROLLBACK SAVEPOINT RELEASE") && !tokens::is_own_savepoint(rest)
+            || is(0, "CREATE DROP")
+                && !is(1, "TEMPORARY PREPARE")
+                && !(is(1, "OR") && is(3, "TEMPORARY"))
+            || is(0, "ANALYZE") && is(1, "TABLE TABLES LOCAL NO_WRITE_TO_BINLOG")
+            || is(0, "LOAD") && is(1, "INDEX")
+            || is(0, "SET") && (is(1, "PASSWORD DEFAULT") || words.any(|it| it == "autocommit"))
+    })
+}
+
+/// Returns whether a statement calls a procedure that commits, as far as their texts are visible.
+async fn calls_commit(link: &mut MySqlLink, tokens: &[Token<'_>]) -> Result<bool, Failure> {
+    let callees = |tokens: &[Token<'_>]| -> Vec<(Option<String>, String)> {
+        let calls = statements(tokens).filter(|rest| is_at(rest, 0, "CALL"));
+        let callee = |rest: &[Token<'_>]| match is_at(rest, 2, ".") {
+            true => Some((rest[1].name(), rest.get(3)?.name()?)),
+            false => Some((None, rest.get(1)?.name()?)),
+        };
+        calls.filter_map(callee).collect()
+    };
+    let (mut pending, mut seen) = (callees(tokens), BTreeSet::new());
+    while let Some((schema, name)) = pending.pop() {
+        if !seen.insert((schema.clone(), name.clone())) {
+            continue;
+        }
+        let sql = "SELECT routine_definition FROM information_schema.routines \
+                   WHERE routine_type = 'PROCEDURE' AND routine_name = ? \
+                   AND lower(routine_schema) = coalesce(?, lower(DATABASE()))";
+        let found = link.inner.fetch_all(sqlx::query(sql).bind(name).bind(&schema)).await;
+        for row in found.map_err(|error| link.failure(error, None))? {
+            let body = tokens::split(row.try_get_unchecked(0).unwrap_or_default(), SYNTAX);
+            if commits(&body) {
+                return Ok(true);
+            }
+            let inner = callees(&body).into_iter();
+            pending.extend(inner.map(|(own, name)| (own.or_else(|| schema.clone()), name)));
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,47 @@
+//! MySQL and MariaDB.
+
+mod dialect;
+mod errors;
+mod handwritten;
+mod link;
+mod rows;
+mod server;
+mod session;
+mod stop;
+
+use std::sync::Arc;
+
+use doudou_ddl::database::{self, ConnectOptions};
+use sqlx::Connection as _;
+
+use self::dialect::MySqlDialect;
+use self::server::Server;
+use crate::driver::Pool;
+use crate::error::{Error, Result};
+use crate::options::Options;
+use crate::sql::Builder;
+
+pub(super) fn offline_builder() -> Arc<Builder> {
+    Builder::new(MySqlDialect::new(None, 64 << 20), "")
+}
+
+pub(crate) async fn connect(target: &ConnectOptions) -> Result<database::Connection> {
+    database::Connection::open(target).await.map_err(|error| Error::Connection(error.to_string()))
+}
+
+/// Opens a pool. A first connection finds the TLS mode and the properties of the server.
+pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<Arc<Pool>> {
+    let mut first = connect(target).await?;
+    for warning in first.take_warnings() {
+        doudou_text::log!(WARN, "{warning}");
+    }
+    let version = first.server().clone();
+    let (mut first, driver) = first.into_driver();
+    let variables = session::set_up(&mut first).await;
+    let variables = variables.map_err(|error| errors::classify(error, None).error)?;
+    let _ = first.close().await;
+    let builder =
+        Builder::new(MySqlDialect::new(Some(&version), variables.packet), &options.prefix);
+    let server = Server::new(target, driver, builder, !variables.is_read_only);
+    Ok(Pool::new(Box::new(server), options.pool_size, options))
+}

@@ -1,0 +1,74 @@
+//! Reads result rows.
+
+use chrono::{NaiveDate, NaiveDateTime};
+use sqlx::mysql::MySqlRow;
+use sqlx::mysql::types::{MySqlTime, MySqlTimeSign};
+use sqlx::{Column as _, Decode, MySql, Row as _, Type, TypeInfo as _, ValueRef as _};
+
+use crate::error::BoxError;
+use crate::value::{Cell, Content, ResultRows};
+
+impl ResultRows for Vec<MySqlRow> {
+    fn len(&self) -> usize {
+        Self::len(self)
+    }
+
+    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError> {
+        let value = self[row].try_get_raw(column)?;
+        if value.is_null() {
+            return Ok(None);
+        }
+        let ty = value.type_info().into_owned();
+        Ok(Some(Cell(if <[u8] as Type<MySql>>::compatible(&ty) {
+            Content::Bytes(Decode::<MySql>::decode(value)?)
+        } else if <u64 as Type<MySql>>::compatible(&ty) {
+            Content::Unsigned(Decode::<MySql>::decode(value)?)
+        } else if <i64 as Type<MySql>>::compatible(&ty) {
+            Content::Signed(Decode::<MySql>::decode(value)?)
+        } else {
+            match ty.name() {
+                "FLOAT" | "DOUBLE" => Content::Float(Decode::<MySql>::decode(value)?),
+                name @ ("DATE" | "DATETIME" | "TIMESTAMP") => {
+                    match <&[u8] as Decode<MySql>>::decode(value)? {
+                        // A statement that cannot be prepared answers with texts.
+                        text @ &[b'0'..=b'9', ..] => Content::Bytes(text),
+                        bytes => match binary_date_time(bytes).ok_or("invalid date")? {
+                            time if name == "DATE" => Content::Date(time.date()),
+                            time => Content::DateTime(time),
+                        },
+                    }
+                }
+                "TIME" => Content::Signed(microseconds(MySqlTime::decode(value)?)),
+                _ => Content::Bytes(Decode::<MySql>::decode(value)?),
+            }
+        })))
+    }
+
+    fn is_null(&self, row: usize, column: usize) -> bool {
+        self[row].try_get_raw(column).is_ok_and(|value| value.is_null())
+    }
+
+    fn names(&self, row: usize) -> Vec<String> {
+        self[row].columns().iter().map(|column| column.name().to_owned()).collect()
+    }
+
+    fn starts_result(&self, row: usize) -> bool {
+        !std::ptr::eq(self[row].columns(), self[row - 1].columns())
+    }
+}
+
+/// Reads a date of the binary protocol: a length, then the fields up to the last non-zero one.
+fn binary_date_time(bytes: &[u8]) -> Option<NaiveDateTime> {
+    let mut padded = [0; 12];
+    padded.get_mut(..bytes.len())?.copy_from_slice(bytes);
+    let [_, low, high, month, day, hour, minute, second, micros @ ..] = padded;
+    NaiveDate::from_ymd_opt(u16::from_le_bytes([low, high]).into(), month.into(), day.into())?
+        .and_hms_micro_opt(hour.into(), minute.into(), second.into(), u32::from_le_bytes(micros))
+}
+
+fn microseconds(time: MySqlTime) -> i64 {
+    let minutes = i64::from(time.hours()) * 60 + i64::from(time.minutes());
+    let micros =
+        (minutes * 60 + i64::from(time.seconds())) * 1_000_000 + i64::from(time.microseconds());
+    if time.sign() == MySqlTimeSign::Negative { -micros } else { micros }
+}

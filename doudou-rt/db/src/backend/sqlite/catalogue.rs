@@ -1,0 +1,106 @@
+//! The columns that the database really has.
+//!
+//! A table that doudou made is `STRICT`, notes each column's type in a comment, and checks the form
+//! of its values. The columns of any other table may hold values of any form.
+
+use std::collections::HashMap;
+use std::sync::OnceLock;
+
+use doudou_ddl::model::ColumnType;
+use sqlx::SqliteConnection;
+
+use super::handwritten::SYNTAX;
+use crate::sql::tokens::{self, Kind, Token};
+use crate::table::Type;
+
+/// The storage class that SQLite prefers for the values of a column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Affinity {
+    Text,
+    Number,
+    /// Values are stored as they are given.
+    None,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Stored {
+    /// doudou made the column, with this type.
+    Own(Type),
+    Foreign(Affinity),
+}
+
+#[derive(Default)]
+pub(super) struct Catalogue {
+    /// The `schema_version` at which it was read.
+    version: Option<i64>,
+    /// By name in lower case: the `CREATE TABLE` statement, and its columns once they are needed.
+    tables: HashMap<String, (String, OnceLock<HashMap<String, Stored>>)>,
+}
+
+impl Catalogue {
+    /// Reads the catalogue again, unless no table has changed.
+    pub(super) async fn reload(&self, link: &mut SqliteConnection) -> sqlx::Result<Option<Self>> {
+        let version = sqlx::query_scalar("PRAGMA schema_version").fetch_one(&mut *link).await?;
+        if self.version == Some(version) {
+            return Ok(None);
+        }
+        let sql = "SELECT lower(name), sql FROM sqlite_master WHERE type = 'table'";
+        let tables: Vec<(String, String)> = sqlx::query_as(sql).fetch_all(link).await?;
+        let tables = tables.into_iter().map(|(name, sql)| (name, (sql, OnceLock::new())));
+        Ok(Some(Self { version: Some(version), tables: tables.collect() }))
+    }
+
+    pub(super) fn has_table(&self, lower_case_name: &str) -> bool {
+        self.tables.contains_key(lower_case_name)
+    }
+
+    /// Returns `None` for a column of a view, and for one that does not exist.
+    pub(super) fn column(&self, table: &str, name: &str) -> Option<&Stored> {
+        let (sql, columns) = self.tables.get(&table.to_ascii_lowercase())?;
+        columns.get_or_init(|| read_columns(sql)).get(&name.to_ascii_lowercase())
+    }
+}
+
+fn read_columns(sql: &str) -> HashMap<String, Stored> {
+    let (mut definitions, mut depth, mut is_strict) = (Vec::<Vec<Token<'_>>>::new(), 0, false);
+    for token in tokens::with_comments(sql, SYNTAX) {
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+        match (depth, definitions.last_mut()) {
+            (0, _) => is_strict |= token.is("STRICT"),
+            (1, _) if token.is("( ,") => definitions.push(Vec::new()),
+            (_, Some(last)) if token.kind != Kind::Comment || !last.is_empty() => last.push(token),
+            _ => {}
+        }
+    }
+    let read = |definition: &Vec<Token<'_>>| {
+        let (name, rest) = definition.split_first()?;
+        let own = rest.get(1).and_then(|comment| own_type(comment.text)).filter(|_| is_strict);
+        let stored = own.map_or_else(|| Stored::Foreign(affinity(rest)), Stored::Own);
+        name.name()
+            .filter(|_| !name.is("CONSTRAINT PRIMARY UNIQUE CHECK FOREIGN"))
+            .zip(Some(stored))
+    };
+    definitions.iter().filter_map(read).collect()
+}
+
+fn own_type(comment: &str) -> Option<Type> {
+    match comment.strip_prefix("/* ")?.strip_suffix(" */")? {
+        "enum" | "set" => Some(Type::TEXT),
+        ty => Some(Type::from(&ty.parse::<ColumnType>().ok()?)),
+    }
+}
+
+/// Applies the rules of <https://sqlite.org/datatype3.html#determination_of_column_affinity>.
+fn affinity(definition: &[Token<'_>]) -> Affinity {
+    const CLAUSES: &str =
+        "CONSTRAINT PRIMARY NOT NULL UNIQUE CHECK DEFAULT COLLATE REFERENCES GENERATED AS";
+    let words = definition.iter().take_while(|token| !token.is(CLAUSES));
+    let ty = words.filter_map(Token::name).collect::<Vec<_>>().join(" ");
+    match &*ty {
+        _ if ty.contains("int") => Affinity::Number,
+        _ if ["char", "clob", "text"].iter().any(|part| ty.contains(part)) => Affinity::Text,
+        "" | "any" => Affinity::None,
+        _ if ty.contains("blob") => Affinity::None,
+        _ => Affinity::Number,
+    }
+}

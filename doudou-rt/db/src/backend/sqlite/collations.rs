@@ -1,0 +1,48 @@
+//! Collations that compare texts by the values that they spell.
+
+use std::cmp::Ordering;
+
+use chrono::{SubsecRound as _, Timelike as _};
+use serde_json::Value;
+
+use crate::sql::decimal;
+use crate::value::parse_date_time;
+
+type Compare = fn(&str, &str) -> Ordering;
+
+pub(super) const ALL: [(&str, Compare); 3] =
+    [("decimal", decimal::compare), ("doudou_time", times), ("doudou_json", documents)];
+
+/// Compares by the microsecond. Texts that are no times come last.
+fn times(left: &str, right: &str) -> Ordering {
+    let read = |text| {
+        let time = parse_date_time(text).map_err(|_| text)?.trunc_subsecs(6);
+        Ok::<_, &str>(time.with_nanosecond(time.nanosecond().min(999_999_000)))
+    };
+    read(left).cmp(&read(right))
+}
+
+/// Makes JSON documents equal if they differ only in spelling and in the order of their members.
+fn documents(left: &str, right: &str) -> Ordering {
+    let read = |text| {
+        let mut value: Value = serde_json::from_str(text).map_err(|_| text)?;
+        value.sort_all_objects();
+        normalize_numbers(&mut value);
+        Ok::<_, &str>(value.to_string())
+    };
+    if left == right { Ordering::Equal } else { read(left).cmp(&read(right)) }
+}
+
+/// Turns `1.0` into `1`.
+fn normalize_numbers(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(normalize_numbers),
+        Value::Object(members) => members.values_mut().for_each(normalize_numbers),
+        Value::Number(number) if number.is_f64() => {
+            if let Some(whole) = number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < 9e15) {
+                *value = (whole as i64).into();
+            }
+        }
+        _ => {}
+    }
+}

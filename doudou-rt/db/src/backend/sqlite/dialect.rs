@@ -1,0 +1,231 @@
+//! The SQL of SQLite.
+//!
+//! Names get MySQL's backticks: SQLite reads an unknown name in double quotes as a text, which
+//! would hide a missing column.
+
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use chrono::{DateTime, Utc};
+use sea_query::{
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, QueryStatement,
+    SqlWriterValues, Value,
+};
+
+use super::catalogue::{Catalogue, Stored};
+use super::errors::{Fault, raise};
+use super::{forms, handwritten};
+use crate::error::{Error, Result};
+use crate::sql::tree::Pattern;
+use crate::sql::{
+    Capabilities, Dialect, Form, Purpose, coerce, fill, like, write_query, write_window,
+};
+use crate::table::{Column, Type};
+use crate::value::{Bound, FieldKind};
+
+pub(super) const CAPABILITIES: Capabilities = Capabilities {
+    name: "SQLite",
+    insert_returns: true,
+    update_returns: true,
+    touches_rows: false,
+    locks_rows: false,
+    sorts_enums: false,
+    joins_ranges: false,
+    names_foreign_keys: false,
+    sorted_bytes: None,
+    max_arguments: 32_766,
+    max_bytes: 1_000_000_000,
+    default_row: "DEFAULT VALUES",
+};
+
+pub(super) struct SqliteDialect {
+    /// Without it, every column is taken to be as declared.
+    catalogue: Option<Arc<Catalogue>>,
+}
+
+impl SqliteDialect {
+    pub(super) fn new(catalogue: Option<Arc<Catalogue>>) -> Self {
+        Self { catalogue }
+    }
+}
+
+/// Makes the statement fail if integer arithmetic has overflowed into a float.
+fn exact(integer: Expr, column: &Column) -> Expr {
+    fill(&format!("iif(typeof(?) = 'real', {}, ?)", raise(Fault::Range, column)), integer)
+}
+
+/// Exact arithmetic on the decimals of a column, as integer counts of their smallest unit.
+struct Units<'a> {
+    column: &'a Column,
+    scale: u8,
+    is_text: bool,
+}
+
+impl<'a> Units<'a> {
+    /// Returns `None` for a column whose numbers need no such care.
+    fn of(column: &'a Column, form: &Form) -> Result<Option<Self>> {
+        let is_decimal = matches!(column.field.kind, FieldKind::Decimal(_));
+        let is_text = forms::is_text_decimal(form);
+        match form.stored {
+            Type::Decimal { scale, .. } if is_text || is_decimal => {
+                Ok(Some(Self { column, scale, is_text }))
+            }
+            _ if is_decimal && form.stored.is_string() => Err(Error::Unsupported(format!(
+                "SQLite cannot add the decimals of `{}` exactly; declare `#[dd(type = \"decimal(…)\")]`",
+                column.name
+            ))),
+            _ => Ok(None),
+        }
+    }
+
+    fn read(&self, number: Expr) -> Expr {
+        if self.is_text {
+            return exact(fill("(replace(?, '.', '') + 0)", number), self.column);
+        }
+        // A double has 15 exact digits. A value with a finer scale than declared is an error.
+        let units = format!("(? * 1e{})", self.scale);
+        let sql = format!(
+            "iif(abs({units}) >= 1e15 OR abs({units} - round({units})) > abs({units}) * 1e-15, {}, \
+             CAST(round({units}) AS INTEGER))",
+            raise(Fault::Form, self.column)
+        );
+        fill(&sql, number)
+    }
+
+    fn write(&self, units: Expr) -> Expr {
+        let (scale, digits) = (self.scale, format!("printf('%0{}d', abs(?))", self.scale + 1));
+        let sql = match scale {
+            0 => "CAST(? AS TEXT)".to_owned(),
+            _ => format!(
+                "(substr('-', 1, ? < 0) || substr({digits}, -{scale}, -99) || '.' || substr({digits}, -{scale}))"
+            ),
+        };
+        fill(&sql, units)
+    }
+}
+
+impl Dialect for SqliteDialect {
+    fn capabilities(&self) -> &Capabilities {
+        &CAPABILITIES
+    }
+
+    fn writer(&self) -> SqlWriterValues {
+        SqlWriterValues::new("?", false)
+    }
+
+    fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues) {
+        write_query(query, &MysqlQueryBuilder, sql);
+    }
+
+    fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
+        // SQLite compiles a statement again at each run if its limit is a bare parameter.
+        write_window((limit, " + 0"), offset, &MysqlQueryBuilder, sql);
+    }
+
+    fn quote(&self, name: &str) -> String {
+        format!("`{}`", name.replace('`', "``"))
+    }
+
+    fn form(&self, table: &str, column: &Column) -> Form {
+        match &self.catalogue {
+            Some(catalogue) => forms::form(column, catalogue.column(table, &column.name)),
+            None => forms::form(column, Some(&Stored::Own(column.ty.clone()))),
+        }
+    }
+
+    fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+        forms::encode(value, ty, purpose)
+    }
+
+    fn operand(&self, value: Value, _: &Type) -> Expr {
+        Expr::Value(value)
+    }
+
+    /// SQLite shares the clock of this process.
+    fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String> {
+        let now = coerce(DateTime::<Utc>::from(SystemTime::now()).into(), ty, purpose)?;
+        forms::encode(now, ty, purpose).map(Expr::Value)
+    }
+
+    fn comparable(&self, value: Expr, ty: &Type) -> Expr {
+        match ty {
+            Type::Date | Type::DateTime { .. } => fill("? COLLATE doudou_time", value),
+            _ => value,
+        }
+    }
+
+    fn length(&self, text: Expr) -> Expr {
+        Func::cust("length").arg(text).into()
+    }
+
+    fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
+        // `LIKE` ends both texts at their first NUL.
+        match pattern {
+            Pattern::Like => like(value, text, false),
+            _ if text.is_empty() => like(value, "%", false),
+            Pattern::Contains => {
+                Expr::cust_with_exprs("instr(lower(?), lower(?)) > 0", [value, text.into()])
+            }
+            Pattern::StartsWith => {
+                Expr::cust_with_exprs("instr(lower(?), lower(?)) = 1", [value, text.into()])
+            }
+            Pattern::EndsWith => {
+                let sql =
+                    "substr(CAST('-' || lower(?) AS BLOB), max(2, octet_length(?) + 2 - ?)) = ?";
+                let suffix = text.to_ascii_lowercase().into_bytes();
+                let length = Expr::val(suffix.len() as u64);
+                Expr::cust_with_exprs(sql, [value.clone(), value, length, suffix.into()])
+            }
+        }
+    }
+
+    fn sum(&self, view: Expr, column: &Column, form: &Form) -> Result<Expr> {
+        let sum = |values| fill("coalesce(sum(?), 0)", values);
+        Ok(match Units::of(column, form)? {
+            Some(units) => units.write(sum(units.read(view))),
+            None => sum(view),
+        })
+    }
+
+    fn step(
+        &self,
+        view: Expr,
+        step: (BinOper, Expr),
+        column: &Column,
+        form: &Form,
+    ) -> Result<Expr> {
+        let (operator, amount) = step;
+        // The column itself is given, not its view, unless it is foreign or holds text.
+        let own =
+            Form { view: form.view.clone().filter(|_| form.stored.is_string()), ..form.clone() };
+        if let Some(units) = Units::of(column, &own)? {
+            return Ok(
+                units.write(exact(units.read(view).binary(operator, units.read(amount)), column))
+            );
+        }
+        let store = |new| match form.stored {
+            Type::Binary { .. } => fill("CAST(? AS BLOB)", new),
+            _ => new,
+        };
+        let limit = match (&form.stored, column.field.kind) {
+            (Type::Float { is_single: true }, _) | (_, FieldKind::Single) => f32::MAX.into(),
+            (Type::Float { .. }, _) | (_, FieldKind::Double) => f64::MAX,
+            (_, FieldKind::Decimal(_)) if form.is_foreign => {
+                return Ok(view.binary(operator, amount));
+            }
+            _ => return Ok(store(exact(view.binary(operator, amount), column))),
+        };
+        let is_single = form.stored == Type::Float { is_single: true };
+        let new = if is_single { forms::to_single("(?)") } else { "?".to_owned() };
+        let sql = format!("iif(abs(?) > {limit:e}, {}, {new})", raise(Fault::Range, column));
+        Ok(store(fill(&sql, view.binary(operator, amount))))
+    }
+
+    /// A transaction holds the lock of the whole database, so no conflict can arise after a read.
+    fn lock_conflict(&self, _: &mut InsertStatement, _: &str) {}
+
+    fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr> {
+        let empty = Catalogue::default();
+        handwritten::condition(sql, arguments, self.catalogue.as_deref().unwrap_or(&empty), table)
+    }
+}

@@ -1,0 +1,69 @@
+//! Recognizes SQLite's errors, and raises our own from SQL.
+
+use doudou_ddl::model::IndexKind;
+use sqlx::error::DatabaseError;
+
+use crate::driver::Failure;
+use crate::driver::errors::{self, duplicate, missing};
+use crate::error::Error;
+use crate::table::{Column, Shape};
+
+/// An error that a statement raises for a value of a column.
+#[derive(Clone, Copy)]
+pub(super) enum Fault {
+    /// The stored value has a form that the field cannot compare or add.
+    Form,
+    /// A sum is too large.
+    Range,
+}
+
+/// Returns SQL that fails when it is evaluated. Outside a trigger, SQLite has no statement for that,
+/// but it quotes a malformed JSON path in its message.
+pub(super) fn raise(fault: Fault, column: &Column) -> String {
+    let name = column.name.replace(|c: char| !c.is_alphanumeric(), "_");
+    format!("json_extract('0', 'doudou:{}:{name}')", fault as u8)
+}
+
+fn raised(message: &str) -> Option<Error> {
+    let (fault, column) = message.split_once("'doudou:")?.1.split('\'').next()?.split_once(':')?;
+    if fault == (Fault::Range as u8).to_string() {
+        return Some(Error::invalid(format!("the result for the column `{column}` is too large")));
+    }
+    let reason = "a stored value does not fit the field's type, so it cannot be compared or added; \
+                  correct the value or the field";
+    Some(Error::Decode { column: column.to_owned(), reason: reason.into() })
+}
+
+pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
+    errors::classify(error, |error| recognize(error, shape))
+}
+
+fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option<Error> {
+    let (code, message): (u32, _) = (error.code()?.parse().ok()?, error.message());
+    let says = |texts: &[&str]| texts.iter().any(|text| message.contains(text));
+    Some(match (code & 0xff, code) {
+        (_, 1555 | 2067) => {
+            // SQLite names the columns, `t.a, t.b`, or else `index 't.name'`.
+            let (_, list) = message.split_once(": ")?;
+            let (table, rest) =
+                list.trim_start_matches("index '").trim_end_matches('\'').split_once('.')?;
+            let columns = rest.replace(&format!(", {table}."), ",");
+            let declared = shape.into_iter().flat_map(Shape::indexes).find(|index| {
+                matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
+                    && index.columns().eq(columns.split(','))
+            });
+            duplicate(shape, table, declared.map_or(&columns, |index| &index.name))
+        }
+        (19, _) if message.starts_with("FOREIGN KEY") => Error::ForeignKey { constraint: None },
+        // Too big, not an integer key, or against CHECK, NOT NULL or the column's type.
+        (_, 18 | 20 | 275 | 1299 | 3091) => Error::invalid(message),
+        (1, _) if says(&["no such column", "no such table", "has no column"]) => missing(message),
+        (1, _) if says(&["too many SQL variables", "tree is too large", "integer overflow"]) => {
+            Error::invalid(message)
+        }
+        (1, _) => raised(message)?,
+        (5 | 6, _) => Error::LockTimeout,
+        (8, _) => Error::ReadOnly,
+        _ => return None,
+    })
+}

@@ -1,0 +1,100 @@
+//! An open database, and what is known about its tables.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures_util::future::BoxFuture;
+use sqlx::{SqliteConnection, SqlitePool};
+
+use super::catalogue::Catalogue;
+use super::dialect::SqliteDialect;
+use super::errors::classify;
+use super::link::SqliteLink;
+use crate::driver::{Link, Source};
+use crate::error::Result;
+use crate::sql::Builder;
+
+/// The time after which a change of the tables by another process is noticed.
+const REFRESH_AFTER: Duration = Duration::from_millis(100);
+
+pub(super) struct File {
+    pool: SqlitePool,
+    /// Whether other code made the pool, so that its connections lack our collations.
+    pub(super) is_adopted: bool,
+    /// Whether other code uses the pool, so that idle connections must return to it.
+    pub(super) is_shared: AtomicBool,
+    known: Mutex<Known>,
+}
+
+struct Known {
+    catalogue: Arc<Catalogue>,
+    builder: Arc<Builder>,
+    checked: Option<Instant>,
+}
+
+impl File {
+    pub(super) fn new(pool: SqlitePool, prefix: &str, is_adopted: bool) -> Arc<Self> {
+        let catalogue = Arc::new(Catalogue::default());
+        let builder = Builder::new(SqliteDialect::new(Some(Arc::clone(&catalogue))), prefix);
+        let known = Mutex::new(Known { catalogue, builder, checked: None });
+        Arc::new(Self { pool, is_adopted, is_shared: is_adopted.into(), known })
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn share(&self) -> &SqlitePool {
+        self.is_shared.store(true, Ordering::Relaxed);
+        &self.pool
+    }
+
+    pub(super) fn catalogue(&self) -> Arc<Catalogue> {
+        Arc::clone(&self.known().catalogue)
+    }
+
+    pub(super) fn is_outdated(&self) -> bool {
+        self.known().checked.is_none_or(|checked| checked.elapsed() > REFRESH_AFTER)
+    }
+
+    /// Makes the next operation read the tables again if they have changed.
+    pub(super) fn forget(&self) {
+        self.known().checked = None;
+    }
+
+    pub(super) async fn refresh(&self, link: &mut SqliteConnection) -> sqlx::Result<()> {
+        let changed = self.catalogue().reload(link).await?;
+        let mut known = self.known();
+        if let Some(catalogue) = changed.map(Arc::new) {
+            let dialect = SqliteDialect::new(Some(Arc::clone(&catalogue)));
+            known.builder = Builder::new(dialect, &known.builder.prefix);
+            known.catalogue = catalogue;
+        }
+        known.checked = Some(Instant::now());
+        Ok(())
+    }
+}
+
+impl Source for Arc<File> {
+    /// sqlx's pool limits the wait itself, and opening a file does not hang.
+    fn connect(&self, _: Duration) -> BoxFuture<'_, Result<Box<dyn Link>>> {
+        Box::pin(async move {
+            let open =
+                async { SqliteLink::new(self.pool.acquire().await?, Self::clone(self)).await };
+            Ok(Box::new(open.await.map_err(|error| classify(error, None).error)?) as _)
+        })
+    }
+
+    fn builder(&self) -> Arc<Builder> {
+        Arc::clone(&self.known().builder)
+    }
+
+    fn size(&self) -> Option<(usize, usize)> {
+        Some((self.pool.size() as usize, self.pool.num_idle()))
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.pool.close())
+    }
+}

@@ -1,0 +1,153 @@
+//! The forms in which values are stored, and the views of columns that hold other forms.
+//!
+//! The stored forms match the checks, defaults and conversions of `doudou_ddl::sqlite`.
+
+use sea_query::Value;
+
+use super::catalogue::{Affinity, Stored};
+use super::errors::{Fault, raise};
+use crate::sql::{Equality, Form, Purpose, date_text};
+use crate::table::{Column, Type};
+use crate::value::{Bound, FieldKind};
+
+pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+    let time = |time, own: Type| {
+        let ty = ty.unwrap_or(&own);
+        let (mut text, is_finer) = date_text(time, 'T', ty);
+        text.extend(matches!(ty, Type::DateTime { is_utc: true, .. }).then_some('Z'));
+        // A longer text sorts between the cut value and the next one, and equals neither.
+        text.extend(is_finer.then_some('+'));
+        if matches!(ty, Type::Binary { .. }) { text.into_bytes().into() } else { Value::from(text) }
+    };
+    let digits = |time| {
+        if date_text(time, 'T', &Type::DateTime { digits: 0, is_utc: false }).1 { 6 } else { 0 }
+    };
+    Ok(match (value, ty) {
+        (Bound::Null | Bound::Invalid(_), _) => Value::String(None),
+        (Bound::Integer(number), _) => match i64::try_from(number) {
+            Ok(number) => number.into(),
+            // As a float it is still beyond every stored integer.
+            Err(_) if purpose == Purpose::Compare => (number as f64).into(),
+            Err(_) => return Err("SQLite's largest integer is 9223372036854775807".into()),
+        },
+        (Bound::Float(number), _) => number.into(),
+        // The column's check counts the characters only up to a NUL.
+        (Bound::Text(text), Some(&Type::Text { length: Some(length), .. }))
+            if purpose == Purpose::Store
+                && text.contains('\0')
+                && text.chars().count() > length as usize =>
+        {
+            return Err(format!("it is longer than {length} characters"));
+        }
+        (Bound::Text(text) | Bound::Decimal(text), _) => text.into(),
+        (Bound::Bytes(bytes), _) => bytes.into(),
+        (Bound::Uuid(uuid), _) => uuid.as_bytes().to_vec().into(),
+        (Bound::Date(date), _) => time(date.into(), Type::Date),
+        (Bound::DateTime(at), _) => time(at, Type::DateTime { digits: digits(at), is_utc: false }),
+        (Bound::Timestamp(at), _) => time(at, Type::DateTime { digits: digits(at), is_utc: true }),
+        (Bound::Time(micros), _) => micros.into(),
+    })
+}
+
+/// Returns the forms in which other tools write a UUID.
+fn uuid_spellings(value: &Bound) -> Vec<Value> {
+    let Bound::Uuid(uuid) = value else { return Vec::new() };
+    let texts = [uuid.to_string(), uuid.simple().to_string()];
+    let texts = texts.into_iter().flat_map(|text| [text.to_uppercase(), text]);
+    texts.map(Value::from).chain([uuid.as_bytes().to_vec().into()]).collect()
+}
+
+/// Returns the form of a column that is stored in this way. `None` stands for a column of a view.
+pub(super) fn form(column: &Column, stored: Option<&Stored>) -> Form {
+    use FieldKind::*;
+    let (ty, foreign) = match stored {
+        // A newer version of the service may have given the column more digits.
+        Some(Stored::Own(own)) => match (own, &column.ty) {
+            (Type::DateTime { .. }, Type::DateTime { .. })
+            | (Type::Decimal { .. }, Type::Decimal { .. }) => (own, None),
+            (Type::Text { .. }, Type::Enum(_) | Type::Set(_)) => (&column.ty, None),
+            _ if std::mem::discriminant(own) == std::mem::discriminant(&column.ty) => {
+                (&column.ty, None)
+            }
+            (Type::Integer { .. } | Type::Float { .. } | Type::Time(_), _) => {
+                (&column.ty, Some(Affinity::Number))
+            }
+            _ => (&column.ty, Some(Affinity::Text)),
+        },
+        Some(Stored::Foreign(affinity)) => (&column.ty, Some(*affinity)),
+        None => (&column.ty, Some(Affinity::None)),
+    };
+    let is_foreign = foreign.is_some();
+    let plain = Form { is_foreign, ..Form::plain(ty.clone()) };
+    // Whether the column can hold a number or a time in any spelling.
+    let is_loose = foreign.map_or(ty.is_string(), |affinity| affinity != Affinity::Number);
+    let only_if = |condition: &str, value: &str| {
+        let failure = raise(Fault::Form, column);
+        format!("(CASE WHEN ? IS NULL OR {condition} THEN {value} ELSE {failure} END)")
+    };
+    let time = || only_if("? GLOB '[0-9][0-9][0-9][0-9]-*' AND julianday(?) IS NOT NULL", "?");
+    let number = || only_if("CAST(? AS NUMERIC) = ?", "CAST(? AS NUMERIC)");
+    let kind = match (column.field.kind, ty) {
+        (Other, Type::Date | Type::DateTime { .. }) => DateTime,
+        (Other, Type::Decimal { .. }) => Decimal(u8::MAX),
+        (kind, _) => kind,
+    };
+    let mut form = match kind {
+        _ if column.is_json() => plain.viewed("(CAST(? AS TEXT) COLLATE doudou_json)", Type::TEXT),
+        Bool if is_foreign || !matches!(ty, Type::Integer { .. }) => {
+            plain.viewed(format!("({} <> 0)", number()), Type::INTEGER)
+        }
+        Bool if !column.is_indexed => plain.flag(),
+        Single if is_foreign || *ty != (Type::Float { is_single: true }) => {
+            plain.viewed(to_single(&number()), Type::DOUBLE)
+        }
+        Decimal(_) if foreign.map_or(is_loose, |affinity| affinity == Affinity::Text) => {
+            let digits = only_if("ltrim(?, '-') NOT GLOB '*[^0-9.]*' AND ? GLOB '*[0-9]*'", "?");
+            plain.viewed(format!("({digits} COLLATE decimal)"), Type::DIGITS)
+        }
+        // An integer column of a view keeps its index.
+        Integer { .. } if stored.is_none() => plain,
+        Integer { .. } | Double | Decimal(_) | Time if is_loose => {
+            plain.viewed(number(), Type::INTEGER)
+        }
+        Time if is_foreign => plain.viewed(number(), Type::INTEGER),
+        Integer { .. } | Double | Decimal(_) if is_foreign => {
+            Form { compared: Type::INTEGER, ..plain }
+        }
+        Date if is_foreign || *ty != Type::Date => {
+            plain.viewed(format!("date({})", time()), Type::Date)
+        }
+        DateTime if is_foreign || is_loose => {
+            plain.viewed(format!("({} COLLATE doudou_time)", time()), Type::MICROSECONDS)
+        }
+        Uuid if is_foreign => {
+            let digits = "lower(iif(length(?) = 16, hex(?), replace(?, '-', '')))";
+            let compared = Type::Text { length: Some(32), is_fixed: false };
+            Form { equality: Equality::AnyOf(uuid_spellings), ..plain.viewed(digits, compared) }
+        }
+        Text if stored == Some(&Stored::Foreign(Affinity::None))
+            && !matches!(ty, Type::Binary { .. }) =>
+        {
+            plain.viewed("CAST(? AS TEXT)", Type::TEXT)
+        }
+        Bytes if foreign.is_some_and(|affinity| affinity != Affinity::None) => {
+            plain.viewed("CAST(? AS BLOB)", Type::BYTES)
+        }
+        _ if is_text_decimal(&plain) => Form { order: Some("? COLLATE decimal"), ..plain },
+        _ => plain,
+    };
+    if matches!(ty, Type::Binary { .. }) && !matches!(kind, Bytes | Uuid) {
+        form.view = form.view.map(|view| view.replace('?', "CAST(? AS TEXT)"));
+    }
+    form
+}
+
+/// Returns whether a column holds decimals as text with exactly the digits of its scale.
+pub(super) fn is_text_decimal(form: &Form) -> bool {
+    matches!(form.stored, Type::Decimal { .. }) && !form.is_foreign && form.view.is_none()
+}
+
+/// Rounds a number to an `f32`, by Veltkamp's splitting. SQLite has only doubles.
+pub(super) fn to_single(number: &str) -> String {
+    format!("({number} * 536870913.0 - ({number} * 536870913.0 - {number}))")
+}

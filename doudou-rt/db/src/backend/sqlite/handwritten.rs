@@ -1,0 +1,132 @@
+//! Runs handwritten SQL, and keeps it from beginning or ending a transaction.
+
+use sea_query::Expr;
+use sqlx::{AssertSqlSafe, SqlSafeStr as _};
+
+use super::arguments;
+use super::catalogue::Catalogue;
+use super::dialect::CAPABILITIES;
+use super::link::{Results, SqliteLink};
+use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
+use crate::error::{Error, Result};
+use crate::sql::tokens::{self, Syntax, Token, is_at};
+use crate::value::{Bound, Fetched};
+
+pub(super) const SYNTAX: Syntax = Syntax {
+    backslash_escapes: false,
+    has_hash_comments: false,
+    has_brackets: true,
+    has_numbered_marks: true,
+};
+
+const CONTROL: &str = "BEGIN COMMIT END ROLLBACK SAVEPOINT RELEASE";
+const WRITES: &str = "INSERT UPDATE DELETE REPLACE";
+const QUERIES: &str = "SELECT VALUES WITH";
+
+pub(super) fn condition(
+    sql: &str,
+    arguments: &[Bound],
+    catalogue: &Catalogue,
+    table: &str,
+) -> Result<Expr> {
+    let (sql, values) = arguments::bind(sql, &split(sql)?, arguments, catalogue, Some(table))?;
+    tokens::condition(&sql, SYNTAX, values)
+}
+
+fn split(sql: &str) -> Result<Vec<Token<'_>>> {
+    // The driver would never finish reading such a text.
+    if sql.contains('\0') {
+        return Err(Error::Unsupported(
+            "the SQL has a NUL character; bind it as an argument".into(),
+        ));
+    }
+    Ok(tokens::split(sql, SYNTAX))
+}
+
+/// Splits a script at each `;` outside the body of a trigger.
+fn statements<'a, 't>(mut tokens: &'a [Token<'t>]) -> Vec<&'a [Token<'t>]> {
+    let mut found = Vec::new();
+    while !tokens.is_empty() {
+        let is = |at, list| is_at(tokens, at, list);
+        let is_trigger =
+            is(0, "CREATE") && (is(1, "TRIGGER") || is(1, "TEMP TEMPORARY") && is(2, "TRIGGER"));
+        let is_end =
+            |at: &usize| is(*at, ";") && (!is_trigger || is(at - 1, "END") && is(at - 2, ";"));
+        let end = (0..tokens.len()).find(is_end).unwrap_or(tokens.len());
+        found.extend(Some(&tokens[..end]).filter(|statement| !statement.is_empty()));
+        tokens = tokens.get(end + 1..).unwrap_or_default();
+    }
+    found
+}
+
+fn changes_rows(statement: &[Token<'_>]) -> bool {
+    // `replace` is also a function.
+    let is_write = |at| is_at(statement, at, WRITES) && !is_at(statement, at + 1, "(");
+    is_write(0) || is_at(statement, 0, "WITH") && (0..statement.len()).any(is_write)
+}
+
+pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome, Failure> {
+    let Script { text, arguments, fetch } = script;
+    let tokens = split(&text).map_err(Failure::refused)?;
+    let bound = arguments::bind(&text, &tokens, &arguments, &link.file.catalogue(), None);
+    let (sql, values) = bound.map_err(Failure::refused)?;
+    CAPABILITIES.check_size(&sql, &values).map_err(Failure::refused)?;
+    let statements = statements(&tokens);
+    let starts = |list| statements.iter().filter(move |statement| is_at(statement, 0, list));
+    let is_inside = link.is_in_transaction;
+    if is_inside && starts(CONTROL).any(|statement| !tokens::is_own_savepoint(statement)) {
+        return Err(Failure::refused(tokens::would_end_transaction(&text)));
+    }
+    let has_control = starts(CONTROL).next().is_some();
+    let is_plain = starts(QUERIES).count() + starts(WRITES).count() == statements.len();
+    // The driver notes the columns of `*` once, from the tables as the connection last saw them.
+    let has_star = tokens::has_star(&tokens);
+    let is_wrapped = (has_star || statements.len() > 1)
+        && !has_control
+        && starts("PRAGMA VACUUM ATTACH DETACH").next().is_none();
+    let may_write = !is_plain || statements.iter().any(|statement| changes_rows(statement));
+    // The script is atomic, and no table changes between reading the schema and its statements.
+    let (begin, end, undo) = match may_write && !is_inside {
+        true => ("BEGIN IMMEDIATE", "COMMIT", "ROLLBACK"),
+        false => {
+            ("SAVEPOINT doudou_0", "RELEASE doudou_0", "ROLLBACK TO doudou_0; RELEASE doudou_0")
+        }
+    };
+    let result: sqlx::Result<Results> = async {
+        if is_wrapped {
+            link.send(format!("{begin}; SELECT 1 FROM sqlite_master LIMIT 1")).await?;
+        }
+        let (text, keep) = (AssertSqlSafe(sql).into_sql_str(), is_plain && !has_star);
+        let results = link.execute(text, values, (statements.len(), keep), fetch).await?;
+        if is_wrapped {
+            link.send(end).await?;
+        }
+        Ok(results)
+    }
+    .await;
+    if !is_plain {
+        link.file.forget();
+    }
+    let mut result = match result {
+        Ok(results) => Ok(results),
+        Err(error) => {
+            if is_wrapped {
+                // This fails if the error has ended the transaction already.
+                let _ = link.send(undo).await;
+            }
+            Err(link.failure(error, None).await)
+        }
+    };
+    if !is_inside && (has_control || is_wrapped && result.is_err()) {
+        if link.probe().await && result.is_ok() {
+            result = Err(tokens::left_transaction_open(&text).into());
+        }
+        let ended = link.control(Step::Rollback).await;
+        ended.map_err(|failure| Failure { damage: Damage::Connection, ..failure })?;
+    }
+    let (rows, changed) = result?;
+    // After any other statement, SQLite repeats the number of the last write.
+    let writes = statements.iter().zip(changed).filter(|(statement, _)| changes_rows(statement));
+    let affected = writes.map(|(_, count)| count).sum();
+    Ok(Outcome { rows: Fetched(Box::new(rows)), affected, id: 0, has_star })
+}

@@ -1,0 +1,226 @@
+//! A connection to the database.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use futures_util::TryStreamExt as _;
+use futures_util::future::BoxFuture;
+use sea_query::Value;
+use sqlx::pool::PoolConnection;
+use sqlx::sqlite::SqliteRow;
+use sqlx::{
+    AssertSqlSafe, Connection as _, Either, Executor as _, SqlStr, Sqlite, SqliteConnection,
+};
+
+use super::errors::classify;
+use super::file::File;
+use super::{collations, handwritten};
+use crate::driver::{Attempt, Damage, Failure, Keep, Link, Outcome, Prepared, Script, Step, bind};
+use crate::sql::Statement;
+use crate::table::Shape;
+use crate::value::Fetched;
+
+/// The number of instructions after which a statement looks whether it should stop.
+const STOP_INTERVAL: i32 = 10_000;
+
+pub(super) struct SqliteLink {
+    /// `None` only while this value is being dropped.
+    inner: Option<PoolConnection<Sqlite>>,
+    pub(super) file: Arc<File>,
+    /// While it is set, statements are interrupted and commits become rollbacks.
+    is_stopping: Arc<AtomicBool>,
+    prepared: Prepared,
+    pub(super) is_in_transaction: bool,
+    /// Whether other code had the connection, and may have changed the tables.
+    was_lent: bool,
+}
+
+/// The rows of a script, and the number of changed rows after each of its statements.
+pub(super) type Results = (Vec<SqliteRow>, Vec<u64>);
+
+impl SqliteLink {
+    pub(super) async fn new(
+        mut inner: PoolConnection<Sqlite>,
+        file: Arc<File>,
+    ) -> sqlx::Result<Self> {
+        let is_stopping = Arc::new(AtomicBool::new(false));
+        // The owner of an adopted pool may have hooks of its own.
+        if !file.is_adopted {
+            let flag = Arc::clone(&is_stopping);
+            let goes_on = move || !flag.load(Ordering::Relaxed);
+            let mut handle = inner.lock_handle().await?;
+            handle.set_progress_handler(STOP_INTERVAL, goes_on.clone());
+            handle.set_commit_hook(goes_on);
+        }
+        let (inner, prepared) = (Some(inner), Prepared::default());
+        Ok(Self { inner, file, is_stopping, prepared, is_in_transaction: false, was_lent: false })
+    }
+
+    fn inner(&mut self) -> &mut SqliteConnection {
+        self.inner.as_mut().expect("only `close` and `drop` take the connection")
+    }
+
+    pub(super) fn lend(&mut self) -> &mut SqliteConnection {
+        self.was_lent = true;
+        self.inner()
+    }
+
+    /// Runs `count` statements. `keep` allows them to stay prepared.
+    pub(super) async fn execute(
+        &mut self,
+        text: SqlStr,
+        values: Vec<Value>,
+        (count, keep): (usize, bool),
+        fetch: bool,
+    ) -> sqlx::Result<Results> {
+        let keep = if keep { self.prepared.admit(text.as_str(), values.len()) } else { Keep::No };
+        if keep == Keep::Alone {
+            self.inner().clear_cached_statements().await?;
+        }
+        if self.file.is_adopted && text.as_str().contains("COLLATE") {
+            let mut handle = self.inner().lock_handle().await?;
+            collations::ALL
+                .into_iter()
+                .try_for_each(|(name, it)| handle.create_collation(name, it))?;
+        }
+        let arguments = bind::<Sqlite, _>(values, u64::cast_signed).map_err(sqlx::Error::Encode)?;
+        let query = sqlx::query_with(text, arguments).persistent(keep != Keep::No);
+        let (mut rows, mut changed) = (Vec::new(), Vec::with_capacity(count));
+        let mut results = self.inner().fetch_many(query);
+        while let Some(result) = results.try_next().await? {
+            match result {
+                Either::Left(done) => changed.push(done.rows_affected()),
+                Either::Right(row) => rows.extend(fetch.then_some(row)),
+            }
+        }
+        drop(results);
+        // If the driver's thread panics, the results end without an error.
+        if changed.len() < count {
+            self.inner().ping().await?;
+        }
+        Ok((rows, changed))
+    }
+
+    /// Runs statements that have neither arguments nor rows.
+    pub(super) async fn send(&mut self, sql: impl Into<String>) -> sqlx::Result<()> {
+        self.inner().execute(AssertSqlSafe(sql.into())).await.map(drop)
+    }
+
+    /// Returns whether a transaction was open. In either case, one is open afterwards.
+    pub(super) async fn probe(&mut self) -> bool {
+        self.send("BEGIN").await.is_err()
+    }
+
+    /// Converts an error. `ON CONFLICT ROLLBACK` and `RAISE(ROLLBACK)` end the transaction with the
+    /// same codes that otherwise undo only their statement.
+    pub(super) async fn failure(
+        &mut self,
+        error: sqlx::Error,
+        shape: Option<&'static Shape>,
+    ) -> Failure {
+        // After a value of the wrong type, SQLite may keep the statement's earlier rows.
+        let is_partial =
+            error.as_database_error().and_then(|it| it.code()).is_some_and(|it| it == "3091");
+        let mut failure = classify(error, shape);
+        if self.is_in_transaction
+            && failure.damage != Damage::Connection
+            && (!self.probe().await || is_partial)
+        {
+            failure.damage = Damage::Transaction;
+        }
+        failure
+    }
+}
+
+impl Link for SqliteLink {
+    fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
+        Box::pin(async move {
+            match self.execute(statement.text, statement.values, (1, true), fetch).await {
+                Ok((rows, changed)) => {
+                    let (rows, affected) = (Fetched(Box::new(rows)), changed.iter().sum());
+                    Ok(Outcome { rows, affected, id: 0, has_star: false })
+                }
+                Err(error) => Err(self.failure(error, Some(statement.shape)).await),
+            }
+        })
+    }
+
+    fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
+        Box::pin(handwritten::run(self, script))
+    }
+
+    fn control(&mut self, step: Step) -> Attempt<'_, ()> {
+        Box::pin(async move {
+            let sql = match step {
+                // A deferred transaction fails without waiting when it upgrades its lock.
+                Step::Begin(_) => Some("BEGIN IMMEDIATE".to_owned()),
+                Step::Commit => Some("COMMIT".to_owned()),
+                Step::Rollback => Some("ROLLBACK".to_owned()),
+                _ => step.savepoint_sql(),
+            };
+            let Some(sql) = sql else { return Ok(()) };
+            if let Err(error) = self.send(sql).await {
+                return Err(self.failure(error, None).await);
+            }
+            self.is_in_transaction = !matches!(step, Step::Commit | Step::Rollback);
+            Ok(())
+        })
+    }
+
+    fn reads_lock(&self) -> bool {
+        false
+    }
+
+    fn is_outdated(&self) -> bool {
+        self.file.is_outdated()
+    }
+
+    fn refresh(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async move {
+            let file = Arc::clone(&self.file);
+            file.refresh(self.inner()).await.map_err(|error| classify(error, None))
+        })
+    }
+
+    fn check(&mut self) -> Attempt<'_, ()> {
+        self.refresh()
+    }
+
+    fn is_reusable(&self, _: Duration) -> bool {
+        !self.was_lent && !self.file.is_shared.load(Ordering::Relaxed)
+    }
+
+    fn test(&mut self, _: Duration) -> Option<BoxFuture<'_, bool>> {
+        None
+    }
+
+    /// Keeps the connection if it can, since a database in memory would end with it.
+    fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
+        self.is_stopping.store(true, Ordering::Relaxed);
+        Box::pin(async move {
+            // The driver's thread answers when the statement has ended.
+            self.inner().ping().await.ok()?;
+            self.is_stopping.store(false, Ordering::Relaxed);
+            self.probe().await;
+            self.control(Step::Rollback).await.ok()?;
+            Some(self as _)
+        })
+    }
+
+    fn close(mut self: Box<Self>) -> BoxFuture<'static, ()> {
+        if self.was_lent {
+            self.file.forget();
+        }
+        // This returns the connection to sqlx's pool.
+        self.inner = None;
+        Box::pin(async {})
+    }
+}
+
+/// Closes the connection, whose transaction may still be open.
+impl Drop for SqliteLink {
+    fn drop(&mut self) {
+        drop(self.inner.take().map(PoolConnection::detach));
+    }
+}

@@ -1,0 +1,82 @@
+//! SQLite.
+
+mod arguments;
+mod catalogue;
+mod collations;
+mod dialect;
+mod errors;
+mod file;
+mod forms;
+mod handwritten;
+mod link;
+mod rows;
+
+use std::any::Any;
+use std::sync::Arc;
+
+use sqlx::pool::PoolOptions;
+use sqlx::{ConnectOptions as _, SqliteConnection, SqlitePool};
+
+use self::dialect::SqliteDialect;
+use self::file::File;
+use self::link::SqliteLink;
+use crate::driver::{Connection, Pool};
+use crate::error::{Error, Result};
+use crate::options::{Options, Target};
+use crate::sql::Builder;
+
+pub(super) fn offline_builder() -> Arc<Builder> {
+    Builder::new(SqliteDialect::new(None), "")
+}
+
+/// Opens a pool. A first connection is made outside it, since sqlx's pool retries and hides the
+/// cause.
+pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
+    let driver = doudou_ddl::sqlite::connect_options(url)
+        .map_err(|error| Error::Config(error.to_string()))?;
+    if driver.get_filename().as_os_str().is_empty() && !url.contains("mode=memory") {
+        return Err(Error::Config(
+            "the SQLite URL names no file; use sqlite://app.db?mode=rwc".into(),
+        ));
+    }
+    doudou_ddl::sqlite::open(url, options.wait)
+        .await
+        .map_err(|error| Error::Connection(error.to_string()))?;
+    let mut driver = driver.busy_timeout(options.wait).disable_statement_logging();
+    for (name, compare) in collations::ALL {
+        driver = driver.collation(name, compare);
+    }
+    // A database in memory lives as long as its only connection.
+    let in_memory = url.contains(":memory:") || url.contains("mode=memory");
+    let size = if in_memory { 1 } else { options.pool_size };
+    let pool = PoolOptions::new()
+        .max_connections(size)
+        .acquire_timeout(options.wait)
+        .test_before_acquire(false)
+        .idle_timeout(None)
+        .max_lifetime(None)
+        .connect_lazy_with(driver);
+    Ok(Pool::new(Box::new(File::new(pool, &options.prefix, false)), size, options))
+}
+
+/// Wraps a pool that other code made and also uses.
+pub(crate) fn adopt(pool: SqlitePool) -> (Arc<Pool>, Options) {
+    let url = format!("sqlite:{}", pool.connect_options().get_filename().display());
+    let mut options = Options::defaults(Target::Sqlite(url), cfg!(debug_assertions));
+    options.pool_size = pool.options().get_max_connections();
+    options.wait = pool.options().get_acquire_timeout();
+    (Pool::new(Box::new(File::new(pool, "", true)), options.pool_size, &options), options)
+}
+
+/// Returns sqlx's pool for use by other code, if the database is SQLite.
+pub(crate) fn share(pool: &Pool) -> Option<&SqlitePool> {
+    let shared = (&*pool.source as &dyn Any).downcast_ref::<Arc<File>>()?.share();
+    pool.sweep();
+    Some(shared)
+}
+
+/// Returns the driver's connection to change the tables with, if the database is SQLite.
+pub(crate) fn driver(connection: &mut Connection) -> Option<&mut SqliteConnection> {
+    let link: &mut dyn Any = connection.link().ok()?;
+    Some(link.downcast_mut::<SqliteLink>()?.lend())
+}

@@ -1,0 +1,42 @@
+//! Handwritten SQL.
+
+use std::time::Instant;
+
+use super::handle::Db;
+use crate::driver::{Outcome, Script};
+use crate::error::Result;
+use crate::value::{Arguments, Bound, Read};
+
+impl Db {
+    /// Runs handwritten SQL with a `?` for each argument, and returns its rows.
+    ///
+    /// A table's struct is read by the names of its columns, and any other value by position. The
+    /// rules of [`execute`](Self::execute) apply.
+    pub async fn query<R: Read>(&self, sql: &str, arguments: impl Arguments) -> Result<Vec<R>> {
+        let outcome = self.run_script("query", sql, arguments.into_arguments(), true).await?;
+        outcome.rows.all_by_name(outcome.has_star)
+    }
+
+    /// Runs handwritten SQL with a `?` for each argument. Returns the number of affected rows.
+    ///
+    /// The text can be built at run time, but values from outside belong in `arguments`. It fails
+    /// with `Error::Unsupported` if it would end the open transaction. If it leaves a transaction
+    /// open, that is rolled back, and it fails in the same way.
+    pub async fn execute(&self, sql: &str, arguments: impl Arguments) -> Result<u64> {
+        Ok(self.run_script("execute", sql, arguments.into_arguments(), false).await?.affected)
+    }
+
+    pub(super) async fn run_script(
+        &self,
+        operation: &'static str,
+        sql: &str,
+        arguments: Vec<Bound>,
+        fetch: bool,
+    ) -> Result<Outcome> {
+        let mut session = self.session(operation).await?;
+        let (script, start) = (Script { text: sql.to_owned(), arguments, fetch }, Instant::now());
+        let result = session.lease.connection()?.run_script(script).await;
+        session.record("", sql, start, result.is_ok());
+        result
+    }
+}

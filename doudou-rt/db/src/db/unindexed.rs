@@ -1,0 +1,51 @@
+//! The warning about filters that no index serves.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use sea_query::BinOper;
+
+use crate::options::Options;
+use crate::sql::tree::{Node, Pattern, Rows, Term};
+use crate::table::Shape;
+
+/// Warns, once for each set of columns, of a filter that an index could serve but none does.
+pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
+    static WARNED: Mutex<BTreeSet<(&str, BTreeSet<&str>)>> = Mutex::new(BTreeSet::new());
+    let mut columns = BTreeSet::new();
+    if !options.warn_unindexed
+        || is_indexed(rows.shape, &rows.node, &mut columns)
+        || columns.is_empty()
+    {
+        return;
+    }
+    let table = rows.shape.name();
+    if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert((table, columns.clone())) {
+        doudou_text::log!(
+            WARN,
+            table,
+            ?columns,
+            "no index serves this filter; consider `#[dd(index)]`"
+        );
+    }
+}
+
+fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'static str>) -> bool {
+    let term = match node {
+        Node::List(BinOper::And, nodes) => {
+            return nodes.iter().any(|node| is_indexed(shape, node, lacking));
+        }
+        Node::List(_, nodes) => return nodes.iter().all(|node| is_indexed(shape, node, lacking)),
+        Node::Compare(term, ..)
+        | Node::In(term, _)
+        | Node::IsNull(term, _)
+        | Node::Matches(term, Pattern::StartsWith, _) => term,
+        other => return matches!(other, Node::Has(..) | Node::Raw(..)),
+    };
+    let Term { column, function: None } = term else { return false };
+    let name = &shape.columns()[*column].name;
+    let indexed = shape.indexes().any(|index| index.columns().next() == Some(name))
+        || shape.table().foreign_keys.iter().any(|key| key.columns.first() == Some(name));
+    lacking.extend((!indexed).then_some(&**name));
+    indexed
+}

@@ -1,0 +1,58 @@
+//! The errors that are the same on every database.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use sqlx::error::DatabaseError;
+
+use super::link::{Damage, Failure};
+use crate::error::{Error, Index};
+use crate::table::Shape;
+
+/// Converts an error of sqlx. `known` recognizes the errors of the database.
+pub(crate) fn classify(
+    error: sqlx::Error,
+    known: impl FnOnce(&dyn DatabaseError) -> Option<Error>,
+) -> Failure {
+    let known = match &error {
+        sqlx::Error::Database(error) => known(&**error),
+        sqlx::Error::PoolTimedOut => Some(Error::PoolTimeout),
+        sqlx::Error::PoolClosed => Some(closed()),
+        sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::WorkerCrashed => Some(lost(&error)),
+        // The driver may now wait for an answer that never comes.
+        _ => return Failure { error: Error::Other(error.into()), damage: Damage::Connection },
+    };
+    known.unwrap_or_else(|| Error::Other(error.into())).into()
+}
+
+pub(super) fn closed() -> Error {
+    Error::Connection("the connection pool is closed".into())
+}
+
+pub(crate) fn lost(cause: impl std::fmt::Display) -> Error {
+    Error::Connection(format!("the database connection was lost: {cause}"))
+}
+
+pub(crate) fn missing(message: &str) -> Error {
+    Error::Schema(format!(
+        "{message}; `doudou-ddl plan` shows how the tables differ from the structs"
+    ))
+}
+
+/// Returns the error for the index `name`. `table` is used only if the shape is unknown.
+pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) -> Error {
+    let declared = shape.and_then(|shape| shape.table().index(name));
+    Error::Duplicate(Index {
+        table: shape.map_or_else(|| intern(table), Shape::name),
+        name: declared.map_or_else(|| intern(name), |index| &index.name),
+    })
+}
+
+/// Interns a name for the life of the process. The schema limits the number of names.
+fn intern(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    let name = names.get(name).copied().unwrap_or_else(|| name.to_owned().leak());
+    names.insert(name);
+    name
+}

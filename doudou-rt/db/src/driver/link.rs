@@ -1,0 +1,178 @@
+//! What a database implements to run statements.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use sea_query::Value;
+use sqlx::{Arguments as _, Encode, Type};
+
+use crate::error::{BoxError, Error, Result};
+use crate::options::Isolation;
+use crate::sql::{Builder, Statement};
+use crate::value::{Bound, Fetched};
+
+/// A database that connections can be opened to.
+pub(crate) trait Source: Any + Send + Sync {
+    /// Opens a connection. Fails if that takes longer than `limit`.
+    fn connect(&self, limit: Duration) -> BoxFuture<'_, Result<Box<dyn Link>>>;
+
+    /// Returns the builder of statements, as of the last [`Link::refresh`].
+    fn builder(&self) -> Arc<Builder>;
+
+    /// Returns the numbers of open and of idle connections, if the source has a pool of its own.
+    fn size(&self) -> Option<(usize, usize)>;
+
+    /// Ends the source after its connections were closed.
+    fn close(&self) -> BoxFuture<'_, ()>;
+}
+
+/// A connection. After a future of it was dropped, only [`Link::stop`] may be called.
+pub(crate) trait Link: Any + Send {
+    /// Runs a statement, and returns its rows if `fetch` is set.
+    fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome>;
+
+    /// Runs handwritten SQL. It fails if the SQL would end a transaction or leaves one open.
+    fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome>;
+
+    fn control(&mut self, step: Step) -> Attempt<'_, ()>;
+
+    /// Returns whether the reads of the open transaction take shared locks.
+    fn reads_lock(&self) -> bool;
+
+    /// Returns whether [`Link::refresh`] is due.
+    fn is_outdated(&self) -> bool;
+
+    /// Reads what the builder of statements must know about the tables.
+    fn refresh(&mut self) -> Attempt<'_, ()>;
+
+    /// Fails unless the database can do the service's work.
+    fn check(&mut self) -> Attempt<'_, ()>;
+
+    /// Returns whether the pool may keep the connection, which has been unused for `idle`.
+    fn is_reusable(&self, idle: Duration) -> bool;
+
+    /// Returns a test for whether the connection still works, if one is due after `idle`.
+    fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>>;
+
+    /// Ends the running statement and the open transaction. The future completes when the database
+    /// has done so or is out of reach, and returns the connection if it can be used again.
+    fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>>;
+
+    /// Gives up a connection that is idle and outside a transaction. Needs a runtime.
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
+}
+
+pub(crate) type Attempt<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+
+pub(crate) struct Failure {
+    pub(crate) error: Error,
+    pub(crate) damage: Damage,
+}
+
+/// What a failure may have undone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Damage {
+    Statement,
+    Transaction,
+    /// The state of the connection is unknown.
+    Connection,
+}
+
+impl Failure {
+    /// Returns the failure of a statement that was not sent.
+    pub(crate) fn refused(error: Error) -> Self {
+        Self { error, damage: Damage::Statement }
+    }
+}
+
+/// Assumes that errors in the data undo only their own statement.
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        use Error::{Decode, Duplicate, ForeignKey, Invalid, Schema};
+        let damage = match error {
+            Duplicate(_) | ForeignKey { .. } | Invalid { .. } | Schema(_) | Decode { .. } => {
+                Damage::Statement
+            }
+            Error::Connection(_) => Damage::Connection,
+            _ => Damage::Transaction,
+        };
+        Self { error, damage }
+    }
+}
+
+/// A statement that controls the transaction.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Step {
+    Begin(Option<Isolation>),
+    Commit,
+    Rollback,
+    /// Sets the savepoint with this number.
+    Savepoint(usize),
+    Release(usize),
+    /// Rolls back to a savepoint, and releases it.
+    RollbackTo(usize),
+    /// Sets whether a write goes ahead on a row that changed since the transaction's snapshot,
+    /// on a server that would otherwise end the transaction.
+    WriteLatest(bool),
+}
+
+impl Step {
+    /// Returns the standard SQL of a step that concerns a savepoint.
+    pub(crate) fn savepoint_sql(self) -> Option<String> {
+        Some(match self {
+            Self::Savepoint(n) => format!("SAVEPOINT doudou_{n}"),
+            Self::Release(n) => format!("RELEASE SAVEPOINT doudou_{n}"),
+            Self::RollbackTo(n) => {
+                format!("ROLLBACK TO SAVEPOINT doudou_{n}; RELEASE SAVEPOINT doudou_{n}")
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// Handwritten SQL.
+pub(crate) struct Script {
+    pub(crate) text: String,
+    pub(crate) arguments: Vec<Bound>,
+    /// Whether the rows are needed.
+    pub(crate) fetch: bool,
+}
+
+pub(crate) struct Outcome {
+    pub(crate) rows: Fetched,
+    pub(crate) affected: u64,
+    /// The generated id, where an insert cannot return its row.
+    pub(crate) id: u64,
+    /// Whether handwritten SQL selects `*`.
+    pub(crate) has_star: bool,
+}
+
+/// Binds values for a driver. `unsigned` converts a `u64` for it.
+pub(crate) fn bind<D, U>(
+    values: Vec<Value>,
+    unsigned: fn(u64) -> U,
+) -> Result<D::Arguments, BoxError>
+where
+    D: sqlx::Database,
+    U: Encode<'static, D> + Type<D>,
+    Option<i64>: Encode<'static, D> + Type<D>,
+    Option<f64>: Encode<'static, D> + Type<D>,
+    Option<String>: Encode<'static, D> + Type<D>,
+    Option<Vec<u8>>: Encode<'static, D> + Type<D>,
+{
+    let mut arguments = D::Arguments::default();
+    arguments.reserve(values.len(), values.len() * 16);
+    for value in values {
+        match value {
+            Value::BigInt(number) => arguments.add(number),
+            Value::BigUnsigned(Some(number)) => arguments.add(unsigned(number)),
+            Value::Double(number) => arguments.add(number),
+            Value::String(text) => arguments.add(text),
+            Value::Bytes(bytes) => arguments.add(bytes),
+            _ => arguments.add(None::<i64>),
+        }?;
+    }
+    Ok(arguments)
+}

@@ -1,0 +1,53 @@
+//! Bounds the memory of the statements that a connection keeps prepared.
+//!
+//! sqlx keeps the last 100, whatever their size. A database needs about 450 bytes for each
+//! argument, so 100 batches of different sizes would take hundreds of MiB.
+
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+
+/// Statements up to this weight are always kept.
+const SMALL: usize = 100;
+/// The maximum total weight of the larger ones.
+const BUDGET: usize = 16_384;
+
+/// Whether a statement stays prepared.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keep {
+    No,
+    Yes,
+    /// Yes, after the connection has closed all others.
+    Alone,
+}
+
+/// The large statements of a connection, by the hashes of their texts.
+#[derive(Default)]
+pub(crate) struct Prepared {
+    kept: Vec<u64>,
+    weight: usize,
+    /// The last one that was not kept.
+    last: u64,
+}
+
+impl Prepared {
+    /// Keeps a large statement only if it comes twice in a row, as the batches of an import do.
+    pub(crate) fn admit(&mut self, text: &str, arguments: usize) -> Keep {
+        let weight = arguments.max(text.len() / 64);
+        if weight <= SMALL {
+            return Keep::Yes;
+        }
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(text);
+        if self.kept.contains(&hash) {
+            return Keep::Yes;
+        }
+        if std::mem::replace(&mut self.last, hash) != hash || weight > BUDGET {
+            return Keep::No;
+        }
+        let keep = if self.weight + weight > BUDGET { Keep::Alone } else { Keep::Yes };
+        if keep == Keep::Alone {
+            *self = Self::default();
+        }
+        self.kept.push(hash);
+        self.weight += weight;
+        keep
+    }
+}

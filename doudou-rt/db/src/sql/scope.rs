@@ -1,0 +1,303 @@
+//! The columns of one table within a statement, and their values.
+
+use std::sync::Arc;
+
+use sea_query::{DynIden, Expr, Func, Value};
+
+use super::builder::Builder;
+use super::coerce::{Purpose, coerce};
+use super::dialect::{Dialect, Form, fill};
+use super::tree::{Change, Function, Term};
+use crate::error::{Error, Result};
+use crate::table::{Column, Shape, Type};
+use crate::value::{Bound, Cell, Content, Fetched, FieldKind};
+
+/// A table within a statement.
+pub(super) struct Scope<'a> {
+    pub(super) builder: &'a Builder,
+    pub(super) dialect: &'a dyn Dialect,
+    pub(super) shape: &'static Shape,
+    pub(super) definitions: &'static [Column],
+    pub(super) forms: Arc<[Form]>,
+    /// Qualifies the columns if the statement has several tables.
+    pub(super) qualifier: Option<DynIden>,
+}
+
+impl Builder {
+    pub(super) fn scope(&self, shape: &'static Shape, qualifier: Option<DynIden>) -> Scope<'_> {
+        let (dialect, definitions, forms) = (&*self.dialect, shape.columns(), self.forms(shape));
+        Scope { builder: self, dialect, shape, definitions, forms, qualifier }
+    }
+
+    /// Returns a value as a column stores it, to find the row that was just written with it.
+    pub(crate) fn stored(&self, shape: &'static Shape, column: usize, value: &Bound) -> Bound {
+        match value {
+            Bound::Uuid(_) => None,
+            _ => {
+                coerce(value.clone(), Some(&self.forms(shape)[column].stored), Purpose::Store).ok()
+            }
+        }
+        .unwrap_or_else(|| value.clone())
+    }
+
+    /// Fails if the field of a column could not read this value.
+    pub(crate) fn check(&self, shape: &'static Shape, column: usize, value: Bound) -> Result<()> {
+        self.scope(shape, None).store(column, value).map(drop)
+    }
+}
+
+pub(super) fn invalid(column: Option<&Column>, reason: &str) -> Error {
+    let place = column.map(|column| format!(" for the column `{}`", column.name));
+    Error::invalid(format!("invalid value{}: {reason}", place.unwrap_or_default()))
+}
+
+impl Column {
+    /// Fails if the field could not read a value that is about to be stored.
+    fn check(&self, cell: Cell<'_>) -> Result<()> {
+        (self.field.check)(cell)
+            .map_err(|error| invalid(Some(self), &format!("it could not be read back: {error}")))
+    }
+
+    /// Applies [`Self::check`] to the first value of each row.
+    pub(crate) fn check_all(&self, rows: &Fetched) -> Result<()> {
+        (0..rows.len()).try_for_each(|row| {
+            rows.0.cell(row, 0).map_err(Error::Other)?.map_or(Ok(()), |cell| self.check(cell))
+        })
+    }
+}
+
+impl Scope<'_> {
+    pub(super) fn column(&self, column: usize) -> Expr {
+        let name = self.definitions[column].name.as_str();
+        match &self.qualifier {
+            Some(table) => Expr::col((table.clone(), name)),
+            None => Expr::col(name),
+        }
+    }
+
+    pub(super) fn columns(&self) -> impl Iterator<Item = Expr> {
+        (0..self.definitions.len()).map(|column| self.column(column))
+    }
+
+    /// Returns a column as its field reads it.
+    pub(super) fn view(&self, column: usize) -> Expr {
+        match &self.forms[column].view {
+            Some(view) => fill(view, self.column(column)),
+            None => self.column(column),
+        }
+    }
+
+    /// Returns a view whose order is that of the field's values, except for enums.
+    fn by_value(&self, column: usize) -> Expr {
+        self.forms[column].order.into_iter().fold(self.view(column), |view, it| fill(it, view))
+    }
+
+    fn check_fit(&self, column: usize) -> Result<()> {
+        let refusal = self.forms[column].refusal;
+        refusal.map_or(Ok(()), |reason| Err(invalid(Some(&self.definitions[column]), reason)))
+    }
+
+    /// Fails if the values of a term have no order.
+    pub(super) fn check_order(&self, term: Term) -> Result<()> {
+        let column = &self.definitions[term.column];
+        let is_value = matches!(term.function, None | Some(Function::Min | Function::Max));
+        if is_value && column.is_json() && !self.shape.key().contains(&term.column) {
+            return Err(Error::Unsupported(format!(
+                "`{}` holds JSON, which has no order; keep the value in a column of its own",
+                column.name
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns a term for equality and for grouping.
+    pub(super) fn term(&self, term: Term) -> Result<Expr> {
+        let Term { column, function: Some(function) } = term else {
+            return Ok(self.view(term.column));
+        };
+        let call = |function: &'static str, argument| Func::cust(function).arg(argument).into();
+        self.check_order(term)?;
+        if function != Function::Count {
+            self.check_fit(column)?;
+        }
+        Ok(match function {
+            Function::Lower => call("lower", self.column(column)),
+            Function::Upper => call("upper", self.column(column)),
+            Function::Length => self.dialect.length(self.column(column)),
+            Function::Date => call("date", self.view(column)),
+            Function::Count => Expr::cust("count(*)"),
+            Function::CountDistinct => Func::count_distinct(self.view(column)).into(),
+            Function::Min => call("min", self.by_value(column)),
+            Function::Max => call("max", self.by_value(column)),
+            // The average of exact numbers would be rounded to a few more digits.
+            Function::Average => fill("avg(? + 0e0)", self.view(column)),
+            Function::Sum => self.dialect.sum(
+                self.view(column),
+                &self.definitions[column],
+                &self.forms[column],
+            )?,
+        })
+    }
+
+    /// Returns a term for `<` and `>`. An enum becomes its position, counted from 1.
+    pub(super) fn ordered(&self, term: Term) -> Result<Expr> {
+        if term.function.is_some() {
+            return self.term(term);
+        }
+        let Some(members) = self.definitions[term.column].members() else {
+            return Ok(self.by_value(term.column));
+        };
+        let arms: String = (1..=members.len()).map(|n| format!(" WHEN ? THEN {n}")).collect();
+        let mut values = vec![self.view(term.column)];
+        for member in members {
+            values.push(self.argument(term, member.into())?);
+        }
+        Ok(Expr::cust_with_exprs(format!("CASE ?{arms} END"), values))
+    }
+
+    /// Returns a term for `ORDER BY`.
+    pub(super) fn sorted(&self, term: Term, is_grouped: bool) -> Result<Expr> {
+        let form = &self.forms[term.column];
+        let is_member =
+            term.function.is_none() && self.definitions[term.column].members().is_some();
+        match form.compared {
+            Type::Enum(_) if self.builder.can.sorts_enums => self.term(term),
+            // A server may not see that the position follows from the view of the groups.
+            _ if is_grouped && is_member && form.view.is_some() => {
+                Ok(fill("min(?)", self.ordered(term)?))
+            }
+            _ => self.ordered(term),
+        }
+    }
+
+    /// Returns the type in which a term is compared, unless it is the result of a function.
+    pub(super) fn compared(&self, term: Term) -> Option<&Type> {
+        term.function.is_none().then(|| &self.forms[term.column].compared)
+    }
+
+    /// Returns a value to compare a term with.
+    pub(super) fn argument(&self, term: Term, value: Bound) -> Result<Expr> {
+        self.check_fit(term.column)?;
+        let (ty, column) = (self.compared(term), &self.definitions[term.column]);
+        let value = match coerce(value, ty, Purpose::Compare) {
+            Ok(Bound::Float(number)) if column.field.kind == FieldKind::Single => {
+                Ok(Bound::Float((number as f32).into()))
+            }
+            other => other,
+        };
+        let value = value.and_then(|value| self.dialect.encode(value, ty, Purpose::Compare));
+        let value = value.map_err(|reason| invalid(Some(column), &reason))?;
+        Ok(match ty {
+            Some(ty) => self.dialect.operand(value, ty),
+            None => Expr::Value(value),
+        })
+    }
+
+    /// Encodes a new value of a column. Fails unless the field could read it back.
+    #[inline]
+    pub(super) fn store(&self, column: usize, value: Bound) -> Result<Value> {
+        let (definition, ty) = (&self.definitions[column], &self.forms[column].stored);
+        // The most common values need no conversion.
+        Ok(match (value, ty) {
+            (Bound::Integer(number), Type::Integer { .. })
+                if definition.is_always_readable
+                    && let Ok(number) = i64::try_from(number) =>
+            {
+                Value::BigInt(Some(number))
+            }
+            (Bound::Text(text), Type::Text { length, is_fixed: false })
+                if definition.is_always_readable
+                    && length.is_none_or(|length| text.len() <= length as usize) =>
+            {
+                Value::String(Some(text))
+            }
+            (Bound::Null, _) => Value::String(None),
+            (value, _) => {
+                self.check_fit(column)?;
+                self.convert(definition, ty, value)?
+            }
+        })
+    }
+
+    fn convert(&self, column: &Column, ty: &Type, value: Bound) -> Result<Value> {
+        let failed = |reason: String| invalid(Some(column), &reason);
+        if column.field.kind == FieldKind::Json && !ty.is_string() {
+            return Err(failed("JSON needs a column of the type `json`, `text` or `blob`".into()));
+        }
+        if matches!(value, Bound::Integer(_)) && ty.is_string() {
+            // The column is compared as a number, so the database's range applies.
+            self.dialect.encode(value.clone(), None, Purpose::Store).map_err(failed)?;
+        }
+        let value = coerce(value, Some(ty), Purpose::Store).map_err(failed)?;
+        let native = match (&value, ty) {
+            (Bound::Time(micros), _) => Some(Content::Signed(*micros)),
+            (Bound::DateTime(time), Type::Date | Type::DateTime { .. }) => {
+                Some(Content::DateTime(*time))
+            }
+            (Bound::Float(number), Type::Float { is_single: true }) => {
+                if !(*number as f32).is_finite() {
+                    return Err(failed("it is too large for a `float`".into()));
+                }
+                Some(Content::Float((*number as f32).into()))
+            }
+            _ => None,
+        };
+        let value = self.dialect.encode(value, Some(ty), Purpose::Store).map_err(failed)?;
+        // JSON was read back when it was serialized.
+        let is_checked = column.field.kind == FieldKind::Json
+            && !column.field.is_converted
+            && matches!(ty, Type::Json | Type::Text { .. });
+        if column.is_always_readable || is_checked {
+            return Ok(value);
+        }
+        let content = native.or(match (&value, ty) {
+            // The server parses these texts, so the stored value is unknown.
+            (_, Type::Date | Type::DateTime { .. } | Type::Time(_) | Type::Native) => None,
+            (Value::BigInt(number), _) => number.map(Content::Signed),
+            (Value::BigUnsigned(number), _) => number.map(Content::Unsigned),
+            (Value::Double(number), _) => number.map(Content::Float),
+            (Value::String(text), _) => text.as_ref().map(|text| Content::Bytes(text.as_bytes())),
+            (Value::Bytes(bytes), _) => bytes.as_deref().map(Content::Bytes),
+            _ => None,
+        });
+        content.map_or(Ok(()), |content| column.check(Cell(content)))?;
+        Ok(value)
+    }
+
+    /// Returns the new value of a column.
+    pub(super) fn change(&self, column: usize, change: Change) -> Result<Expr> {
+        let (definition, form) = (&self.definitions[column], &self.forms[column]);
+        let failed = |reason: String| invalid(Some(definition), &reason);
+        match change {
+            Change::To(value) => self.store(column, value).map(Expr::Value),
+            Change::Now => self.dialect.now(Some(&form.stored), Purpose::Store).map_err(failed),
+            Change::By(step) => {
+                self.check_fit(column)?;
+                // The server would convert the sum in a way that cannot be checked beforehand.
+                if matches!(
+                    form.stored,
+                    Type::Enum(_) | Type::Set(_) | Type::Binary { is_fixed: true, .. }
+                ) || form.stored == Type::YEAR && !definition.is_always_readable
+                {
+                    return Err(failed(
+                        "a column of this type cannot be increased; use `set`".into(),
+                    ));
+                }
+                let (ty, purpose) = match form.stored.is_string() {
+                    true => (&form.compared, Purpose::Compare),
+                    false => (&form.stored, Purpose::Store),
+                };
+                let amount = coerce(step.1, Some(ty), purpose)
+                    .and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));
+                let amount = self.dialect.operand(amount.map_err(failed)?, ty);
+                let is_native = form.stored == definition.ty && !form.stored.is_string();
+                let old = if is_native && !form.is_foreign {
+                    self.column(column)
+                } else {
+                    self.view(column)
+                };
+                self.dialect.step(old, (step.0, amount), definition, form)
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Builds `INSERT`, `UPDATE` and `DELETE` statements.
+
+use std::mem::replace;
+
+use doudou_ddl::model::same_name;
+use sea_query::{Expr, Query, QueryStatement, Value};
+
+use super::builder::{Builder, Statement};
+use super::cache::Outline;
+use super::tree::{Change, Changes, Rows};
+use crate::error::{Error, Index, Result};
+use crate::table::Shape;
+
+/// The clauses of an `INSERT` after its values.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct InsertMode {
+    /// Whether the statement returns the whole row.
+    pub(crate) returning: bool,
+    /// Whether a conflicting row is locked exclusively, and the index to report then.
+    ///
+    /// A plain insert would leave a shared lock, and transactions that then update the row would
+    /// deadlock. The conflict can be in any index.
+    pub(crate) lock: Option<Index>,
+}
+
+impl Builder {
+    /// Inserts rows that all set the same columns in the same way. `rows` must not be empty.
+    ///
+    /// Values are moved out of `rows`, except those that can explain a violated foreign key.
+    pub(crate) fn insert(
+        &self,
+        shape: &'static Shape,
+        rows: &mut [Changes],
+        mode: InsertMode,
+    ) -> Result<Statement> {
+        let scope = self.scope(shape, None);
+        let name = |column: usize| shape.columns()[column].name.as_str();
+        // The text is built from placeholders, so it needs none of the values.
+        let mut template = Vec::with_capacity(rows[0].0.len());
+        for &(column, ref change) in &rows[0].0 {
+            let value = match change {
+                Change::To(_) => Expr::Value(Value::String(None)),
+                Change::Now => scope.change(column, Change::Now)?,
+                Change::By(_) => {
+                    return Err(Error::Unsupported(format!(
+                        "a new row has no `{}` to increase or decrease; use `set`",
+                        name(column)
+                    )));
+                }
+            };
+            template.push((column, value));
+        }
+        let references = || shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
+        let is_reference = |(at, _): &(usize, _)| references().any(|it| same_name(it, name(*at)));
+        let is_kept: Vec<bool> = template.iter().map(is_reference).collect();
+        let mut values = Vec::with_capacity(template.len() * rows.len());
+        for row in rows.iter_mut() {
+            for (at, (column, change)) in row.0.iter_mut().enumerate() {
+                let change =
+                    if is_kept[at] { change.clone() } else { replace(change, Change::Now) };
+                match (change, &template[at].1) {
+                    (Change::To(value), _) => values.push(scope.store(*column, value)?),
+                    (_, Expr::Value(now)) => values.push(now.clone()),
+                    _ => {}
+                }
+            }
+        }
+        let key = Outline::insert_key(shape, &template, rows.len(), mode);
+        let text = self.cached_text(key, || {
+            let writer = if template.is_empty() {
+                let table = self.dialect.quote(&self.table(shape));
+                self.writer().text(&format!("INSERT INTO {table} {}", self.can.default_row))
+            } else {
+                let mut query = Query::insert();
+                query.into_table(self.table(shape)).columns(template.iter().map(|it| name(it.0)));
+                for _ in 0..rows.len() {
+                    let row = template.iter().map(|(_, value)| value.clone());
+                    query.values(row).map_err(|error| Error::Other(error.into()))?;
+                }
+                if mode.lock.is_some() {
+                    self.dialect.lock_conflict(&mut query, name(template[0].0));
+                }
+                self.writer().query(&QueryStatement::Insert(query))
+            };
+            Ok(if mode.returning { writer.returning(shape) } else { writer }.finish(shape).text)
+        })?;
+        Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
+    }
+
+    /// Updates rows, and returns them if `returning` is set. `changes` must not be empty.
+    pub(crate) fn update(
+        &self,
+        rows: &Rows,
+        changes: &Changes,
+        returning: bool,
+    ) -> Result<Statement> {
+        let scope = self.scope(rows.shape, None);
+        let (mut values, mut given) =
+            (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());
+        for (at, column) in rows.shape.columns().iter().enumerate() {
+            let touched = (column.is_touched && !self.can.touches_rows).then_some(&Change::Now);
+            if let Some(change) = given.next_if(|it| it.0 == at).map(|it| &it.1).or(touched) {
+                values.push((at, scope.change(at, change.clone())?));
+            }
+        }
+        let is_stepped = changes.0.iter().any(|(_, change)| matches!(change, Change::By(_)));
+        let outline = Outline::update(&scope, rows, &values, returning).filter(|_| !is_stepped);
+        self.cached(outline, || {
+            let mut query = Query::update();
+            query.table(self.table(rows.shape)).and_where_option(scope.filter(rows)?);
+            for (at, value) in &values {
+                query.value(rows.shape.columns()[*at].name.as_str(), value.clone());
+            }
+            let writer = self.writer().query(&QueryStatement::Update(query));
+            Ok(if returning { writer.returning(rows.shape) } else { writer }.finish(rows.shape))
+        })
+    }
+
+    pub(crate) fn delete(&self, rows: &Rows) -> Result<Statement> {
+        let scope = self.scope(rows.shape, None);
+        self.cached(Outline::delete(&scope, rows), || {
+            let mut query = Query::delete();
+            query.from_table(self.table(rows.shape)).and_where_option(scope.filter(rows)?);
+            Ok(self.writer().query(&QueryStatement::Delete(query)).finish(rows.shape))
+        })
+    }
+}

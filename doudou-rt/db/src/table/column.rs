@@ -1,0 +1,182 @@
+//! A column as the data layer sees it: its type, and the type of its field.
+
+use doudou_ddl::model::{self, ColumnType, DefaultValue, same_name};
+
+use crate::value::{FieldKind, FieldType};
+
+/// The values that a column holds, in terms of no particular database.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Type {
+    Integer {
+        min: i128,
+        max: i128,
+    },
+    Decimal {
+        precision: u8,
+        scale: u8,
+    },
+    Float {
+        is_single: bool,
+    },
+    /// `length` is in characters. A fixed column is padded to it.
+    Text {
+        length: Option<u32>,
+        is_fixed: bool,
+    },
+    /// `length` is in bytes. A fixed column is padded to it.
+    Binary {
+        length: Option<u32>,
+        is_fixed: bool,
+    },
+    Enum(Vec<String>),
+    Set(Vec<String>),
+    Json,
+    Date,
+    /// A time of day or a duration, with this many fractional digits.
+    Time(u8),
+    DateTime {
+        digits: u8,
+        is_utc: bool,
+    },
+    /// A type of one server, which converts the values itself.
+    Native,
+}
+
+impl Type {
+    pub(crate) const TEXT: Self = Self::Text { length: None, is_fixed: false };
+    pub(crate) const BYTES: Self = Self::Binary { length: None, is_fixed: false };
+    pub(crate) const INTEGER: Self = Self::Integer { min: i64::MIN as i128, max: i64::MAX as i128 };
+    pub(crate) const YEAR: Self = Self::Integer { min: 0, max: 2155 };
+    pub(crate) const DOUBLE: Self = Self::Float { is_single: false };
+    /// A time with every digit that the data layer keeps.
+    pub(crate) const MICROSECONDS: Self = Self::DateTime { digits: 6, is_utc: false };
+    /// A decimal whose arguments keep their own digits.
+    pub(crate) const DIGITS: Self = Self::Decimal { precision: 65, scale: 0 };
+
+    /// Whether the column holds characters or bytes, whatever they mean.
+    pub(crate) fn is_string(&self) -> bool {
+        use Type::*;
+        matches!(self, Text { .. } | Binary { .. } | Enum(_) | Set(_) | Json)
+    }
+}
+
+impl From<&ColumnType> for Type {
+    fn from(ty: &ColumnType) -> Self {
+        match *ty {
+            ColumnType::Integer { kind, unsigned, zerofill, .. } => {
+                let (min, max) = kind.range(unsigned || zerofill);
+                Self::Integer { min, max }
+            }
+            ColumnType::Bit(bits) => Self::Integer { min: 0, max: (1 << bits) - 1 },
+            ColumnType::Year => Self::YEAR,
+            ColumnType::Decimal { precision, scale, .. } => Self::Decimal { precision, scale },
+            ColumnType::Float { double, .. } => Self::Float { is_single: !double },
+            ColumnType::Char(length) => Self::Text { length: Some(length), is_fixed: true },
+            ColumnType::Varchar(length) => Self::Text { length: Some(length), is_fixed: false },
+            ColumnType::Binary(length) => Self::Binary { length: Some(length), is_fixed: true },
+            ColumnType::Varbinary(length) => Self::Binary { length: Some(length), is_fixed: false },
+            ColumnType::Text(_) => Self::TEXT,
+            ColumnType::Blob(_) | ColumnType::Geometry(_) => Self::BYTES,
+            ColumnType::Date => Self::Date,
+            ColumnType::Time(digits) => Self::Time(digits),
+            ColumnType::DateTime(digits) => Self::DateTime { digits, is_utc: false },
+            ColumnType::Timestamp(digits) => Self::DateTime { digits, is_utc: true },
+            ColumnType::Enum(ref members) => Self::Enum(members.clone()),
+            ColumnType::Set(ref members) => Self::Set(members.clone()),
+            ColumnType::Json => Self::Json,
+            ColumnType::Other(_) => Self::Native,
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Column {
+    pub(crate) name: String,
+    pub(crate) ty: Type,
+    pub(crate) field: FieldType,
+    pub(crate) is_nullable: bool,
+    pub(crate) is_auto: bool,
+    pub(crate) is_generated: bool,
+    /// Whether it is a `bit` column, whose integers a server may treat as bytes.
+    pub(crate) is_bits: bool,
+    /// Whether it is set to the current time when its row changes.
+    pub(crate) is_touched: bool,
+    /// Whether it is a part of a declared index.
+    pub(crate) is_indexed: bool,
+    /// Whether the field can read every value that the column can hold.
+    pub(crate) is_always_readable: bool,
+    pub(crate) default: Option<DefaultValue>,
+}
+
+impl Column {
+    pub(super) fn new(table: &model::Table, column: &model::Column, field: FieldType) -> Self {
+        let ty = Type::from(&column.ty);
+        let indexes = table.primary_key.iter().chain(&table.indexes);
+        let mut indexed = indexes.flat_map(model::Index::columns);
+        Self {
+            name: column.name.clone(),
+            is_always_readable: !field.is_converted && reads_all(field.kind, &ty),
+            ty,
+            field,
+            is_nullable: column.nullable,
+            is_auto: column.auto_increment,
+            is_generated: column.generated.is_some(),
+            is_bits: matches!(column.ty, ColumnType::Bit(_)),
+            is_touched: column.on_update.is_some(),
+            is_indexed: indexed.any(|name| same_name(name, &column.name)),
+            default: column.default.clone(),
+        }
+    }
+
+    /// Returns the texts of an enum in declaration order.
+    pub(crate) fn members(&self) -> Option<Vec<&str>> {
+        match (&self.ty, self.field.kind) {
+            (
+                Type::Enum(members),
+                FieldKind::Enum(_) | FieldKind::Char | FieldKind::Text | FieldKind::Other,
+            ) => Some(members.iter().map(String::as_str).collect()),
+            (_, FieldKind::Enum(members)) => Some(members.to_vec()),
+            _ => None,
+        }
+    }
+
+    /// Whether the values are JSON documents, which are equal regardless of their spelling.
+    pub(crate) fn is_json(&self) -> bool {
+        matches!((self.field.kind, &self.ty), (FieldKind::Json, _) | (FieldKind::Other, Type::Json))
+    }
+
+    /// Whether the ids of an `auto` column can outgrow its field.
+    pub(crate) fn outgrows_field(&self) -> bool {
+        let (FieldKind::Integer { max: field, .. }, Type::Integer { max, .. }) =
+            (self.field.kind, &self.ty)
+        else {
+            return false;
+        };
+        self.is_auto && field < Ord::min(*max, i64::MAX.into())
+    }
+
+    /// Whether the database can compute a value for it that the field cannot read.
+    pub(crate) fn may_compute_unreadable(&self) -> bool {
+        let is_computed = self.is_generated || self.default.is_some();
+        is_computed && !self.is_always_readable || self.outgrows_field()
+    }
+}
+
+fn reads_all(kind: FieldKind, ty: &Type) -> bool {
+    match (kind, ty) {
+        (FieldKind::Integer { min, max }, Type::Integer { min: low, max: high }) => {
+            min <= *low && *high <= max
+        }
+        (FieldKind::Decimal(digits), Type::Decimal { precision, .. }) => *precision <= digits,
+        (FieldKind::Enum(texts), Type::Enum(members)) => {
+            members.iter().all(|it| texts.contains(&&**it))
+        }
+        (FieldKind::Uuid, Type::Binary { length: Some(16), is_fixed: true })
+        | (FieldKind::Bool, Type::Integer { .. })
+        | (FieldKind::Single | FieldKind::Double, Type::Float { .. })
+        | (FieldKind::Date | FieldKind::DateTime, Type::Date | Type::DateTime { .. }) => true,
+        (FieldKind::Text, _) => !matches!(ty, Type::Binary { .. }),
+        (FieldKind::Bytes, _) => ty.is_string(),
+        _ => false,
+    }
+}

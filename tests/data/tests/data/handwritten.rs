@@ -1,0 +1,237 @@
+//! Handwritten SQL: transactions, spellings, names and arguments.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use doudou_data_tests::dao::{sample, team, user};
+use doudou_data_tests::domain::{Sample, Team, User};
+use doudou_db::{Backend, Db, Error, Filter, Result};
+use rust_decimal::Decimal;
+
+use crate::{named, names, server, start, urls};
+
+on_each!(
+    no_spelling_ends_a_transaction,
+    no_spelling_leaves_a_transaction_open,
+    valid_statements_run,
+    structs_are_read_by_name,
+    arguments_compare_by_value,
+);
+
+/// Returns the statements for all databases, followed by those for this one.
+fn for_database(
+    db: &Db,
+    all: &[&'static str],
+    sqlite: &[&'static str],
+    mysql: &[&'static str],
+) -> Vec<&'static str> {
+    [all, if db.backend() == Backend::Sqlite { sqlite } else { mysql }].concat()
+}
+
+async fn no_spelling_ends_a_transaction(pool: Db) {
+    if pool.backend() == Backend::MySql {
+        pool.execute("CREATE PROCEDURE inner_one() BEGIN DO 1; COMMIT; END", ()).await.unwrap();
+        pool.execute("CREATE PROCEDURE outer_one() CALL `inner_one`()", ()).await.unwrap();
+    }
+    let all = ["commit", "/* a */COMMIT", "-- a\nROLLBACK;", "BEGIN", "RELEASE SAVEPOINT doudou_1"];
+    let sqlite = ["SELECT 1; COMMIT", "END/**/TRANSACTION", ";;COMMIT", "SELECT '\\'; END; --'"];
+    let mysql = [
+        "# a\nCOMMIT",
+        "/*!COMMIT*/",
+        "/*!50000 CREATE TABLE a (b int) */",
+        "START/**/TRANSACTION",
+        "create table`a`(b int)",
+        "ANALYZE TABLE team",
+        "OPTIMIZE TABLE team",
+        "FLUSH TABLES",
+        "SET @@session.autocommit = 0",
+        "SET @a = 1, `autocommit` = 0",
+        "CALL outer_one()",
+        "LOCK TABLES team WRITE",
+        "BEGIN NOT ATOMIC IF 1 THEN COMMIT; END IF; END",
+        "EXECUTE IMMEDIATE 'COMMIT'",
+        "SET STATEMENT max_statement_time = 9 FOR TRUNCATE log",
+    ];
+    for sql in for_database(&pool, &all, &sqlite, &mysql) {
+        let undone = pool.transaction(async |db| {
+            db.insert(named("before")).await?;
+            fails!(db.execute(sql, ()), Error::Unsupported(_), "would end");
+            fails!(db.query::<u8>(sql, ()), Error::Unsupported(_));
+            db.insert(named("after")).await?;
+            Err::<(), _>(Error::Outside)
+        });
+        fails!(undone, Error::Outside);
+        assert!(names(&pool).await.is_empty(), "{sql}");
+    }
+    for sql in ["1); COMMIT; SELECT (1", "1) OR (1", "name = 'a", "1 /* a"] {
+        fails!(pool.list(Filter::<User>::raw(sql, ())), Error::Unsupported(_), "not one condition");
+    }
+    let kept = pool.transaction(async |db| -> Result<()> {
+        db.insert(named("kept")).await?;
+        db.execute("SAVEPOINT own", ()).await?;
+        db.execute("CREATE TEMPORARY TABLE scratch (a int)", ()).await?;
+        db.insert(named("undone")).await?;
+        db.execute("ROLLBACK TO SAVEPOINT own", ()).await.map(drop)
+    });
+    kept.await.unwrap();
+    assert_eq!(names(&pool).await, ["kept"]);
+}
+
+#[tokio::test]
+async fn a_commit_that_cannot_be_foreseen_aborts_the_transaction() {
+    for server in server::servers() {
+        let schema = server.database("unforeseen").await;
+        let db = start(&schema.url, &[]).await.unwrap();
+        let hidden =
+            "CREATE PROCEDURE p() BEGIN PREPARE s FROM 'DROP TABLE IF EXISTS a'; EXECUTE s; END";
+        db.execute(hidden, ()).await.unwrap();
+        let transaction = db.transaction(async |db| {
+            fails!(db.execute("CALL p()", ()), Error::Unsupported(_), "may be committed");
+            db.insert(named("late")).await
+        });
+        fails!(transaction, Error::Aborted);
+        assert!(names(&db).await.is_empty());
+    }
+}
+
+async fn no_spelling_leaves_a_transaction_open(pool: Db) {
+    if pool.backend() == Backend::MySql {
+        pool.execute("CREATE PROCEDURE opens() START TRANSACTION", ()).await.unwrap();
+    }
+    let failing = "BEGIN; INSERT INTO team (name) VALUES ('a'), ('a'); COMMIT";
+    let sqlite = ["SAVEPOINT a", "INSERT INTO log VALUES (''); BEGIN", failing];
+    let mysql = ["START TRANSACTION", "SET autocommit = 0", "CALL opens()", "XA START 'a'"];
+    for (count, sql) in (1..).zip(for_database(&pool, &["BEGIN", "/* a */ begin"], &sqlite, &mysql))
+    {
+        fails!(pool.execute(sql, ()), Error::Unsupported(_) | Error::Duplicate(_));
+        pool.insert(named(sql)).await.unwrap();
+        // This would undo the row if it were in a transaction.
+        let _ = pool.execute("ROLLBACK", ()).await;
+        assert_eq!(pool.count(user::all()).await.unwrap(), count, "{sql}");
+    }
+}
+
+async fn valid_statements_run(db: Db) {
+    let all = ["SELECT ? -- it's?", "SELECT /* ' ? */ ? AS `a?`;", "SELECT ? AS \"'?\"; -- ?"];
+    let sqlite =
+        ["SELECT ? AS [a?]", "SELECT max(?1, ?1)", "SELECT $1", "SELECT ? WHERE '\\' <> '?'"];
+    let mysql = ["SELECT ? # it's?", "SELECT 0--?", "SELECT ? FROM DUAL WHERE '\\'?' <> ''"];
+    for sql in for_database(&db, &all, &sqlite, &mysql) {
+        assert_eq!(db.query::<u8>(sql, (7,)).await.unwrap(), [7], "{sql}");
+    }
+    let body = "FOR EACH ROW BEGIN INSERT INTO log VALUES (CASE WHEN 1 THEN 'a;' END); END";
+    let trigger = format!("CREATE TRIGGER noted AFTER INSERT ON {} {body}", "team");
+    db.execute(&trigger, ()).await.unwrap();
+    assert_eq!(db.execute("INSERT INTO team (name) VALUES (?), ('b')", ("a",)).await.unwrap(), 2);
+    assert_eq!(db.execute("CREATE TABLE later (a int)", ()).await.unwrap(), 0);
+    assert_eq!(db.query::<String>("SELECT line FROM log", ()).await.unwrap(), ["a;", "a;"]);
+    let filter = Filter::<Team>::raw(&format!("{} = ? -- it's?", "name"), ("b",));
+    assert_eq!(db.list(filter.select(team::ID)).await.unwrap(), [2]);
+    fails!(db.execute("SELECT ?, ?", (1,)), Error::Unsupported(_), "2 `?`");
+    if db.backend() == Backend::Sqlite {
+        fails!(db.execute("SELECT 1\0", ()), Error::Unsupported(_), "NUL");
+        fails!(
+            db.execute("DELETE FROM log; INSERT INTO team (name) VALUES ('a')", ()),
+            Error::Duplicate(_)
+        );
+        let script = "BEGIN; DELETE FROM log; CREATE TABLE last (a int); COMMIT";
+        assert_eq!(db.execute(script, ()).await.unwrap(), 2);
+    }
+}
+
+async fn structs_are_read_by_name(db: Db) {
+    let core = db.insert(team::New { name: "Core".into() }).await.unwrap();
+    let web =
+        db.insert(team::New { name: "Web".into() }.with(team::PARENT_ID.set(1))).await.unwrap();
+    for columns in ["*", "parent_id, 5, name AS NAME, id", "id, trim(name), parent_id"] {
+        let sql = format!("SELECT {columns} FROM team WHERE id = 2");
+        assert_eq!(db.query::<Team>(&sql, ()).await.unwrap(), std::slice::from_ref(&web), "{sql}");
+    }
+    for columns in ["id, name", "parent_id, trim(name), id", "5, id, id, name, parent_id"] {
+        let sql = format!("SELECT {columns} FROM team");
+        fails!(db.query::<Team>(&sql, ()), Error::Decode { .. }, "the result has");
+    }
+    let pairs = "SELECT a.*, b.parent_id, b.name, b.id, 7 FROM team a \
+                 LEFT JOIN team b ON b.id = a.parent_id ORDER BY a.id";
+    let found = db.query::<(Team, Option<Team>, u8)>(pairs, ()).await.unwrap();
+    assert_eq!(found, [(core.clone(), None, 7), (web, Some(core), 7)]);
+    db.execute("ALTER TABLE team ADD extra INTEGER DEFAULT 9", ()).await.unwrap();
+    fails!(
+        db.query::<(Team, u8)>("SELECT *, 7 FROM team", ()),
+        Error::Decode { .. },
+        "list the columns"
+    );
+}
+
+#[tokio::test]
+async fn a_star_follows_the_changes_of_another_process() {
+    let (urls, _guard) = urls().await;
+    for url in urls {
+        let (db, other) = (
+            start(&url, &[("DB_POOL_SIZE", "1")]).await.unwrap(),
+            Db::connect(&url).await.unwrap(),
+        );
+        let core = [db.insert(team::New { name: "Core".into() }).await.unwrap()];
+        for change in [
+            "CREATE TABLE copy AS SELECT id, name, parent_id FROM team",
+            "ALTER TABLE copy ADD extra INTEGER",
+            "CREATE TABLE new AS SELECT name, extra, parent_id, id FROM copy",
+            "DROP TABLE copy",
+            "ALTER TABLE new RENAME TO copy",
+        ] {
+            other.execute(change, ()).await.unwrap();
+            if !change.starts_with("DROP") {
+                assert_eq!(
+                    db.query::<Team>("SELECT * FROM copy", ()).await.unwrap(),
+                    core,
+                    "{change}"
+                );
+            }
+        }
+    }
+}
+
+async fn arguments_compare_by_value(db: Db) {
+    let nine: DateTime<Utc> = "2026-01-05T09:00:00Z".parse().unwrap();
+    let (later, price) = (nine + TimeDelta::milliseconds(500), Decimal::TEN);
+    db.insert(&Sample { moment: nine.naive_utc(), price, ..Sample::default() }).await.unwrap();
+    db.insert(named("a")).await.unwrap();
+    db.execute("UPDATE user SET score = 1, created_at = ?", (nine + TimeDelta::microseconds(9),))
+        .await
+        .unwrap();
+    db.execute("INSERT INTO user (name, created_at) VALUES (?, ?)", ("b", nine.naive_utc()))
+        .await
+        .unwrap();
+    for (table, column, rows) in [("sample", "moment", 1), ("user", "created_at", 2)] {
+        for (test, at_nine, at_later) in [
+            ("@ = ?", true, false),
+            ("@ >= ?", true, false),
+            ("@ < ?", false, true),
+            ("? <= t.@", true, false),
+            ("@ IN (?, NULL)", true, false),
+            ("@ NOT IN (?)", false, true),
+            ("@ BETWEEN '2000-01-01' AND ?", true, true),
+            ("coalesce(@, NULL) = ?", true, false),
+            ("coalesce(@, NULL) IN (NULL, ?)", true, false),
+            ("@ > coalesce(?, NULL)", false, false),
+        ] {
+            let sql = format!("SELECT count(*) FROM {table} t WHERE {}", test.replace('@', column));
+            for (time, holds) in [(nine, at_nine), (later, at_later)] {
+                let found = db.query::<u8>(&sql, (time,)).await.unwrap();
+                assert_eq!(found, [if holds { rows } else { 0 }], "{sql} with {time}");
+            }
+        }
+    }
+    let midnight = nine.date_naive();
+    assert!(!db.exists(Filter::<User>::raw("created_at <= ?", (midnight,))).await.unwrap());
+    for sql in ["price > ?", "? < price", "price + 0 > ?", "price BETWEEN ? AND 11"] {
+        let filter = Filter::<Sample>::raw(sql, (Decimal::new(95, 1),));
+        assert!(db.exists(filter).await.unwrap(), "{sql}");
+    }
+    db.execute("UPDATE sample SET price = ? WHERE price = ?", (7, price)).await.unwrap();
+    assert!(db.exists(sample::PRICE.eq(Decimal::from(7))).await.unwrap());
+    if db.backend() == Backend::Sqlite {
+        db.execute("CREATE INDEX by_time ON user (created_at)", ()).await.unwrap();
+        let sql = "EXPLAIN QUERY PLAN SELECT id FROM user WHERE created_at > ?";
+        let plan = db.query::<(u8, u8, u8, String)>(sql, (later,)).await.unwrap();
+        assert!(plan[0].3.starts_with("SEARCH"), "{plan:?}");
+    }
+}

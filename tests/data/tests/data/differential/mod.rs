@@ -1,0 +1,80 @@
+//! Seeded random tables, values and operations, on every database and on a model.
+//!
+//! By default it tries a fifth of all pairs of a field type and a column type. `DOUDOU_ROUNDS=3`
+//! tries all of them three times, and `DOUDOU_TEST_URLS` adds servers.
+//! The databases may disagree only as [`differences`]
+//! says, and the manual lists exactly those differences.
+
+mod differences;
+mod fields;
+mod model;
+mod operations;
+mod table;
+
+use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
+
+use doudou_db::{Db, Tables};
+use futures_util::FutureExt as _;
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+
+use self::table::{COLUMNS, Pair};
+use crate::server::{self, TestServer};
+
+/// A database under test.
+struct Subject {
+    name: String,
+    db: Db,
+}
+
+#[tokio::test]
+async fn sqlite_mariadb_and_the_model_agree() {
+    compare(server::servers().iter().filter(|server| server.mariadb)).await;
+}
+
+#[tokio::test]
+async fn sqlite_mysql_and_the_model_agree() {
+    let mut servers = server::servers().iter().filter(|server| !server.mariadb).peekable();
+    if servers.peek().is_none() {
+        return crate::skip::skip("DOUDOU_TEST_URLS names no MySQL 8.4 or 9");
+    }
+    compare(servers).await;
+}
+
+async fn compare(servers: impl Iterator<Item = &'static TestServer>) {
+    let mut subjects = Vec::new();
+    let urls = servers.map(|server| (&*server.name, &*server.url));
+    for (name, url) in [("sqlite", "sqlite::memory:")].into_iter().chain(urls) {
+        subjects
+            .push(Subject { name: name.to_owned(), db: Db::test_on(url, Tables::new(&[])).await });
+    }
+    // One run reports every table that fails.
+    let (mut seen, mut failures) = (BTreeSet::new(), 0);
+    let rounds = std::env::var("DOUDOU_ROUNDS").ok().map(|rounds| rounds.parse().unwrap());
+    for seed in 0..rounds.unwrap_or(1) {
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut pairs = Pair::all();
+        pairs.retain(|pair| {
+            rounds.is_some() || random.random_bool(0.2) || differences::is_witness(pair)
+        });
+        pairs.shuffle(&mut random);
+        let mut usable = Vec::new();
+        for pairs in pairs.chunks(COLUMNS) {
+            let tried = AssertUnwindSafe(operations::try_values(&subjects, pairs, &mut seen));
+            usable.extend(
+                tried.catch_unwind().await.inspect_err(|_| failures += 1).unwrap_or_default(),
+            );
+        }
+        for pairs in usable.chunks_mut(COLUMNS) {
+            for pair in pairs.iter_mut() {
+                (pair.is_nullable, pair.is_indexed) = (random.random_bool(0.7), random.random());
+            }
+            let run = AssertUnwindSafe(operations::run(&subjects, pairs, &mut random));
+            failures += usize::from(run.catch_unwind().await.is_err());
+        }
+    }
+    assert_eq!(failures, 0);
+    differences::check(&subjects, seen).await;
+}

@@ -1,0 +1,278 @@
+//! Runs the same operations on every database, and compares the results with the model.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bigdecimal::BigDecimal;
+use doudou_db::{Bound, Db, Error, Filter, Index, Insert, Set, Table as _, count};
+use rand::RngExt as _;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom as _;
+
+use super::Subject;
+use super::differences::{self, Seen};
+use super::fields::Class;
+use super::model::{Key, Test, number};
+use super::table::{self, Any, ID, Pair, Row, column};
+
+type Model = BTreeMap<i64, Row>;
+
+fn set(at: usize, value: &Bound) -> Set<Row> {
+    column(at).set((*value != Bound::Null).then(|| Any(value.clone())))
+}
+
+async fn stored(db: &Db) -> Vec<Row> {
+    db.list(Filter::<Row>::all()).await.unwrap()
+}
+
+/// Stores each sample on each database. Returns the pairs that have samples which all store alike.
+pub(super) async fn try_values(subjects: &[Subject], pairs: &[Pair], seen: &mut Seen) -> Vec<Pair> {
+    table::create(subjects, pairs).await;
+    let (mut pairs, mut id) = (pairs.to_vec(), 0);
+    for (at, pair) in pairs.iter_mut().enumerate() {
+        for given in &pair.field.samples {
+            id += 1;
+            let mut results = Vec::new();
+            for Subject { name, db } in subjects {
+                let case = format!("{given:?} as {pair:?} in {name}");
+                // `insert_many` does not read its rows, so it could leave one that is unreadable.
+                let result = db.insert_many([Insert::new([ID.set(id), set(at, given)])]).await;
+                let row =
+                    db.find(ID.eq(id)).await.unwrap_or_else(|error| panic!("{case}: {error}"));
+                assert!(matches!(result, Ok(1) | Err(Error::Invalid { .. })), "{case}: {result:?}");
+                assert_eq!(row.is_some(), result.is_ok(), "{case}");
+                let value = row.map(|mut row| row.values.swap_remove(at));
+                if let Some(value) = &value {
+                    let own = ID.eq(id).and(column(at).eq(Any(value.clone())));
+                    assert_eq!(
+                        db.count(own).await.map_err(|it| it.to_string()),
+                        Ok(1),
+                        "{case}: {value:?}"
+                    );
+                }
+                results.push(value);
+            }
+            let key = |value: &Option<Bound>| value.as_ref().map(|value| pair.key(value));
+            let is_kept = results[0].as_ref().is_none_or(|stored| pair.keeps(given, stored));
+            if !is_kept || results.iter().any(|result| key(result) != key(&results[0])) {
+                let allowed = differences::of_storing(pair, given);
+                seen.insert(
+                    allowed.unwrap_or_else(|| panic!("{given:?} as {pair:?}: {results:?}")),
+                );
+            } else if let Some(stored) =
+                results.swap_remove(0).filter(|_| differences::compares_alike(pair, given))
+            {
+                pair.values.push((given.clone(), stored));
+            }
+        }
+    }
+    pairs.retain(|pair| !pair.values.is_empty());
+    pairs
+}
+
+/// Creates a table, and changes and queries it at random.
+pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRng) {
+    table::create(subjects, pairs).await;
+    let mut model = Model::new();
+    for step in 0..24 {
+        change(
+            subjects,
+            pairs,
+            &mut model,
+            if step < 8 { 0 } else { random.random_range(0..7) },
+            random,
+        )
+        .await;
+        let test = Test::random(pairs, random);
+        let expected = model.values().filter(|row| test.holds(pairs, row) == Some(true));
+        let expected: Vec<i64> = expected.map(|row| row.id).collect();
+        for Subject { name, db } in subjects {
+            let found = db.list(test.condition().select(ID)).await.map_err(|it| it.to_string());
+            assert_eq!(found.as_ref(), Ok(&expected), "{test:?} in {name}: {pairs:?} {model:?}");
+        }
+    }
+    for (at, pair) in pairs.iter().enumerate() {
+        let descending = random.random();
+        for Subject { name, db } in subjects {
+            let case = format!(
+                "{pair:?} in {name}: {:?}",
+                Vec::from_iter(model.values().map(|row| &row.values[at]))
+            );
+            check_order(db, (at, pair), descending, &model, &case).await;
+            check_aggregates(db, (at, pair), &model, &case).await;
+        }
+        if pair.field.class == Class::Number {
+            increase(subjects, (at, pair), &mut model, random).await;
+        }
+    }
+}
+
+async fn change(
+    subjects: &[Subject],
+    pairs: &[Pair],
+    model: &mut Model,
+    choice: u8,
+    random: &mut StdRng,
+) {
+    let pick = |pair: &Pair| match pair.is_nullable && random.random_bool(0.15) {
+        true => (Bound::Null, Bound::Null),
+        false => pair.values.choose(random).unwrap().clone(),
+    };
+    let (given, values): (Vec<_>, Vec<_>) = pairs.iter().map(pick).unzip();
+    let (id, at) = (random.random_range(1..16), random.random_range(0..pairs.len()));
+    let (given, row) = (Row { id, values: given }, Row { id, values });
+    let (test, one, exists) =
+        (Test::random(pairs, random), set(at, &given.values[at]), model.contains_key(&id));
+    let matches = |row: &Row| test.holds(pairs, row) == Some(true);
+    let few = |row: &Row| row.id <= id / 3 && matches(row);
+    let expected = match choice {
+        0 | 1 => u64::from(!exists && model.insert(id, row).is_none()),
+        2 => model.insert(id, row).map_or(1, |_| 1),
+        3 => model.get_mut(&id).map_or(0, |own| (*own = row, 1).1),
+        4 => model.get_mut(&id).map_or(0, |own| (own.values[at] = row.values[at].clone(), 1).1),
+        5 => {
+            let rows = model.values_mut().filter(|own| matches(own));
+            rows.map(|own| own.values[at] = row.values[at].clone()).count() as u64
+        }
+        _ => model.extract_if(.., |_, own| few(own)).count() as u64,
+    };
+    let primary = Index { table: format!("{:?}", Row::shape()).leak(), name: "PRIMARY" };
+    for Subject { name, db } in subjects {
+        let result = match choice {
+            0 => db.insert(&given).await.map(|_| 1),
+            1 => db.insert_many([&given]).await,
+            2 => db.upsert(&given, primary).await.map(|_| 1),
+            3 => db.update(&given).await.map(|()| 1),
+            4 => db.patch(id, one.clone()).await.map(|_| 1),
+            5 => db.update_where(test.condition(), one.clone()).await,
+            _ => db.delete_where(ID.le(id / 3).and(test.condition())).await,
+        };
+        let case = format!("change {choice} with {given:?} and {test:?} in {name}: {pairs:?}");
+        match result {
+            Err(Error::Duplicate(_) | Error::NotFound { .. }) => assert_eq!(expected, 0, "{case}"),
+            result => assert_eq!(result.map_err(|it| it.to_string()), Ok(expected), "{case}"),
+        }
+        let keys = |row: &Row| {
+            (row.id, Vec::from_iter(pairs.iter().zip(&row.values).map(|(it, value)| it.key(value))))
+        };
+        assert!(stored(db).await.iter().map(keys).eq(model.values().map(keys)), "{case}");
+    }
+}
+
+async fn check_order(
+    db: &Db,
+    (at, pair): (usize, &Pair),
+    descending: bool,
+    model: &Model,
+    case: &str,
+) {
+    let order = if descending { column(at).desc() } else { column(at).asc() };
+    let query = || Filter::all().sort(order);
+    let sorted = db.list(query().select(ID)).await;
+    if pair.field.class == Class::Json {
+        return assert!(matches!(sorted, Err(Error::Unsupported(_))), "{case}");
+    }
+    let sorted = sorted.unwrap_or_else(|error| panic!("{case}: {error}"));
+    let mut expected: Vec<_> =
+        model.values().map(|row| (pair.key(&row.values[at]), row.id)).collect();
+    expected.sort_by(|one, other| if descending { other.cmp(one) } else { one.cmp(other) });
+    assert!(
+        !pair.has_order() || sorted.iter().eq(expected.iter().map(|it| &it.1)),
+        "{case}: {sorted:?}"
+    );
+    let (mut paged, mut cursor) = (Vec::new(), Some(String::new()));
+    while let Some(after) = cursor.filter(|_| paged.len() <= model.len()) {
+        let page = db.page_after(query(), Some(&after), 2).await;
+        let page = page.unwrap_or_else(|error| panic!("{case}: {error}"));
+        paged.extend(page.items.iter().map(|row| row.id));
+        cursor = page.next;
+    }
+    assert_eq!(paged, sorted, "{case}");
+}
+
+async fn check_aggregates(db: &Db, (at, pair): (usize, &Pair), model: &Model, case: &str) {
+    let all = || Filter::<Row>::all();
+    let key = |value: Option<Any>| pair.key(&value.into());
+    let mut groups = BTreeMap::<Key, u64>::new();
+    for row in model.values() {
+        *groups.entry(pair.key(&row.values[at])).or_default() += 1;
+    }
+    let found = db.list(all().select((column(at), count()))).await;
+    let found = found.unwrap_or_else(|error| panic!("{case}: {error}"));
+    assert_eq!(found.len(), groups.len(), "{case}");
+    assert_eq!(
+        BTreeMap::from_iter(found.into_iter().map(|(value, count)| (key(value), count))),
+        groups,
+        "{case}"
+    );
+    let keys: BTreeSet<Key> = groups.into_keys().filter(|key| *key != Key::Null).collect();
+    if pair.has_order() && pair.field.class != Class::Member {
+        let found = db.find(all().select((column(at).min(), column(at).max()))).await;
+        let (min, max) = found.unwrap_or_else(|error| panic!("{case}: {error}")).unwrap();
+        let expected = [keys.first(), keys.last()].map(|key| key.cloned().unwrap_or(Key::Null));
+        assert_eq!([key(min), key(max)], expected, "{case}");
+    }
+    if pair.field.class == Class::Number {
+        let numbers = || model.values().filter_map(|row| number(&row.values[at]));
+        let (sum, size): (BigDecimal, BigDecimal) =
+            (numbers().sum(), numbers().map(|it| it.abs()).sum());
+        match db.find(all().select(column(at).sum())).await {
+            Ok(found) => assert!((found.unwrap() - sum).abs() <= tolerance(pair, size), "{case}"),
+            Err(error) => assert!(differences::of_adding(db, pair, &size), "{case}: {error}"),
+        }
+    }
+}
+
+/// Returns the error that floating point may bring into a sum of this size.
+fn tolerance(pair: &Pair, size: BigDecimal) -> BigDecimal {
+    let is_exact = !pair.is_on("float double") && !pair.field.name.starts_with('f');
+    if is_exact { 0.into() } else { size / 1_000_000 }
+}
+
+/// Adds to a column. Each database does it to all rows or none, and they stay readable.
+async fn increase(
+    subjects: &[Subject],
+    (at, pair): (usize, &Pair),
+    model: &mut Model,
+    random: &mut StdRng,
+) {
+    let (amount, is_down) = (pair.values.choose(random).unwrap().1.clone(), random.random());
+    let step = if is_down {
+        column(at).decrease(Any(amount.clone()))
+    } else {
+        column(at).increase(Any(amount.clone()))
+    };
+    let (size, mut outcomes) = (number(&amount).unwrap(), BTreeSet::new());
+    let largest = model.values().filter_map(|row| number(&row.values[at])).map(|it| it.abs()).max();
+    let largest = largest.unwrap_or_default() + size.abs();
+    for Subject { name, db } in subjects {
+        let case = format!(
+            "{pair:?} in {name}, {step:?}: {:?}",
+            Vec::from_iter(model.values().map(|row| &row.values[at]))
+        );
+        let undone = db.transaction(async |db| {
+            let result = db.update_where(ID.gt(0), step.clone()).await;
+            assert!(
+                matches!(result, Ok(_) | Err(Error::Invalid { .. } | Error::Unsupported(_))),
+                "{case}: {result:?}"
+            );
+            for (row, old) in stored(&db).await.iter().zip(model.values()) {
+                let Some(old) = number(&old.values[at]) else { continue };
+                let added = if result.is_err() {
+                    0.into()
+                } else if is_down {
+                    -&size
+                } else {
+                    size.clone()
+                };
+                let error = (number(&row.values[at]).unwrap() - old - added).abs();
+                assert!(error <= tolerance(pair, largest.clone()), "{case}: {row:?}");
+            }
+            if result.is_ok() || !differences::of_adding(&db, pair, &largest) {
+                outcomes.insert(result.is_ok());
+            }
+            Err::<(), _>(Error::Aborted)
+        });
+        undone.await.unwrap_err();
+        assert!(outcomes.len() < 2 || differences::of_range(pair), "{case}");
+    }
+}

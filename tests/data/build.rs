@@ -1,5 +1,6 @@
-//! Generates the data layer of the test domain.
+//! Generates the data layer of the test domains.
 
 fn main() {
     doudou_ddl::compile("domain");
+    doudou_ddl::compile("notes");
 }

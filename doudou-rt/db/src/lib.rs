@@ -1,17 +1,5 @@
-//! Typed queries and transactions on SQLite, MySQL and MariaDB.
-//!
-//! Services use this crate as `doudou_rt::db`, with the feature `db`. Every operation is a method
-//! of [`Db`]. Every table has a module of [`Column`] constants, which `doudou_ddl::compile`
-//! generates from its struct and [`include_tables!`] includes.
-//!
-//! ```text
-//! let db = Db::from_env().await?;
-//! db.sync(dao::TABLES).await?;
-//! let ada = db.insert(user::New { name: "Ada".into() }).await?;
-//! let page = db.page(user::NAME.contains("a").sort(user::NAME.asc()), 1, 20).await?;
-//! ```
-//!
-//! The guide is `docs/guides/data-layer.md` in the repository.
+// The example needs generated code, so the package `tests/data` runs it.
+#![cfg_attr(not(doctest), doc = include_str!("front.md"))]
 
 mod backend;
 mod db;
@@ -43,11 +31,7 @@ pub use value::{Arguments, Bound, Cell, Cells, Field, Json, Number, Read, Value}
 /// Includes the code that `doudou_ddl::compile` generated, as a module.
 ///
 /// The second argument is the last part of the path given to `compile`, without `.rs`.
-///
-/// ```text
-/// pub mod domain;
-/// doudou_rt::include_tables!(pub mod dao, "domain");
-/// ```
+/// The [front page](crate) has an example.
 #[macro_export]
 macro_rules! include_tables {
     ($(#[$attribute:meta])* $visibility:vis mod $name:ident, $domain:literal) => {

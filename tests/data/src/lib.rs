@@ -26,5 +26,10 @@
 
 #[allow(missing_docs)]
 pub mod domain;
+pub mod notes;
 
 doudou_db::include_tables!(pub mod dao, "domain");
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../doudou-rt/db/src/front.md")]
+struct FrontPage;

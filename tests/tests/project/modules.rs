@@ -200,12 +200,13 @@ fn violations(order: &str, sources: &BTreeMap<String, String>) -> Vec<String> {
 fn modules_use_only_modules_below_them() {
     let architecture = read("ARCHITECTURE.md");
     let mut found = Vec::new();
-    for name in ["doudou-rt", "doudou-build", "doudou-ddl"] {
+    let crates = ["doudou-rt", "doudou-build", "doudou-ddl"].map(|name| (name, name));
+    for (name, folder) in crates.into_iter().chain([("doudou-db", "doudou-rt/db")]) {
         let title = format!("{name}, from the top down:");
         let Some((_, block)) = architecture.split_once(&title) else {
             panic!("ARCHITECTURE.md has no block that starts with `{title}`");
         };
-        let folder = root().join(name).join("src");
+        let folder = root().join(folder).join("src");
         let sources = files(&folder, "rs").into_iter().map(|file| {
             let path = file.strip_prefix(&folder).unwrap().with_extension("");
             let path = path.to_str().unwrap().replace('\\', "/");

@@ -15,7 +15,7 @@ pub(crate) struct Syntax {
     pub(crate) has_hash_comments: bool,
     /// Whether `[…]` quotes a name.
     pub(crate) has_brackets: bool,
-    /// Whether `?1` and `$1` are placeholders.
+    /// Whether `?1`, `$1`, `:name`, `@name` and `$name` are placeholders.
     pub(crate) has_numbered_marks: bool,
 }
 
@@ -102,9 +102,10 @@ pub(crate) fn with_comments(sql: &str, syntax: Syntax) -> impl Iterator<Item = T
             [b'[', ..] if syntax.has_brackets => (Kind::Quoted, past(1, "]")),
             [b'`', ..] => (Kind::Quoted, quoted(bytes, false)),
             [b'\'' | b'"', ..] => (Kind::Quoted, quoted(bytes, syntax.backslash_escapes)),
-            [b'?' | b'$', b'0'..=b'9', ..] if syntax.has_numbered_marks => {
-                (Kind::Mark, run(1, u8::is_ascii_digit))
+            [b':' | b'@' | b'$', next, ..] if syntax.has_numbered_marks && is_letter(next) => {
+                (Kind::Mark, run(1, is_letter))
             }
+            [b'?', ..] if syntax.has_numbered_marks => (Kind::Mark, run(1, u8::is_ascii_digit)),
             [b'?', ..] => (Kind::Mark, 1),
             [first, ..] if is_letter(first) => (Kind::Word, run(0, is_letter)),
             [b'<' | b'>' | b'=' | b'!', ..] => (Kind::Symbol, run(1, |it| b"<>=".contains(it))),

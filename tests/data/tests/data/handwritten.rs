@@ -111,8 +111,13 @@ async fn no_spelling_leaves_a_transaction_open(pool: Db) {
 
 async fn valid_statements_run(db: Db) {
     let all = ["SELECT ? -- it's?", "SELECT /* ' ? */ ? AS `a?`;", "SELECT ? AS \"'?\"; -- ?"];
-    let sqlite =
-        ["SELECT ? AS [a?]", "SELECT max(?1, ?1)", "SELECT $1", "SELECT ? WHERE '\\' <> '?'"];
+    let sqlite = [
+        "SELECT ? AS [a?]",
+        "SELECT max(?1, ?1)",
+        "SELECT $1",
+        "SELECT max(:a, :a)",
+        "SELECT ? WHERE '\\' <> '?'",
+    ];
     let mysql = ["SELECT ? # it's?", "SELECT 0--?", "SELECT ? FROM DUAL WHERE '\\'?' <> ''"];
     for sql in for_database(&db, &all, &sqlite, &mysql) {
         assert_eq!(db.query::<u8>(sql, (7,)).await.unwrap(), [7], "{sql}");

@@ -3,7 +3,7 @@
 //! Times and decimals are stored as text. An argument that is compared with a column or assigned to
 //! one gets that column's form, which keeps its index usable. Any other gets a collation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use sea_query::Value;
@@ -170,10 +170,16 @@ pub(super) fn bind(
     table: Option<&str>,
 ) -> Result<(String, Vec<Value>)> {
     let (columns, roles) = (Columns::new(tokens, catalogue, table), roles(tokens));
-    // As in SQLite, a bare `?` has the number after the highest so far.
-    let mut highest = 0;
+    // As in SQLite, a bare `?` or a new name has the number after the highest so far.
+    let (mut highest, mut named) = (0, BTreeMap::new());
     let number = |(at, _): &(usize, Role)| {
-        let number = tokens[*at].text[1..].parse().unwrap_or(highest + 1).max(1);
+        let number = match tokens[*at].text {
+            "?" => highest + 1,
+            mark => mark[1..]
+                .parse()
+                .unwrap_or_else(|_| *named.entry(mark).or_insert(highest + 1))
+                .max(1),
+        };
         highest = number.max(highest);
         number
     };

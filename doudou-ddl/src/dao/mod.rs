@@ -1,5 +1,6 @@
 //! Generates the data layer of a domain from a build script.
 
+mod placeholder;
 mod schema;
 mod table;
 mod value;
@@ -67,7 +68,11 @@ fn run(package: &Path, domain: &Path, out: &Path) -> String {
             writeln!(errors, "::core::compile_error!({:?});", text.trim_start_matches("error: "))
         };
     }
-    let text = if errors.is_empty() { generate(&bindings) } else { errors };
+    let text = if errors.is_empty() {
+        generate(&bindings)
+    } else {
+        errors + &placeholder::write(&bindings)
+    };
     let name = domain.file_stem().unwrap_or_default().display();
     let file = out.join(format!("{name}.tables.rs"));
     if let Err(error) = write_if_changed(&file, text) {

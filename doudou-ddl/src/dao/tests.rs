@@ -49,6 +49,64 @@ fn a_change_of_the_manifest_reruns_the_build_script() {
 }
 
 #[test]
+fn one_mistake_gives_one_error() {
+    const DOMAIN: &str = r#"
+        pub struct Audit { pub author: String }
+        #[derive(Table)] #[dd(unique(columns(author, slug)))]
+        pub struct Post {
+            #[dd(pk, auto)] pub id: i64,
+            #[dd(unique)] pub slug: String,
+            #[dd(embed)] pub audit: Audit,
+            #[dd(deleted)] pub gone: bool,
+        }
+        #[derive(Table)] pub struct Tag { #[dd(pk)] pub code: u32 }
+        #[derive(Table)] #[dd(pk(id))]
+        pub struct Reply { #[dd(auto)] pub id: i64, #[dd(references(Post.id))] pub post: i64,
+            #[dd(references(Tag.code))] pub tag: u32, #[dd(references(Post.slug))] pub of: String }
+        #[derive(Table)]
+        pub struct Vote { #[dd(references(Post.id))] pub post: i64,
+            #[dd(references(Tag.code))] pub tag: u32, #[dd(references(Post.slug))] pub of: String }"#;
+    let errors = |domain: &str| {
+        let output = generate("one", Some(domain));
+        output
+            .lines()
+            .filter(|it| it.contains("compile_error!"))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(errors(DOMAIN), [""; 0]);
+    let long = format!("#[dd(unique, name = \"{}\")] pub slug", "a".repeat(65));
+    for (right, wrong) in [
+        ("pk, auto", "pkk, auto"),
+        ("pk, auto", "auto"),
+        ("pk, auto", "pk auto"),
+        ("#[dd(unique)]", "#[dd(uniqe)]"),
+        ("#[dd(unique)]", ""),
+        ("#[dd(unique)]", "#[dd(unique, auto)]"),
+        ("#[dd(unique)] pub slug", &long),
+        ("pk(id)", "pk(idd)"),
+        ("pub slug: String", "pub slug: Strng"),
+        ("pub code: u32", "pub code: u64"),
+        ("pub code: u32", "pub code: &'static str"),
+        ("pub gone: bool", "pub gone: Bool"),
+        ("pub gone: bool", "pub gone: bool, pub author: String, pub AUTHOR: String"),
+        ("audit: Audit", "audit: Audi"),
+        ("struct Tag {", "struct Tag<T> {"),
+        ("#[derive(Table)] pub struct Tag", "pub struct Tag"),
+        ("pub struct Tag", "struct Tag"),
+        ("pub struct Vote", "#[dd(name = \"post\")] pub struct Vote"),
+        (
+            "pub struct Audit",
+            "pub mod a { #[derive(Table)] pub struct Vote { pub a: u8 } } pub struct Audit",
+        ),
+        ("Tag.code", "Post.gone"),
+    ] {
+        let errors = errors(&DOMAIN.replacen(right, wrong, 1));
+        assert_eq!(errors.len(), 1, "{wrong}: {errors:#?}");
+    }
+}
+
+#[test]
 fn a_missing_domain_is_named() {
     let output = generate("missing", None);
     assert!(output.starts_with("cargo::error=") && output.contains("domain does not exist"));

@@ -1,13 +1,13 @@
 //! Plans against a live database: compares, validates definitions and counts rows.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Connection, Error, error, inspect, link::Row, preflight, trial};
 use crate::model::by_name;
 use crate::{
-    diff::{self, diff_understood},
+    diff::{self, complete, diff_completed},
     model::{Schema, Server, Table},
-    normalise::keep_former_collations,
     plan::{Estimate, Kept, Plan, UNSTORABLE},
     sql,
 };
@@ -42,8 +42,10 @@ pub async fn plan(
     if !unreadable.is_empty() {
         return Err(Error::Unreadable(unreadable));
     }
+    let completed = complete(desired, &inspected.schema, &server);
+    completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
     let compare = |respelled: &[Table]| {
-        diff_understood(desired, respelled, &inspected.schema, &server, options)
+        diff_completed(&completed.tables, respelled, &inspected.schema, &server, options)
             .map_err(Error::Conflicts)
     };
     let mut plan = compare(&[])?;
@@ -51,13 +53,8 @@ pub async fn plan(
         return Ok(Planned { plan, inexpressible: inspected.inexpressible });
     }
 
-    let existing = inspected.schema.matcher(&server);
-    let complete = |table: &Table| match existing(table) {
-        Some(actual) => keep_former_collations(table, actual, &server).into_owned(),
-        None => table.clone(),
-    };
-    let declared =
-        Schema { tables: desired.tables.iter().map(complete).collect(), views: Vec::new() };
+    let tables = completed.tables.iter().cloned().map(Cow::into_owned).collect();
+    let declared = Schema { tables, views: Vec::new() };
     let tables = changed(&plan, &declared, &server);
     let (respelled, mut refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
     plan = compare(&respelled)?;

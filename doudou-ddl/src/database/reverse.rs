@@ -1,11 +1,13 @@
 //! Reads a database in order to write structs from it.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::inspect::{Inspected, read};
 use super::{Connection, Error, foreign_keys, trial};
+use crate::diff::complete;
 use crate::model::{GENERATED_KEY, Schema, Table};
-use crate::normalise::{canonical, keep_former_collations};
+use crate::normalise::canonical;
 use crate::plan::Kept;
 
 /// Like [`inspect`](super::inspect()), for writing the structs of the tables that start with
@@ -74,9 +76,8 @@ pub async fn server_spelling(
 ) -> Result<Vec<Table>, Error> {
     let server = connection.server();
     let existing = actual.matcher(server);
-    let complete =
-        |table| Some(keep_former_collations(table, existing(table)?, server).into_owned());
-    let tables: Vec<_> = declared.tables.iter().filter_map(complete).collect();
+    let tables = complete(declared, actual, server).tables.into_iter();
+    let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();
     drop(existing);
     Ok(trial::respell(connection, &tables, actual).await?.0)
 }

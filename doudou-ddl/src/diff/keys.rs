@@ -298,13 +298,8 @@ fn add_check(pair: &Pair<'_>, check: &Check) -> Clause {
 
 /// Whether two foreign keys are equal, ignoring their names.
 pub(super) fn same_foreign_key(one: &ForeignKey, other: &ForeignKey) -> bool {
-    let same = |a: &[String], b: &[String]| {
-        a.len() == b.len() && a.iter().zip(b).all(|(a, b)| same_name(a, b))
-    };
     one.table == other.table
-        && one.database == other.database
-        && same(&one.columns, &other.columns)
-        && same(&one.references, &other.references)
+        && one.has_same_columns(other)
         && one.on_delete == other.on_delete
         && one.on_update == other.on_update
 }

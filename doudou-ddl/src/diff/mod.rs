@@ -4,6 +4,7 @@
 //! exists in the database.
 
 mod columns;
+mod complete;
 mod computed;
 mod counts;
 mod drops;
@@ -22,8 +23,10 @@ pub(crate) mod undeclared;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use complete::complete;
+
 use crate::model::{Schema, Server, Table, by_name};
-use crate::normalise::{canonical, keep_former_collations, unsupported};
+use crate::normalise::{canonical, unsupported};
 use crate::parallel;
 use crate::plan::Plan;
 
@@ -80,13 +83,18 @@ pub fn diff_understood(
     server: &Server,
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
-    let mut conflicts = conflicts(desired, actual, server);
-    let existing = actual.matcher(server);
-    let declared = desired.tables.iter().map(|table| match existing(table) {
-        Some(actual) => keep_former_collations(table, actual, server),
-        None => Cow::Borrowed(table),
-    });
-    let declared: Vec<Cow<'_, Table>> = declared.collect();
+    diff_completed(&complete(desired, actual, server).tables, understood, actual, server, options)
+}
+
+/// Like [`diff_understood`], for the result of [`complete()`].
+pub(crate) fn diff_completed(
+    declared: &[Cow<'_, Table>],
+    understood: &[Table],
+    actual: &Schema,
+    server: &Server,
+    options: &Options,
+) -> Result<Plan, Vec<Conflict>> {
+    let mut conflicts = conflicts(declared, actual, server);
     let understood = by_name(understood);
     let to_canonical = |declared: &Cow<'_, Table>| {
         let Some(&respelled) = understood.get(&*declared.name) else {
@@ -96,9 +104,9 @@ pub fn diff_understood(
         keep_renames(&mut table, declared);
         canonical(&table, server)
     };
-    let desired = parallel::map(&declared, to_canonical);
+    let desired = parallel::map(declared, to_canonical);
     let actual = parallel::map(&actual.tables, |table| canonical(table, server));
-    let plan = order::plan(&declared, desired, &actual, server, options, &mut conflicts);
+    let plan = order::plan(declared, desired, &actual, server, options, &mut conflicts);
     parallel::discard(actual);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
 }
@@ -112,11 +120,11 @@ fn keep_renames(table: &mut Table, declared: &Table) {
     }
 }
 
-fn conflicts(desired: &Schema, actual: &Schema, server: &Server) -> Vec<Conflict> {
+fn conflicts(declared: &[Cow<'_, Table>], actual: &Schema, server: &Server) -> Vec<Conflict> {
     let mut conflicts = Vec::new();
     let mut names = BTreeMap::new();
     let views: BTreeSet<_> = actual.views.iter().map(|view| server.table_key(view)).collect();
-    let checked = parallel::map(&desired.tables, |table| (table, unsupported(table, server)));
+    let checked = parallel::map(declared, |table| (table, unsupported(table, server)));
     for (table, problems) in checked {
         let problems = problems.into_iter();
         conflicts.extend(problems.map(|one| Conflict { table: one.table, message: one.message }));

@@ -4,6 +4,7 @@
 //! [`normalise`](crate::normalise) fills in the server's defaults.
 
 mod mapping;
+pub(crate) mod names;
 mod server;
 mod types;
 

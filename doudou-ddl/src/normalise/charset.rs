@@ -44,6 +44,23 @@ pub(super) fn normalise(
     }
 }
 
+/// Returns the collation that a charset and a collation amount to. `inherited` is the collation of
+/// the enclosing table or database.
+pub(crate) fn effective_collation(
+    charset: Option<&str>,
+    collation: Option<&str>,
+    inherited: &str,
+    server: &Server,
+) -> String {
+    if charset.is_none() && collation.is_none() {
+        return inherited.to_owned();
+    }
+    let (mut charset, mut collation) = (charset.map(str::to_owned), collation.map(str::to_owned));
+    let inherited = Text { charset: &charset_of(inherited, server), collation: inherited };
+    normalise(&mut charset, &mut collation, inherited, server);
+    collation.unwrap_or_else(|| format!("{}_general_ci", charset.unwrap_or_default()))
+}
+
 /// Resolves `utf8` and `utf8mb3` to the name that this server uses.
 pub(super) fn rename_charset(name: &mut String, server: &Server) {
     name.make_ascii_lowercase();

@@ -21,6 +21,7 @@ pub(crate) mod servers;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use charset::effective_collation;
 pub use table::canonical;
 pub(crate) use unsupported::partitioning_problems;
 pub use unsupported::{Unsupported, unsupported};

@@ -65,6 +65,7 @@ mod sqlx;
 mod syntax;
 mod table;
 mod types;
+mod unnamed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -75,10 +76,11 @@ pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
 pub use manifest::has_wide_columns;
 pub(crate) use manifest::mapping;
-pub use names::{column_name, foreign_key_name, index_name, snake_case};
+pub use names::{column_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 use crate::model::Schema;
+pub use crate::model::names::{foreign_key_name, index_name};
 use crate::parallel;
 
 /// The result of parsing a domain.

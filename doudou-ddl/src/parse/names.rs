@@ -40,20 +40,6 @@ pub fn column_name(field: &str) -> String {
     }
 }
 
-/// Returns the default index name: `<column>_idx`.
-#[must_use]
-pub fn index_name<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
-    let mut name: String = columns.into_iter().flat_map(|column| [column, "_"]).collect();
-    name.push_str("idx");
-    name
-}
-
-/// Returns the default foreign key name: `fk_<column>_<table>_<referenced column>`.
-#[must_use]
-pub fn foreign_key_name(columns: &[String], table: &str, references: &[String]) -> String {
-    format!("fk_{}_{table}_{}", columns.join("_"), references.join("_"))
-}
-
 /// Adds the prefix to a table name, unless the name begins with `=`.
 pub(super) fn with_prefix(prefix: &str, written: &str) -> String {
     written.strip_prefix('=').map_or_else(|| format!("{prefix}{written}"), str::to_owned)
@@ -100,6 +86,7 @@ impl RenameRule {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::parse::{foreign_key_name, index_name};
 
     #[test]
     fn structs_become_tables() {

@@ -1,7 +1,7 @@
 //! Finds the tables among the structs of a domain, and resolves their fields.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -21,6 +21,8 @@ pub(super) struct Reader {
     /// The domain's definitions, by unqualified name.
     pub(super) named: BTreeMap<String, Vec<ItemId>>,
     pub(super) problems: Vec<Problem>,
+    /// The structs that an error has already named as not being tables.
+    pub(super) reported: BTreeSet<ItemId>,
     pub(super) mapping: Mapping,
     definitions: BTreeMap<ItemId, Definition>,
     structs: BTreeMap<ItemId, Arc<Struct>>,
@@ -35,6 +37,17 @@ pub(super) struct Struct {
     pub(super) place: SourceSpan,
     pub(super) settings: Settings,
     pub(super) members: Vec<Member>,
+    pub(super) gaps: Gaps,
+}
+
+/// The parts that a struct may lack because of its errors. Their absence is no further mistake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Gaps {
+    None,
+    /// An attribute was rejected, and it may have declared a key.
+    Keys,
+    /// An embedded struct is missing, with its columns and keys.
+    Columns,
 }
 
 impl Struct {
@@ -60,6 +73,7 @@ impl Reader {
             modules,
             named,
             problems: Vec::new(),
+            reported: BTreeSet::new(),
             mapping: manifest::mapping(domain),
             definitions,
             structs: BTreeMap::new(),
@@ -80,6 +94,7 @@ impl Reader {
         derives.iter().find(|path| self.is_ours(id.0, path))?;
         if let Some(refusal) = refusal {
             self.problems.push(refusal);
+            self.reported.insert(id);
             return None;
         }
         self.structure(id).filter(|structure| !structure.settings.skip)
@@ -114,7 +129,9 @@ impl Reader {
         let Some(body) = definition.body.take() else { return self.structs.get(&id).cloned() };
         let (ident, Body { place, settings, members, problems, .. }) =
             (definition.ident.clone(), *body);
+        let gaps = if problems.is_empty() { Gaps::None } else { Gaps::Keys };
         self.problems.extend(problems);
+        let declared = members.len();
         let members = members.into_iter().filter_map(|member| match member {
             MemberSyntax::Column(field) => Some(Member::Column(field)),
             MemberSyntax::Embed(path, place) => Some(Member::Embed(self.embedded(&path)?, place)),
@@ -123,7 +140,9 @@ impl Reader {
                 Some(Member::Column(field.finish(rust, self.mapping, &mut self.problems)))
             }
         });
-        let read = Arc::new(Struct { ident, place, settings, members: members.collect() });
+        let members: Vec<Member> = members.collect();
+        let gaps = if members.len() < declared { Gaps::Columns } else { gaps };
+        let read = Arc::new(Struct { ident, place, settings, members, gaps });
         self.structs.insert(id, Arc::clone(&read));
         Some(read)
     }

@@ -7,10 +7,12 @@ use doudou_build::syntax::{ItemId, closest};
 
 use super::field::{ColumnSpans, Field, Member};
 use super::index::{IndexSyntax, KeySyntax, PartSyntax};
-use super::names::{foreign_key_name, index_name, snake_case, with_prefix};
+use super::names::{snake_case, with_prefix};
 use super::problem::{Declared, Problem, SourceSpan};
-use super::reader::{Reader, Struct};
+use super::reader::{Gaps, Reader, Struct};
 use super::reference::{ReferenceSyntax, Target};
+use super::unnamed;
+use crate::model::names::index_name;
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name};
 use crate::parallel;
 
@@ -32,12 +34,15 @@ pub(super) struct Draft {
     pub(super) indexes: Vec<IndexSpans>,
     pub(super) foreign_keys: Vec<ForeignKeySpans>,
     pub(super) checks: Vec<SourceSpan>,
+    pub(super) gaps: Gaps,
 }
 
 /// Source locations of an index declaration.
 #[derive(Debug)]
 pub(super) struct IndexSpans {
     pub(super) whole: SourceSpan,
+    /// Whether the struct states the name.
+    pub(super) is_named: bool,
     pub(super) name: SourceSpan,
     pub(super) parts: Vec<SourceSpan>,
 }
@@ -45,6 +50,8 @@ pub(super) struct IndexSpans {
 /// Source locations of a foreign key declaration.
 #[derive(Debug)]
 pub(super) struct ForeignKeySpans {
+    /// Whether the struct states the name.
+    pub(super) is_named: bool,
     pub(super) name: SourceSpan,
     pub(super) target: SourceSpan,
     pub(super) on_delete: Option<SourceSpan>,
@@ -73,11 +80,14 @@ pub(super) fn assemble(
     structs: &[(ItemId, Arc<Struct>)],
     prefix: &str,
 ) -> Vec<Draft> {
-    let flat = structs.iter().map(|(id, it)| (it, flatten(reader, it, &mut vec![*id])));
+    let flat = structs.iter().map(|(id, it)| {
+        let mut gaps = Gaps::None;
+        (it, flatten(reader, it, &mut vec![*id], &mut gaps), gaps)
+    });
     let flat: Vec<_> = flat.collect();
-    let drafted = parallel::map(&flat, |(structure, own)| {
+    let drafted = parallel::map(&flat, |(structure, own, gaps)| {
         let mut problems = Vec::new();
-        (draft(structure, own, prefix, &mut problems), problems)
+        (draft(structure, own, prefix, *gaps, &mut problems), problems)
     });
     let (mut drafts, problems): (Vec<_>, Vec<_>) = drafted.into_iter().unzip();
     reader.problems.extend(problems.into_iter().flatten());
@@ -90,7 +100,7 @@ pub(super) fn assemble(
             .map(|(at, it)| (it.table.name.clone(), at))
             .collect(),
     };
-    for (at, (structure, own)) in flat.iter().enumerate() {
+    for (at, (structure, own, _)) in flat.iter().enumerate() {
         for reference in &structure.settings.foreign_keys {
             let declared = Reference { reference, field: None, is_embedded: false };
             add_foreign_key(reader, &mut drafts, &names, at, &declared, prefix);
@@ -105,12 +115,19 @@ pub(super) fn assemble(
             }
         }
     }
+    unnamed::name_foreign_keys(&mut drafts);
     drafts
 }
 
 /// Returns the fields of a struct with embedded structs expanded. A direct field overrides an
-/// embedded field of the same column.
-fn flatten(reader: &mut Reader, structure: &Arc<Struct>, around: &mut Vec<ItemId>) -> Vec<FieldOf> {
+/// embedded field of the same column. Adds the gaps of all these structs to `gaps`.
+fn flatten(
+    reader: &mut Reader,
+    structure: &Arc<Struct>,
+    around: &mut Vec<ItemId>,
+    gaps: &mut Gaps,
+) -> Vec<FieldOf> {
+    *gaps = structure.gaps.max(*gaps);
     let own: Vec<&str> = structure
         .members
         .iter()
@@ -128,11 +145,12 @@ fn flatten(reader: &mut Reader, structure: &Arc<Struct>, around: &mut Vec<ItemId
         if around.contains(inner) {
             let message = format!("`{}` contains itself", structure.ident);
             reader.problems.push(Problem::error(*place, message));
+            *gaps = Gaps::Columns;
             continue;
         }
         let Some(embedded) = reader.structure(*inner) else { continue };
         around.push(*inner);
-        let inside = flatten(reader, &embedded, around);
+        let inside = flatten(reader, &embedded, around, gaps);
         around.pop();
         fields.extend(inside.into_iter().filter(|inside| {
             field_of(inside)
@@ -146,6 +164,7 @@ fn draft(
     structure: &Struct,
     fields: &[FieldOf],
     prefix: &str,
+    gaps: Gaps,
     problems: &mut Vec<Problem>,
 ) -> Draft {
     let settings = &structure.settings;
@@ -177,6 +196,7 @@ fn draft(
         indexes: Vec::new(),
         foreign_keys: Vec::new(),
         checks: Vec::new(),
+        gaps,
     };
     for check in &settings.checks {
         draft.table.checks.push(check.value.clone());
@@ -193,6 +213,10 @@ fn draft(
         draft.checks.push(check.place);
     }
     draft.add_indexes(structure, &fields, problems);
+    if !problems.is_empty() {
+        draft.gaps = draft.gaps.max(Gaps::Keys);
+    }
+    unnamed::name_indexes(&mut draft);
     draft
 }
 
@@ -287,6 +311,7 @@ impl Draft {
             parts,
         };
         let name_place = name.as_ref().map_or(first.place, |name| name.place);
+        let is_named = name.is_some();
         let columns = index.columns().collect::<Vec<_>>();
         let name = match (first.kind, name) {
             (IndexKind::Primary, _) => "PRIMARY".to_owned(),
@@ -294,7 +319,7 @@ impl Draft {
             (_, None) => index_name(columns),
         };
         let index = Index { name, ..index };
-        let places = IndexSpans { whole: first.place, name: name_place, parts: places };
+        let places = IndexSpans { whole: first.place, is_named, name: name_place, parts: places };
         match first.kind {
             IndexKind::Primary => {
                 (self.table.primary_key, self.primary_key) = (Some(index), Some(places));
@@ -338,7 +363,7 @@ impl Draft {
         problems: &mut Vec<Problem>,
     ) -> Option<&str> {
         let found = self.column_named(name);
-        if found.is_none() {
+        if found.is_none() && self.gaps < Gaps::Columns {
             let columns = self.table.columns.iter().map(|column| &*column.name);
             problems.push(
                 Problem::error(place, format!("`{}` has no column `{name}`", self.table.name))
@@ -398,12 +423,11 @@ fn add_foreign_key(
     let reference = declared.reference;
     let problems = &mut reader.problems;
     let mut columns: Vec<String> = declared.field.map(str::to_owned).into_iter().collect();
-    let before = problems.len();
     for declared in &reference.columns {
         columns
             .extend(own.find_column(&declared.value, declared.place, problems).map(str::to_owned));
     }
-    if problems.len() > before {
+    if columns.len() < reference.columns.len() {
         return;
     }
     let target = match &reference.target {
@@ -439,17 +463,8 @@ fn add_foreign_key(
         problems.push(Problem::error(target_place, message));
         return;
     }
-    let name = match &reference.name {
-        Some(name) => name.value.clone(),
-        // Several tables may embed the field, and foreign key names are unique per database.
-        None if declared.is_embedded => {
-            let columns = [vec![own.table.name.clone()], columns.clone()].concat();
-            foreign_key_name(&columns, &table, &references)
-        }
-        None => foreign_key_name(&columns, &table, &references),
-    };
-    let key = ForeignKey {
-        name,
+    let mut key = ForeignKey {
+        name: String::new(),
         columns,
         database: reference.database.clone(),
         table,
@@ -457,7 +472,14 @@ fn add_foreign_key(
         on_delete: reference.on_delete.as_ref().map(|declared| declared.value),
         on_update: reference.on_update.as_ref().map(|declared| declared.value),
     };
+    key.name = match &reference.name {
+        Some(name) => name.value.clone(),
+        // Several tables may embed the field, and foreign key names are unique per database.
+        None if declared.is_embedded => key.qualified_name(&own.table.name),
+        None => key.default_name(),
+    };
     let places = ForeignKeySpans {
+        is_named: reference.name.is_some(),
         name: reference.name.as_ref().map_or(reference.place, |name| name.place),
         target: target_place,
         on_delete: reference.on_delete.as_ref().map(|declared| declared.place),
@@ -480,8 +502,8 @@ fn struct_target(
     if let Some(at) = found.and_then(|id| names.structs.get(&id)) {
         return drafts.get(*at).map(|draft| (draft.table.name.clone(), Some(*at)));
     }
-    // The struct may be in a file that couldn't be read.
-    if reader.modules.broken {
+    // The struct may be in a file that couldn't be read, or have an error of its own.
+    if reader.modules.broken || found.is_some_and(|id| !reader.reported.insert(id)) {
         return None;
     }
     let name = path.value.join("::");

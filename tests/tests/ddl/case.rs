@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use doudou_ddl::{Allow, Options};
 
-use crate::server::TestServer;
+use crate::server::{Database, TestServer};
 
 /// A case.
 #[derive(Debug)]
@@ -17,8 +17,8 @@ pub(crate) struct Case {
     pub(crate) allowed: Vec<Allow>,
     /// The comparison options.
     pub(crate) options: Options,
-    /// The options of `CREATE DATABASE`.
-    pub(crate) database: String,
+    /// The options of `CREATE DATABASE`, if the case states them.
+    database: Option<String>,
     /// The flavor on which definitions may differ in spelling. Empty means all.
     spelling: Option<String>,
     /// The servers that it is for: `mysql`, `mariadb>=10.6`; all when `None`.
@@ -46,7 +46,7 @@ impl Case {
         let said = std::fs::read_to_string(dir.join("options")).unwrap_or_default();
         let mut allowed = Vec::new();
         let mut options = Options::default();
-        let mut database = "CHARACTER SET utf8mb4".to_owned();
+        let mut database = None;
         let mut spelling = None;
         let mut servers = None;
         for word in said.split_whitespace() {
@@ -57,13 +57,23 @@ impl Case {
                 None if word == "ignore-order" => options.ignore_order = true,
                 None if word == "spelling" => spelling = Some(String::new()),
                 Some(("spelling", flavor)) => spelling = Some(flavor.to_owned()),
-                Some(("database", charset)) => database = format!("CHARACTER SET {charset}"),
+                Some(("database", charset)) => database = Some(format!("CHARACTER SET {charset}")),
                 Some(("prefix", prefix)) => prefix.clone_into(&mut options.prefix),
                 Some(("servers", which)) => servers = Some(which.to_owned()),
                 _ => panic!("{name}: there is no option `{word}`"),
             }
         }
         Self { name, dir, allowed, options, database, spelling, servers }
+    }
+
+    /// Creates an empty database. Its default collation is one that new tables inherit, so that
+    /// they equal those of `before.sql`.
+    pub(crate) async fn create_database(&self, server: &'static TestServer) -> Database {
+        let usual = match server.mariadb && server.version < (11, 5, 0) {
+            true => "COLLATE utf8mb4_unicode_520_ci",
+            false => "CHARACTER SET utf8mb4",
+        };
+        server.database_with(&self.name, self.database.as_deref().unwrap_or(usual)).await
     }
 
     /// Whether the case is for this server.

@@ -49,7 +49,7 @@ async fn every_case_gives_its_expected_result() {
 
 /// Runs a case and returns its failures.
 async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<String> {
-    let database = server.database_with(&case.name, &case.database).await;
+    let database = case.create_database(server).await;
     database.run(&case.text("before.sql", server)).await.unwrap();
     let before = database.definitions().await;
     let dump = database.dump().await;
@@ -91,7 +91,7 @@ async fn definitions(
     database: &Database,
     before: &BTreeMap<String, String>,
 ) -> Vec<String> {
-    let empty = database.server.database_with(&case.name, &case.database).await;
+    let empty = case.create_database(database.server).await;
     empty.run(&case.text("fresh.sql", database.server)).await.unwrap();
     let Outcome { refused, error, .. } = sync(case, &empty).await;
     let mut wrong = Vec::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::emit::attribute::Item;
 use crate::model::{Check, Column, ForeignKey, Index, IndexKind, Table, TableOptions, same_name};
-use crate::parse::{foreign_key_name, index_name};
+use crate::parse::index_name;
 
 /// Returns the attributes that differ between two columns in canonical form.
 pub(super) fn of_columns(declared: &Column, actual: &Column) -> BTreeSet<&'static str> {
@@ -55,8 +55,8 @@ pub(super) fn of_options(declared: &Table, actual: &Table) -> BTreeSet<&'static 
 /// Keys and checks that differ between two tables in canonical form.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
-    /// Names of declared indexes that differ from the table or don't exist.
-    pub(super) wrong: Vec<String>,
+    /// Declared indexes that differ from the table or don't exist.
+    pub(super) wrong: Vec<Index>,
     /// Names of indexes to declare.
     pub(super) right: Vec<String>,
     /// Declared foreign keys that differ from the table or don't exist.
@@ -74,7 +74,7 @@ pub(super) fn of_keys(declared: &Table, actual: &Table) -> Keys {
     let mut keys = Keys::default();
     let one: Vec<&Index> = declared.primary_key.iter().chain(&declared.indexes).collect();
     let other: Vec<&Index> = actual.primary_key.iter().chain(&actual.indexes).collect();
-    keys.wrong.extend(missing(&one, &other, same_index).map(|index| index.name.clone()));
+    keys.wrong.extend(missing(&one, &other, same_index).cloned());
     keys.right.extend(missing(&other, &one, same_index).map(|index| index.name.clone()));
     let one: Vec<&ForeignKey> = declared.foreign_keys.iter().collect();
     let other: Vec<&ForeignKey> = actual.foreign_keys.iter().collect();
@@ -142,13 +142,18 @@ fn text(item: &Item, name: &str) -> Option<String> {
     }
 }
 
-/// Whether an item declares the index `name`. `column` is set for items on fields.
-pub(super) fn declares_index(item: &Item, column: Option<&str>, name: &str) -> bool {
-    match kind(item) {
-        None => false,
-        Some(IndexKind::Primary) => name == "PRIMARY",
-        Some(_) => index_said(item, column).is_some_and(|declared| same_name(&declared, name)),
+/// Whether an item declares an index. `column` is set for items on fields.
+pub(super) fn declares_index(item: &Item, column: Option<&str>, index: &Index) -> bool {
+    if kind(item) != Some(index.kind) {
+        return false;
     }
+    let names = index.default_names();
+    // The item's default name may have been too long or taken.
+    let is_replaced = |name: &str| same_name(name, &names[0]) && names.contains(&index.name);
+    let is_unnamed = text(item, "name").is_none();
+    index.kind == IndexKind::Primary
+        || index_said(item, column)
+            .is_some_and(|name| same_name(&name, &index.name) || is_unnamed && is_replaced(&name))
 }
 
 fn index_said(item: &Item, column: Option<&str>) -> Option<String> {
@@ -193,8 +198,7 @@ pub(super) fn declares_reference(item: &Item, column: Option<&str>, keys: &[Fore
         (Some(name), _) => same_name(name, &key.name),
         (None, column) => {
             let of_column = column.is_none_or(|column| key.columns == [column]);
-            let default = foreign_key_name(&key.columns, &key.table, &key.references);
-            of_column && same_name(&default, &key.name)
+            of_column && key.has_generated_name()
         }
     })
 }

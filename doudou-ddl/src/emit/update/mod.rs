@@ -9,6 +9,7 @@ mod root;
 mod source;
 mod structs;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,9 +22,9 @@ use super::describe::{NamingContext, describe};
 use super::fresh::{claimed, files, of_module, types};
 use super::names::Names;
 use super::{File, case, render};
-use crate::diff::{Options, diff};
+use crate::diff::{Options, complete, diff_completed};
 use crate::model::{Schema, Server, Table, by_name};
-use crate::normalise::keep_former_collations;
+use crate::normalise::canonical;
 use crate::parse::{Diagnostics, ParseError, Parsed, Site, mapping, parse};
 
 /// A planned change to a file.
@@ -127,15 +128,17 @@ pub fn update_understood(
         }
         Err(error) => return Err(error.into()),
     };
+    let actual = case::as_declared(actual, &parsed.schema.tables, prefix, server);
+    let completed = complete(&parsed.schema, &actual, server).tables;
     let run = Run {
         domain,
         parsed: &parsed,
         declared: by_name(&parsed.schema.tables),
-        understood: by_name(understood),
+        understood: by_name(understood.iter().chain(completed.iter().map(|table| &**table))),
         naming: NamingContext::new(prefix, server, mapping(domain)),
         sources: BTreeMap::new(),
     };
-    run.edits(&case::as_declared(actual, &parsed.schema.tables, prefix, server), overwrite)
+    run.edits(&actual, overwrite)
 }
 
 /// Generates all files of a domain that doesn't exist yet.
@@ -153,6 +156,7 @@ struct Run<'a> {
     domain: &'a Path,
     parsed: &'a Parsed,
     declared: BTreeMap<&'a str, &'a Table>,
+    /// The completed tables, in the server's spelling where it is known.
     understood: BTreeMap<&'a str, &'a Table>,
     naming: NamingContext<'a>,
     sources: BTreeMap<PathBuf, Source>,
@@ -253,10 +257,11 @@ impl Run<'_> {
     }
 
     fn edit(&mut self, site: &Site, actual: &Table) -> Result<(), EmitError> {
-        let Some(&declared) = self.declared.get(&*actual.name) else { return Ok(()) };
-        let respelled = self.understood.get(&*actual.name).copied();
-        let declared =
-            &*keep_former_collations(respelled.unwrap_or(declared), actual, self.naming.server);
+        let name = &*actual.name;
+        let Some((&written, &declared)) = self.declared.get(name).zip(self.understood.get(name))
+        else {
+            return Ok(());
+        };
         if in_other_order(declared, actual) {
             let line = format!(
                 "! struct `{}`: its fields are in a different order than the columns of `{}`, move \
@@ -272,6 +277,7 @@ impl Run<'_> {
             Some(source) => source,
             None => Source::read(&site.file)?,
         };
+        let declared = &with_inherited_collations(declared, written, actual, self.naming.server);
         structs::edit(&mut source, &Task { site, declared, actual }, &mut self.naming);
         self.sources.insert(site.file.clone(), source);
         Ok(())
@@ -316,6 +322,26 @@ impl Run<'_> {
     }
 }
 
+/// Undoes the collations that were chosen for the columns of `declared` if the edit is going to
+/// state that of the table. The columns then inherit it.
+fn with_inherited_collations(
+    declared: &Table,
+    written: &Table,
+    actual: &Table,
+    server: &Server,
+) -> Table {
+    let mut table = declared.clone();
+    let collation = |table| canonical(table, server).options.collation;
+    if collation(declared) != collation(actual) {
+        for (column, written) in table.columns.iter_mut().zip(&written.columns) {
+            if written.charset.is_none() && written.collation.is_none() {
+                (column.charset, column.collation) = (None, None);
+            }
+        }
+    }
+    table
+}
+
 /// Whether the common columns of two tables differ in order.
 fn in_other_order(declared: &Table, actual: &Table) -> bool {
     let shared = |one: &Table, other: &Table| -> Vec<String> {
@@ -327,9 +353,10 @@ fn in_other_order(declared: &Table, actual: &Table) -> bool {
 
 /// Whether the tables are equal, ignoring column order.
 fn means_the_same(declared: &Table, actual: &Table, server: &Server) -> bool {
-    let schema = |table: &Table| Schema { tables: vec![table.clone()], views: Vec::new() };
+    let actual = Schema { tables: vec![actual.clone()], views: Vec::new() };
     let options = Options { ignore_order: true, ..Options::default() };
-    diff(&schema(declared), &schema(actual), server, &options).is_ok_and(|plan| plan.is_empty())
+    diff_completed(&[Cow::Borrowed(declared)], &[], &actual, server, &options)
+        .is_ok_and(|plan| plan.is_empty())
 }
 
 /// Writes each changed file atomically and creates missing folders.

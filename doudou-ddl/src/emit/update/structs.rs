@@ -172,7 +172,7 @@ fn edit_struct(
         .into_iter()
         .filter(|item| {
             words.contains(item.name()) && matches!(item, Item::Plain(_))
-                || keys.wrong.iter().any(|name| differences::declares_index(item, None, name))
+                || keys.wrong.iter().any(|it| differences::declares_index(item, None, it))
                 || differences::declares_reference(item, None, &keys.wrong_references)
                 || differences::declares_check(item, None, &keys.wrong_checks)
         })
@@ -229,7 +229,7 @@ fn edit_field(
     let written: Vec<Item> =
         attributes::read(source, &field.attrs).into_iter().flat_map(|(_, items)| items).collect();
     // Primary keys and generated expressions affect nullability.
-    let key = keys.wrong.iter().chain(&keys.right).any(|name| name == "PRIMARY");
+    let key = keys.wrong.iter().map(|it| &it.name).chain(&keys.right).any(|name| name == "PRIMARY");
     if (key || words.contains("generated")) && columns.written.nullable != columns.actual.nullable {
         words.extend(["null", "not_null"]);
     }
@@ -258,7 +258,7 @@ fn edit_field(
         .into_iter()
         .filter(|item| {
             words.contains(item.name())
-                || keys.wrong.iter().any(|name| differences::declares_index(item, column, name))
+                || keys.wrong.iter().any(|it| differences::declares_index(item, column, it))
                 || differences::declares_reference(item, column, &keys.wrong_references)
                 || differences::declares_check(item, column, &keys.wrong_checks)
         })

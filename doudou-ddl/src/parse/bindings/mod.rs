@@ -10,9 +10,9 @@ use syn::Visibility;
 
 pub(crate) use types::{Conversion, Storage, ValueType};
 
-use super::field::Member;
+use super::field::{Member, is_refused};
 use super::problem::{Problem, SourceSpan, locate_all};
-use super::reader::Reader;
+use super::reader::{Gaps, Reader};
 use super::registry::{Target, attribute_items};
 use super::{Diagnostics, ParseError, check, files, snake_case, sqlx, table};
 use crate::model::{ColumnType, Table, same_name};
@@ -87,18 +87,21 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let drafts = table::assemble(&mut reader, &structs, PREFIX);
     reader.problems.clear();
 
-    let mut binder = Binder { reader, values: BTreeMap::new() };
+    let mut binder = Binder { reader, values: BTreeMap::new(), columns: HashSet::new() };
     let mut tables: Vec<TableBinding> = Vec::new();
-    let mut modules = HashSet::new();
+    let (mut modules, mut names) = (HashSet::new(), HashSet::new());
     for ((id, _), draft) in structs.iter().zip(drafts) {
         let syn::Item::Struct(item) = &*binder.reader.modules.item(*id) else { continue };
         let span = SourceSpan::new(id.0, item.ident.span());
         let module = snake_case(&draft.ident);
-        if !modules.insert(module.clone()) {
+        // Two structs for one table have been reported already.
+        let is_new_table = names.insert(draft.table.name.clone());
+        if !modules.insert(module.clone()) && is_new_table {
             let message = format!("two tables would share the generated module `{module}`");
             binder.error(span, message, "rename one struct; `#[dd(name = \"…\")]` keeps its table");
         }
         let mut fields = Vec::new();
+        binder.columns.clear();
         let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
         let public = matches!(item.vis, Visibility::Public(_));
         let (docs, derives) = (docs(&item.attrs), derives(&item.attrs));
@@ -140,6 +143,8 @@ struct Binder {
     reader: Reader,
     /// The domain types seen in columns; `None` if no implementation is generated.
     values: BTreeMap<ItemId, Option<ValueType>>,
+    /// The lower-case names of the current table's columns so far.
+    columns: HashSet<String>,
 }
 
 impl Binder {
@@ -183,6 +188,10 @@ impl Binder {
         let structure = self.reader.structure(id)?;
         let syn::Item::Struct(item) = &*self.reader.modules.item(id) else { return None };
         let mut layout = Layout { path: self.path(id, &item.ident), fields: Vec::new() };
+        if structure.gaps == Gaps::Columns {
+            // Fields and members no longer correspond.
+            return Some(layout);
+        }
         let mut members = structure.members.iter();
         for field in item.fields.iter().filter(|field| hold(&field.attrs)) {
             let ident = field.ident.as_ref()?;
@@ -197,7 +206,8 @@ impl Binder {
                     let shadowed: Vec<&str> = shadowed.iter().copied().chain(own).collect();
                     let (chain, access) =
                         ([chain, &[*inner]].concat(), format!("{access}{ident}."));
-                    Source::Embedded(self.layout(&chain, &access, &shadowed, columns)?)
+                    let inner = self.layout(&chain, &access, &shadowed, columns);
+                    inner.map_or(Source::Default, Source::Embedded)
                 }
                 Some(Member::Column(member))
                     if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
@@ -208,14 +218,19 @@ impl Binder {
                         self.check_deleted(span, &member.column, columns);
                     }
                     let constant = ident_text(ident).to_uppercase();
-                    if columns.iter().any(|other| other.constant == constant) {
+                    // Two fields for one column have been reported already.
+                    let is_new_column = self.columns.insert(member.column.name.to_lowercase());
+                    if is_new_column && columns.iter().any(|other| other.constant == constant) {
                         self.error(
                             SourceSpan::new(id.0, ident.span()),
                             format!("two columns would share the generated constant `{constant}`"),
                             "rename one field; `#[dd(name = \"…\")]` keeps its column",
                         );
                     }
-                    let (ty, conversion) = self.field_type(id.0, field);
+                    let (ty, conversion) = match is_refused(&member.column.ty) {
+                        true => (String::new(), Conversion::None),
+                        false => self.field_type(id.0, field),
+                    };
                     columns.push(FieldBinding {
                         ident: ident.to_string(),
                         constant,
@@ -244,7 +259,7 @@ impl Binder {
         let is_manual = column.default.is_none() && column.on_update.is_none();
         let fits =
             if column.nullable { is_time && is_manual } else { column.ty == ColumnType::BOOL };
-        if !fits {
+        if !fits && !is_refused(&column.ty) {
             let message = format!("`{}` cannot mark deleted rows", column.name);
             let help =
                 "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`";

@@ -1,6 +1,7 @@
 //! Checks of column definitions, comments and `AUTO_INCREMENT`.
 
 use super::super::problem::Problem;
+use super::super::reader::Gaps;
 use super::super::table::Draft;
 use crate::model::{Column, ColumnType, same_name};
 
@@ -43,7 +44,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
         );
         problems.push(Problem::error(draft.comment, message).help(help));
     }
-    if draft.table.columns.is_empty() {
+    if draft.table.columns.is_empty() && draft.gaps < Gaps::Columns {
         let message = format!("`{}` has no columns, so it can't be a table", draft.ident);
         problems.push(Problem::error(draft.place, message).help("give it a field"));
     }
@@ -128,6 +129,7 @@ fn auto_increment(draft: &Draft, problems: &mut Vec<Problem>) {
             continue;
         }
         let name = &column.name;
+        let before = problems.len();
         match first {
             Some(first) => problems.push(
                 Problem::error(places.auto, "a table can have only one `auto` column")
@@ -160,6 +162,7 @@ fn auto_increment(draft: &Draft, problems: &mut Vec<Problem>) {
             let message = format!("`{name}` is `auto` and can't be generated");
             problems.push(Problem::error(places.auto, message).help("keep `auto` or `generated`"));
         }
+        let is_misplaced = problems.len() > before;
         // Engines other than InnoDB also allow `AUTO_INCREMENT` on a later column of an index.
         let innodb =
             table.options.engine.as_deref().is_none_or(|it| it.eq_ignore_ascii_case("innodb"));
@@ -167,7 +170,7 @@ fn auto_increment(draft: &Draft, problems: &mut Vec<Problem>) {
             let mut columns = index.columns().take(if innodb { 1 } else { usize::MAX });
             columns.any(|column| same_name(column, name))
         });
-        if !is_key {
+        if !is_key && draft.gaps == Gaps::None && !is_misplaced {
             problems.push(
                 Problem::error(places.auto, format!("`{name}` is `auto` but not a key"))
                     .help("write `pk` beside it, or put it first in an index"),

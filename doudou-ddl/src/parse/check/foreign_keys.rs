@@ -1,23 +1,37 @@
 //! Checks of foreign keys and their referenced columns.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use super::super::field::is_refused;
 use super::super::problem::Problem;
+use super::super::reader::Gaps;
 use super::super::table::{Draft, ForeignKeySpans};
 use crate::model::{Action, ColumnType, ForeignKey, Table, same_name};
 
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
-    let tables: HashMap<&str, &Draft> =
-        drafts.iter().map(|draft| (&*draft.table.name, draft)).collect();
+    // A name that two structs declare maps to `None`: the referenced struct is unknown.
+    let mut tables: HashMap<&str, Option<&Draft>> = HashMap::new();
+    for draft in drafts {
+        tables.entry(&draft.table.name).and_modify(|it| *it = None).or_insert(Some(draft));
+    }
+    // A mistake in a referenced column is reported once, not for each key that refers to it.
+    let (mut checked_types, mut checked_keys) = (HashSet::new(), HashSet::new());
     for draft in drafts {
         for (key, places) in draft.table.foreign_keys.iter().zip(&draft.foreign_keys) {
             set_null(draft, key, places, problems);
             // Tables outside the domain can only be checked by the server.
-            let other = tables.get(&*key.table);
+            let other = tables.get(&*key.table).copied().flatten();
             if let (Some(other), None) = (other, &key.database) {
-                compatible(draft, other, key, problems);
-                is_key(&other.table, key, places, problems);
+                let types = key.columns.iter().filter_map(|name| draft.table.column(name));
+                let types: Vec<_> = types.map(|column| column.ty.to_string()).collect();
+                let before = problems.len();
+                if checked_types.insert((&key.table, &key.references, types)) {
+                    compatible(draft, other, key, problems);
+                }
+                let is_sound = problems.len() == before && other.gaps == Gaps::None;
+                if checked_keys.insert((&key.table, &key.references)) && is_sound {
+                    is_key(&other.table, key, places, problems);
+                }
             }
         }
     }
@@ -104,7 +118,9 @@ fn is_key(table: &Table, key: &ForeignKey, places: &ForeignKeySpans, problems: &
         columns.len() == key.references.len()
             && columns.iter().zip(&key.references).all(|(one, other)| same_name(one, other))
     });
-    if !found {
+    // An `auto` column without a key has an error of its own.
+    let is_auto = |name: &String| table.column(name).is_some_and(|column| column.auto_increment);
+    if !found && !key.references.iter().all(is_auto) {
         let columns = key.references.join("`, `");
         problems.push(
             Problem::error(places.target, format!("`{columns}` of `{}` is not a key", key.table))

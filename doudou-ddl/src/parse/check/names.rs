@@ -4,10 +4,8 @@ use std::collections::HashMap;
 
 use super::super::problem::{Problem, SourceSpan};
 use super::super::table::Draft;
+use crate::model::names::LONGEST;
 use crate::model::same_name;
-
-/// Maximum length of an identifier, in characters.
-const LONGEST: usize = 64;
 
 /// Checks names that must be unique within the database.
 pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
@@ -35,7 +33,8 @@ pub(super) fn across(drafts: &[Draft], problems: &mut Vec<Problem>) {
                     .also(first, "the first"),
             );
         }
-        for (key, places) in draft.table.foreign_keys.iter().zip(&draft.foreign_keys) {
+        let keys = draft.table.foreign_keys.iter().zip(&draft.foreign_keys);
+        for (key, places) in keys.filter(|(_, places)| places.is_named) {
             let Some(first) = foreign_keys.insert(key.name.to_lowercase(), places.name) else {
                 continue;
             };
@@ -65,15 +64,21 @@ pub(super) fn within(draft: &Draft, problems: &mut Vec<Problem>) {
     columns(draft, problems);
     let mut seen: Vec<(&str, SourceSpan)> = Vec::new();
     for (index, places) in table.indexes.iter().zip(&draft.indexes) {
-        legal("index", &index.name, places.name, problems);
+        if places.is_named {
+            legal("index", &index.name, places.name, problems);
+        }
         if same_name(&index.name, "PRIMARY") || same_name(&index.name, "GEN_CLUST_INDEX") {
             let message = format!("`{}` is the name of the primary key", index.name);
             problems.push(Problem::error(places.name, message).help("give the index another name"));
         }
         once("indexes", &index.name, places.name, &mut seen, problems);
     }
+    seen.clear();
     for (key, places) in table.foreign_keys.iter().zip(&draft.foreign_keys) {
-        legal("foreign key", &key.name, places.name, problems);
+        match places.is_named {
+            true => legal("foreign key", &key.name, places.name, problems),
+            false => once("foreign keys", &key.name, places.name, &mut seen, problems),
+        }
     }
     seen.clear();
     for (check, place) in table.checks.iter().zip(&draft.checks) {

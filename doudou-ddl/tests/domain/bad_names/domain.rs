@@ -40,7 +40,7 @@ pub struct Third {
 #[derive(Table)]
 #[dd(rename_from = "before")]
 pub struct Fourth {
-    #[dd(pk, references(Fourth.id))]
+    #[dd(pk, references(Fourth.id, name = "fk_id_app_fourth_id"))]
     pub id: u64,
     #[dd(embed)]
     pub one: One,

@@ -1,0 +1,55 @@
+//! Names the indexes and foreign keys that the structs leave unnamed.
+//!
+//! No name depends on the order of the source.
+
+use std::collections::HashSet;
+
+use super::table::Draft;
+use crate::model::names::fits;
+use crate::model::same_name;
+
+/// Gives each unnamed index the best of its default names that fits and is free.
+pub(super) fn name_indexes(draft: &mut Draft) {
+    let indexes = draft.table.indexes.iter_mut().zip(&draft.indexes);
+    let (named, unnamed): (Vec<_>, Vec<_>) = indexes.partition(|(_, spans)| spans.is_named);
+    let mut taken: HashSet<_> = named.iter().map(|(index, _)| index.name.to_lowercase()).collect();
+    let mut unnamed: Vec<_> = unnamed.into_iter().map(|(it, _)| (it.default_names(), it)).collect();
+    // Unique indexes choose first, because their names are constants of the data layer.
+    unnamed.sort_by_cached_key(|([.., hashed], it)| (it.kind, it.parts.len(), hashed.clone()));
+    let mut definitions = HashSet::new();
+    for ([plain, with_kind, hashed], index) in unnamed {
+        // A repeated declaration keeps the plain name, so that it is reported.
+        if definitions.insert(hashed.clone()) {
+            let mut names = [plain, with_kind].into_iter();
+            let free = names.find(|name| fits(name) && taken.insert(name.to_lowercase()));
+            index.name = free.unwrap_or(hashed);
+        }
+    }
+}
+
+/// Renames the unnamed foreign keys whose default name a named key has, or another key of their
+/// table. All other collisions depend on the database, so the plan resolves them.
+pub(super) fn name_foreign_keys(drafts: &mut [Draft]) {
+    let keys = drafts.iter().flat_map(|it| it.table.foreign_keys.iter().zip(&it.foreign_keys));
+    let named: HashSet<_> =
+        keys.filter(|(_, spans)| spans.is_named).map(|(key, _)| key.name.to_lowercase()).collect();
+    for Draft { table, ident, foreign_keys, .. } in drafts {
+        let keys = table.foreign_keys.clone();
+        for (key, spans) in table.foreign_keys.iter_mut().zip(foreign_keys) {
+            if spans.is_named {
+                continue;
+            }
+            let yields = keys.iter().any(|other| {
+                same_name(&other.name, &key.name)
+                    && (&other.columns, &other.database, &other.references)
+                        < (&key.columns, &key.database, &key.references)
+            });
+            if named.contains(&key.name.to_lowercase()) {
+                key.name = key.qualified_name(&table.name);
+            } else if yields {
+                // Table names are left out: the build script doesn't know their prefix.
+                key.name = key.hashed_name(&format!("fk_{}", key.columns.join("_")), ident);
+            }
+        }
+    }
+}

@@ -30,6 +30,10 @@ pub(crate) fn note(text: impl Display) {
     diagnostic(format_args!("{BOLD}note:{BOLD:#} {text}"));
 }
 
+pub(crate) fn warning(text: impl Display) {
+    diagnostic(format_args!("{BOLD}warning:{BOLD:#} {text}"));
+}
+
 pub(crate) fn failure(failure: &Failure) {
     diagnostic(format_args!("{RED}error:{RED:#} {}", failure.message));
     if let Some(help) = &failure.help {

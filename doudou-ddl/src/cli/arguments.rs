@@ -107,7 +107,7 @@ pub(crate) struct Common {
         value_parser = words::<Tls>(&["disabled", "preferred", "required", "verify_ca", "verify_identity"]),
     )]
     pub(crate) tls: Option<Tls>,
-    /// Require TLS and verify the server with these CAs or the system's (PEM).
+    /// Require TLS and verify the server with these CAs alone (PEM).
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) tls_ca: Option<PathBuf>,
     /// The client's certificate (PEM).

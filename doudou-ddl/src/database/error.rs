@@ -4,11 +4,14 @@ use std::{io, time::Duration};
 
 use sqlx::mysql::MySqlDatabaseError;
 
-use super::{Holder, Refusal, RefusedChange};
+use super::{Holder, Refusal, RefusedChange, relay};
 use crate::{
     diff::Conflict,
     plan::{Allow, Kept},
 };
+
+/// The driver's message, and the relay's, for a server without TLS.
+pub(super) const NO_TLS: &str = "server does not support TLS";
 
 /// An error from reading or changing a database. Messages never contain the password.
 #[derive(Debug, thiserror::Error)]
@@ -131,15 +134,15 @@ pub(super) fn of_statement(error: &sqlx::Error) -> String {
 
 /// Describes an error and suggests a fix.
 pub(super) fn describe(error: &sqlx::Error) -> String {
+    if let Some(message) = relay::failure(error) {
+        return message.to_owned();
+    }
     if let (Some(code), Some(error)) = (code(error), error.as_database_error()) {
         return describe_server_error(code, error.message());
     }
     match error {
         sqlx::Error::Io(error) => describe_io_error(error),
         sqlx::Error::Tls(error) => format!("the TLS handshake failed: {error}"),
-        sqlx::Error::Configuration(error) if error.to_string().contains("RSA") => {
-            "the account requires an encrypted login: enable TLS and use `tls=required`".to_owned()
-        }
         sqlx::Error::Configuration(error) => error.to_string(),
         sqlx::Error::Protocol(message) if message.contains("authentication plugin") => {
             // Strip the driver's source location.

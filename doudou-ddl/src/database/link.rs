@@ -1,13 +1,12 @@
-//! Opens a connection and sends batches of statements.
+//! Sends batches of statements over a connection.
 
 use futures_util::TryStreamExt as _;
 use sqlx::{
-    AssertSqlSafe, ConnectOptions as _, Either, Row as _,
-    mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow, MySqlSslMode},
+    AssertSqlSafe, Either, Row as _,
+    mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow},
 };
 
-use super::{ConnectOptions, Error, Tls, error};
-use crate::sql;
+use super::{ConnectOptions, Error, error, login};
 
 /// A logged-in connection without any session setup.
 pub(super) struct Link {
@@ -25,32 +24,7 @@ impl Link {
         options: &ConnectOptions,
         warnings: &mut Vec<String>,
     ) -> Result<Self, Error> {
-        check(options)?;
-        let failed = |error: &sqlx::Error| Error::Connect {
-            to: options.to_string(),
-            message: match error::code(error) {
-                Some(1049) => format!(
-                    "there is no such database; create it: CREATE DATABASE {}",
-                    sql::identifier(&options.schema)
-                ),
-                Some(1045) if options.socket.is_some() && options.tls == Tls::Disabled => format!(
-                    "{}, or the account uses caching_sha2_password, which needs TLS on sockets",
-                    error::describe(error)
-                ),
-                _ => error::describe(error),
-            },
-        };
-        let (inner, driver) =
-            tokio::time::timeout(options.connect_timeout, log_in(options, warnings))
-                .await
-                .map_err(|_| Error::Connect {
-                    to: options.to_string(),
-                    message: format!(
-                        "no answer within {} s; check the host, the port and firewalls",
-                        options.connect_timeout.as_secs()
-                    ),
-                })?
-                .map_err(|error| failed(&error))?;
+        let (inner, driver) = login::open(options, warnings).await?;
         Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0 })
     }
 
@@ -143,104 +117,6 @@ impl Row {
     /// Returns the last column as text.
     pub(super) fn last(&self) -> String {
         self.text(self.0.len().saturating_sub(1))
-    }
-}
-
-fn check(options: &ConnectOptions) -> Result<(), Error> {
-    if options.schema.is_empty() {
-        return Err(Error::Options(
-            "no database is named: add it after the host, as in mysql://host/database".to_owned(),
-        ));
-    }
-    if let Some(charset) = &options.charset
-        && !["utf8mb4", "utf8mb3", "utf8"].contains(&&*charset.to_ascii_lowercase())
-    {
-        return Err(Error::Options(format!(
-            "the connection's charset `{charset}` can't carry every name and comment: leave it \
-             out or write utf8mb4; tables have their own charset"
-        )));
-    }
-    if options.tls_cert.is_some() != options.tls_key.is_some() {
-        return Err(Error::Options(
-            "the client certificate and its key must be given together".to_owned(),
-        ));
-    }
-    for (file, label) in [
-        (&options.tls_ca, "CERTIFICATE"),
-        (&options.tls_cert, "CERTIFICATE"),
-        (&options.tls_key, "PRIVATE KEY"),
-    ] {
-        let Some(file) = file else { continue };
-        let invalid = |problem| Error::Options(format!("{} {problem}", file.display()));
-        let pem =
-            std::fs::read(file).map_err(|error| invalid(format!("can't be read: {error}")))?;
-        if !String::from_utf8_lossy(&pem).contains(&format!("{label}-----")) {
-            return Err(invalid(format!("holds no {} in PEM format", label.to_lowercase())));
-        }
-    }
-    Ok(())
-}
-
-/// Logs in. `Preferred` falls back to plain text, but never after a failed verification.
-async fn log_in(
-    options: &ConnectOptions,
-    warnings: &mut Vec<String>,
-) -> Result<(MySqlConnection, MySqlConnectOptions), sqlx::Error> {
-    let has_ca = options.tls_ca.is_some();
-    let mode = match options.tls {
-        Tls::Disabled => MySqlSslMode::Disabled,
-        Tls::Preferred if !has_ca => MySqlSslMode::Preferred,
-        Tls::Required if !has_ca => MySqlSslMode::Required,
-        Tls::Preferred | Tls::Required | Tls::VerifyCa => MySqlSslMode::VerifyCa,
-        Tls::VerifyIdentity => MySqlSslMode::VerifyIdentity,
-    };
-    if options.tls == Tls::Disabled && (has_ca || options.tls_cert.is_some()) {
-        warnings.push("TLS is disabled, so the certificate files are not used".to_owned());
-    }
-    let mut connect = MySqlConnectOptions::new()
-        .host(&options.host)
-        .port(options.port)
-        .username(&options.user)
-        .database(&options.schema)
-        .ssl_mode(mode)
-        // `session::configure` sets these itself.
-        .pipes_as_concat(false)
-        .no_engine_substitution(false)
-        .timezone(None)
-        .set_names(false)
-        .disable_statement_logging();
-    if let Some(socket) = &options.socket {
-        connect = connect.socket(socket);
-    }
-    if let Some(password) = options.password.as_ref().filter(|password| !password.is_empty()) {
-        connect = connect.password(password);
-    }
-    if let Some(file) = &options.tls_ca {
-        connect = connect.ssl_ca(file);
-    }
-    if let (Some(cert), Some(key)) = (&options.tls_cert, &options.tls_key) {
-        connect = connect.ssl_client_cert(cert).ssl_client_key(key);
-    }
-    match connect.connect().await {
-        Err(error) if options.tls == Tls::Preferred && no_tls(&error) => {
-            if has_ca {
-                if !error.to_string().contains("server does not support TLS") {
-                    return Err(error);
-                }
-                warnings.push("the server offers no TLS, so the CA file is not used".to_owned());
-            }
-            let connect = connect.ssl_mode(MySqlSslMode::Disabled);
-            Ok((connect.connect().await?, connect))
-        }
-        other => Ok((other?, connect)),
-    }
-}
-
-fn no_tls(error: &sqlx::Error) -> bool {
-    match error {
-        sqlx::Error::Tls(_) => true,
-        sqlx::Error::Io(error) => error.kind() == std::io::ErrorKind::InvalidData,
-        _ => false,
     }
 }
 

@@ -35,7 +35,7 @@ pub struct ConnectOptions {
     pub charset: Option<String>,
     /// Whether the connection is encrypted.
     pub tls: Tls,
-    /// A PEM file of CAs to trust in addition to the system's. If set, every TLS connection
+    /// A PEM file of CAs to trust instead of the system's. If set, every TLS connection
     /// verifies the server certificate, also in the modes `Preferred` and `Required`.
     pub tls_ca: Option<PathBuf>,
     /// A PEM file with the client certificate. Requires `tls_key`.
@@ -150,8 +150,8 @@ impl FromStr for ConnectOptions {
 }
 
 impl ConnectOptions {
-    /// Parses a URL as [`FromStr`] does. Also returns the names of the ignored parameters that
-    /// sqlx doesn't know either, which may be misspelled.
+    /// Parses a URL as [`FromStr`] does. Also returns the names of the parameters that have no
+    /// effect, such as a misspelled one or sqlx's `statement-cache-capacity`.
     ///
     /// # Errors
     /// Fails if the URL is malformed, or ambiguous because of an unescaped password.
@@ -228,7 +228,7 @@ impl ConnectOptions {
         Ok(())
     }
 
-    /// Applies a URL parameter. Returns whether its name is known.
+    /// Applies a URL parameter. Returns whether it has an effect.
     fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
         let path = || Some(PathBuf::from(value));
         let seconds = || {
@@ -242,8 +242,8 @@ impl ConnectOptions {
             "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
                 self.charset = Some(value.to_owned());
             }
-            // These configure the service's sessions; this session has fixed settings.
-            "charset" | "collation" | "statement-cache-capacity" | "timezone" | "time-zone" => {}
+            // Every session is in UTC.
+            "timezone" | "time-zone" if matches!(value, "UTC" | "+00:00") => {}
             // The values of Go's MySQL driver.
             "tls" if value == "true" => self.tls = Tls::VerifyIdentity,
             "tls" if value == "skip-verify" => self.tls = Tls::Required,
@@ -344,7 +344,11 @@ mod tests {
             [options.tls_ca, options.tls_cert, options.tls_key],
             ["a", "b", "c"].map(|it| Some(it.into()))
         );
-        assert_eq!((options.charset, unknown), (None, vec!["connection_limit".to_owned()]));
+        assert_eq!(options.charset, None);
+        assert_eq!(
+            unknown,
+            ["charset", "collation", "statement-cache-capacity", "connection_limit"]
+        );
         for (value, tls) in [
             ("true", Tls::VerifyIdentity),
             ("skip-verify", Tls::Required),

@@ -23,7 +23,7 @@ pub(crate) mod undeclared;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use complete::complete;
+pub(crate) use complete::{complete, replaces_default_collation};
 
 use crate::model::{Schema, Server, Table, by_name};
 use crate::normalise::{canonical, unsupported};

@@ -6,6 +6,7 @@ use super::attribute::Item;
 use super::names::{self, Names};
 use super::types::{self, RustType};
 use super::{keys, values};
+use crate::diff::replaces_default_collation;
 use crate::model::{Column, ColumnType, Mapping, Server, Table, TableOptions};
 use crate::normalise;
 use crate::parse::{column_name, snake_case};
@@ -193,7 +194,7 @@ fn table_attributes(table: &Table, meant: &TableOptions, server: &Server) -> Vec
     // Size checks assume 4 bytes per character unless the struct names a charset.
     let wide = server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
     let inherited = meant.collation.as_deref() == Some(&*server.collation);
-    if !(inherited && wide) {
+    if !(inherited && wide) || replaces_default_collation(server) {
         items.extend(charset(meant.charset.as_deref(), meant.collation.as_deref(), server));
     }
     items.extend(meant.row_format.as_deref().map(|format| Item::text("row_format", format)));

@@ -1,4 +1,4 @@
-//! The name of a foreign key that would have more than 64 characters.
+//! The name of a foreign key that has more than 64 characters.
 
 use doudou_ddl::Table;
 
@@ -12,6 +12,7 @@ pub struct ADepartmentWithAnExtraordinarilyLongName {
 pub struct User {
     #[dd(pk)]
     pub id: i32,
-    #[dd(references(ADepartmentWithAnExtraordinarilyLongName.identification_number))]
+    #[dd(references(ADepartmentWithAnExtraordinarilyLongName.identification_number,
+        name = "fk_aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"))]
     pub department_identification_number: i32,
 }

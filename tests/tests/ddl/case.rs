@@ -69,10 +69,7 @@ impl Case {
     /// Creates an empty database. Its default collation is one that new tables inherit, so that
     /// they equal those of `before.sql`.
     pub(crate) async fn create_database(&self, server: &'static TestServer) -> Database {
-        let usual = match server.mariadb && server.version < (11, 5, 0) {
-            true => "COLLATE utf8mb4_unicode_520_ci",
-            false => "CHARACTER SET utf8mb4",
-        };
+        let usual = server.inherited_default();
         server.database_with(&self.name, self.database.as_deref().unwrap_or(usual)).await
     }
 

@@ -83,7 +83,11 @@ impl Project {
     }
 
     pub(crate) fn run_at(&self, url: &str, arguments: &str) -> Run {
-        self.folder.run(arguments, &[("DATABASE_URL", url)])
+        self.run_with(arguments, &[("DATABASE_URL", url)])
+    }
+
+    pub(crate) fn run_with(&self, arguments: &str, variables: &[(&str, &str)]) -> Run {
+        self.folder.run(arguments, variables)
     }
 
     /// Asserts that neither direction has anything to do.
@@ -456,7 +460,7 @@ async fn structs_follow_tables_and_back_again() {
 
 #[tokio::test]
 async fn the_readme_shows_what_happens() {
-    let database = servers()[0].database("readme").await;
+    let database = servers()[0].database_with("readme", servers()[0].inherited_default()).await;
     let project = Project::new(database, "");
     run_code_blocks(include_str!("../../../docs/reference/doudou-ddl.md"), &project).await;
 }

@@ -14,21 +14,26 @@ use crate::server::{TestServer, private, servers};
 
 const TABLE: &str = "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1), (2)";
 const WIDER: &str = "struct T { #[dd(pk)] id: i32, n: i32 }";
-const TLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../doudou-rt/tests/tls");
+pub(crate) const TLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../doudou-rt/tests/tls");
 
 /// Returns a MariaDB with TLS, case-insensitive table names, `utf8` as `utf8mb4`, mandatory primary
 /// keys and limits on queries.
-fn unusual() -> &'static TestServer {
+pub(crate) fn unusual() -> &'static TestServer {
     static SERVER: OnceLock<TestServer> = OnceLock::new();
     SERVER.get_or_init(|| {
         let read = |name| std::fs::read_to_string(format!("{TLS}/first.{name}.pem")).unwrap();
+        let client = std::fs::read_to_string(format!("{TLS}/client.cert.pem")).unwrap();
         let options = [
             "--lower-case-table-names=1",
             "--old-mode=",
             "--innodb-force-primary-key",
             "--max-join-size=1",
         ];
-        private("-unusual", &options, &[("ssl-cert", &read("cert")), ("ssl-key", &read("key"))])
+        private(
+            "-unusual",
+            &options,
+            &[("ssl-cert", &read("cert")), ("ssl-key", &read("key")), ("ssl-ca", &client)],
+        )
     })
 }
 
@@ -75,31 +80,6 @@ async fn utf8_means_what_the_server_defines() {
         project.assert_in_sync("");
         project.run("inspect").prints(charset);
     }
-}
-
-#[tokio::test]
-async fn a_given_ca_is_checked() {
-    let project = Project::with(unusual(), "", "").await;
-    for (from, to) in [("authority.pem", "ca"), ("second.cert.pem", "other")] {
-        std::fs::copy(format!("{TLS}/{from}"), project.path().join(to)).unwrap();
-    }
-    let run = |url: &str, flags| project.run_at(url, &format!("inspect {flags}"));
-    let url = &project.database.url;
-    run(url, "--tls-ca ca").ended(0);
-    for (query, flags) in [
-        ("", "--tls-ca other"),
-        ("", "--tls-ca other --tls required"),
-        ("?sslca=other", ""),
-        ("?ssl-ca=other&ssl-mode=required", ""),
-    ] {
-        run(&format!("{url}{query}"), flags).ended(2).prints("invalid peer certificate");
-    }
-    run(url, "--tls-ca ca --tls disabled").ended(2).prints("--tls-ca needs TLS");
-    run(url, "--tls-ca Cargo.toml").ended(2).prints("holds no certificate");
-    let plain = servers()[0].database("plain").await;
-    run(&plain.url, "--tls-ca ca").ended(2);
-    let shared = run(&format!("{}?sslca=ca&timezone=UTC&pool=5", plain.url), "").ended(0);
-    shared.prints("offers no TLS").prints("ignoring the parameter `pool`");
 }
 
 #[tokio::test]

@@ -20,4 +20,5 @@ mod schemas;
 mod server;
 mod spelling;
 mod sync;
+mod tls;
 mod wide;

@@ -170,6 +170,15 @@ impl TestServer {
         if self.mariadb { "mariadb" } else { "mysql" }
     }
 
+    /// Returns options of `CREATE DATABASE` for a utf8mb4 default that new tables inherit. That of
+    /// MariaDB 10 is replaced, because all emoji are equal in it.
+    pub(crate) fn inherited_default(&self) -> &'static str {
+        match self.mariadb && self.version < (11, 5, 0) {
+            true => "COLLATE utf8mb4_unicode_520_ci",
+            false => "CHARACTER SET utf8mb4",
+        }
+    }
+
     /// A fresh database in utf8mb4, with the server's usual collation of it.
     pub(crate) async fn database(&'static self, name: &str) -> Database {
         self.database_with(name, "CHARACTER SET utf8mb4").await

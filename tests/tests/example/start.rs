@@ -62,6 +62,20 @@ fn the_start_shows_a_banner_the_routes_the_address_and_the_time() {
 }
 
 #[test]
+fn ignored_parameters_of_the_database_url_are_logged() {
+    let url = "mysql:///shop?socket=missing&sslaccept=strict&statement-cache-capacity=5";
+    let mut example = Example::spawn(home(), &[("DATABASE_URL", url)]);
+    assert_eq!(example.exit_code(), Some(1));
+    let errors = example.output("stderr");
+    for name in ["`sslaccept`", "`statement-cache-capacity`"] {
+        assert!(
+            errors.lines().any(|line| line.contains("WARN") && line.contains(name)),
+            "{errors}"
+        );
+    }
+}
+
+#[test]
 fn changes_of_tables_are_logged_although_the_server_never_starts() {
     let logged = |variable| {
         let variables = [("GDD_PORT", "x"), ("GDD_LOG_PATH", "logs"), variable];

@@ -27,6 +27,13 @@ struct Entry<'a, 'b> {
     old: Option<&'b Table>,
 }
 
+/// Whether a table without a stated collation may get another one than the database's default,
+/// although that is of utf8mb4.
+pub(crate) fn replaces_default_collation(server: &Server) -> bool {
+    let defaults = defaults::Defaults::new(server);
+    defaults.successor(&defaults.database).is_some()
+}
+
 /// Completes the tables. Each choice that the database has already made is kept.
 pub(crate) fn complete<'a>(
     declared: &'a Schema,

@@ -73,7 +73,7 @@ async fn try_on(
     seeds: impl Iterator<Item = u64> + Send,
 ) -> Vec<String> {
     const ENOUGH: u64 = 4;
-    let mut bench = Bench::new(server, "CHARACTER SET utf8mb4").await;
+    let mut bench = Bench::new(server, server.inherited_default()).await;
     let mut failures = Vec::new();
     let mut became: BTreeMap<&str, usize> = BTreeMap::new();
     let start = Instant::now();

@@ -163,7 +163,10 @@ pub(super) fn charset(random: &mut Random, server: &Server) -> (Option<String>, 
         known.filter(|name| name.starts_with(&prefix) && is_usual(name)).collect();
     let collation = random.chance(60).then(|| (*random.pick(&collations)).clone());
     let charset = (collation.is_none() || random.chance(50)).then(|| charset.to_owned());
-    (charset, collation)
+    // The plan's replacement of this default depends on other tables.
+    let default = charset.as_ref().map(|charset| &server.charsets.defaults[charset]);
+    let replaced = default.filter(|default| *default == "utf8mb4_general_ci").cloned();
+    (charset, collation.or(replaced))
 }
 
 /// The charset and the collation that a column ends up with.

@@ -8,8 +8,8 @@ use doudou_ddl::model::{Charsets, Flavor};
 use doudou_ddl::{Kept, Schema, Server, sqlite};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 
-use crate::files;
 use crate::outcome::{Context, Result, failure};
+use crate::{files, output};
 
 const UNREADABLE: &str = "can't read the database";
 
@@ -48,8 +48,12 @@ pub(super) fn read(url: &str) -> Result<Source> {
 }
 
 async fn read_mysql(url: String) -> Result<Source> {
-    let options: ConnectOptions = url.parse().context(UNREADABLE)?;
+    let (options, ignored) = ConnectOptions::parse_url(&url).context(UNREADABLE)?;
+    for name in ignored {
+        output::warning(format_args!("ignoring the parameter `{name}` of the URL"));
+    }
     let mut connection = Connection::open(&options).await.context(UNREADABLE)?;
+    connection.take_warnings().into_iter().for_each(output::warning);
     let Inspected { schema, inexpressible: omitted, .. } =
         inspect(&mut connection).await.context(UNREADABLE)?;
     Ok(Source { url, schema, omitted, server: connection.server().clone(), is_sqlite: false })

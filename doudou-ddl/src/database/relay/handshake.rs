@@ -1,0 +1,173 @@
+//! The connection phase of MySQL's protocol, between a driver without TLS and a server with it.
+
+use std::io::{self, ErrorKind};
+
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode, utf8_percent_encode};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+
+use super::super::{ConnectOptions, error};
+use super::trust;
+
+/// The first bytes of the packets that end or redirect a login.
+const OK: u8 = 0x00;
+const AUTH_SWITCH: u8 = 0xfe;
+const ERR: u8 = 0xff;
+/// The results of the fast path of `caching_sha2_password`.
+const FAST_AUTH_SUCCESS: &[u8] = &[1, 3];
+const PERFORM_FULL_AUTHENTICATION: &[u8] = &[1, 4];
+/// The plugin that wants the password itself over TLS, and an RSA exchange otherwise.
+const SHA256_PASSWORD: &[u8] = b"sha256_password\0";
+
+/// `CLIENT_SSL`, in the second byte of the capability flags.
+const CLIENT_SSL: u8 = 0x08;
+/// The length of an `SSLRequest`, which equals the start of a `HandshakeResponse`.
+const SSL_REQUEST: usize = 32;
+/// The longest accepted packet, in bytes.
+const LONGEST: usize = 1 << 16;
+
+/// The relay's errors have the code of a server that shuts down, and an SQL state of their own.
+const FAILURE_CODE: u16 = 1053;
+const FAILURE_STATE: &str = "08R01";
+
+pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+
+/// Returns the message of an error that the relay reported.
+pub(in super::super) fn failure(error: &sqlx::Error) -> Option<&str> {
+    let error = error.as_database_error()?;
+    (error.code()? == FAILURE_STATE).then(|| error.message())
+}
+
+/// Returns the user name for the driver: the token and the account. The relay needs the password,
+/// because a driver without TLS doesn't send it when the server asks for it.
+pub(super) fn ticket(token: &str, options: &ConnectOptions) -> String {
+    let encode = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
+    let password = options.password.as_deref().unwrap_or_default();
+    format!("{token}:{}:{}", encode(&options.user), encode(password))
+}
+
+/// Returns the user and the password of a ticket, each with a final NUL.
+fn read_ticket(ticket: &[u8], token: &str) -> Option<[Vec<u8>; 2]> {
+    let [given, user, password] = Vec::from_iter(ticket.split(|byte| *byte == b':'))[..] else {
+        return None;
+    };
+    // The time of the comparison must not depend on the token.
+    let difference = given.iter().zip(token.bytes()).fold(0, |bits, (a, b)| bits | (a ^ b));
+    let is_valid = given.len() == token.len() && difference == 0;
+    is_valid.then(|| [user, password].map(|text| percent_decode(text).chain([0]).collect()))
+}
+
+/// One side of the login, with the sequence number of its next packet.
+struct Peer<S> {
+    stream: S,
+    sequence: u8,
+}
+
+impl<S: Stream> Peer<S> {
+    async fn read(&mut self) -> io::Result<Vec<u8>> {
+        let header = self.stream.read_u32_le().await?;
+        let length = (header & 0xff_ffff) as usize;
+        if length > LONGEST {
+            return Err(malformed());
+        }
+        self.sequence = header.to_le_bytes()[3].wrapping_add(1);
+        let mut packet = vec![0; length];
+        self.stream.read_exact(&mut packet).await.map(|_| packet)
+    }
+
+    async fn write(&mut self, packet: &[u8]) -> io::Result<()> {
+        let header = packet.len() as u32 | u32::from(self.sequence) << 24;
+        self.sequence = self.sequence.wrapping_add(1);
+        self.stream.write_all(&[&header.to_le_bytes(), packet].concat()).await?;
+        self.stream.flush().await
+    }
+}
+
+fn malformed() -> io::Error {
+    io::Error::other("the peer doesn't speak MySQL's protocol")
+}
+
+/// Logs the client in and returns the encrypted stream to the server. After a failure, the client
+/// has been told the cause.
+pub(super) async fn run(
+    client: &mut TcpStream,
+    target: &ConnectOptions,
+    token: &str,
+) -> Option<impl Stream + use<>> {
+    let mut client = Peer { stream: client, sequence: 0 };
+    let result = tokio::time::timeout(target.connect_timeout, log_in(&mut client, target, token));
+    match result.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
+        Ok(server) => server,
+        Err(cause) => {
+            let text = format!("#{FAILURE_STATE}{}", error::describe(&cause.into()));
+            let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
+            client.write(&packet).await.ok().and(None)
+        }
+    }
+}
+
+/// Returns `None` if the server refused the client.
+async fn log_in(
+    client: &mut Peer<&mut TcpStream>,
+    target: &ConnectOptions,
+    token: &str,
+) -> io::Result<Option<impl Stream + use<>>> {
+    let mut server = Peer { stream: connect(target).await?, sequence: 0 };
+    let mut greeting = server.read().await?;
+    if greeting.first() == Some(&ERR) {
+        return client.write(&greeting).await.map(|()| None);
+    }
+    // After the version come its NUL, the connection id, 8 bytes of the nonce and a filler.
+    let version = greeting.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
+    if greeting.get(version + 15).ok_or_else(malformed)? & CLIENT_SSL == 0 {
+        return Err(io::Error::other(error::NO_TLS));
+    }
+    // The driver would start an RSA exchange. With another plugin, the server asks for a switch.
+    if let Some(start) = greeting.strip_suffix(SHA256_PASSWORD) {
+        greeting = [start, b"mysql_native_password\0"].concat();
+    }
+    client.write(&greeting).await?;
+
+    let mut response = client.read().await?;
+    let (request, rest) = response.split_at_mut_checked(SSL_REQUEST).ok_or_else(malformed)?;
+    let end = rest.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
+    let [user, password] = read_ticket(&rest[..end], token)
+        .ok_or_else(|| io::Error::other("this port serves only the process that opened it"))?;
+    request[1] |= CLIENT_SSL;
+    server.write(request).await?;
+    let stream = trust::encrypt(server.stream, target).await?;
+    let mut server = Peer { stream, sequence: server.sequence };
+    server.write(&[request, &user[..], &rest[end + 1..]].concat()).await?;
+
+    loop {
+        let packet = server.read().await?;
+        match &*packet {
+            [OK, ..] => return client.write(&packet).await.map(|()| Some(server.stream)),
+            [ERR, ..] => return client.write(&packet).await.map(|()| None),
+            FAST_AUTH_SUCCESS => {}
+            PERFORM_FULL_AUTHENTICATION => server.write(&password).await?,
+            [AUTH_SWITCH, plugin @ ..] if plugin.starts_with(SHA256_PASSWORD) => {
+                server.write(&password).await?;
+            }
+            _ => {
+                client.write(&packet).await?;
+                server.write(&client.read().await?).await?;
+            }
+        }
+    }
+}
+
+async fn connect(target: &ConnectOptions) -> io::Result<Box<dyn Stream>> {
+    match &target.socket {
+        #[cfg(unix)]
+        Some(path) => Ok(Box::new(tokio::net::UnixStream::connect(path).await?)),
+        #[cfg(not(unix))]
+        Some(_) => Err(io::Error::other("this system has no Unix sockets")),
+        None => {
+            let stream = TcpStream::connect((&*target.host, target.port)).await?;
+            stream.set_nodelay(true)?;
+            Ok(Box::new(stream))
+        }
+    }
+}

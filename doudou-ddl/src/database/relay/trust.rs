@@ -1,0 +1,118 @@
+//! Verifies a server's certificate against the CA file alone.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::client::danger::{
+    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
+};
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use tokio_rustls::rustls::crypto::{
+    WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
+};
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::{
+    ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+};
+
+use super::super::{ConnectOptions, Tls};
+use super::handshake::Stream;
+
+/// Runs the TLS handshake. The files are read each time, so that they can be renewed.
+pub(super) async fn encrypt<S: Stream>(
+    stream: S,
+    target: &ConnectOptions,
+) -> io::Result<TlsStream<S>> {
+    let name = ServerName::try_from(target.host.clone()).map_err(io::Error::other)?;
+    TlsConnector::from(Arc::new(configuration(target)?)).connect(name, stream).await
+}
+
+fn configuration(target: &ConnectOptions) -> io::Result<ClientConfig> {
+    let mut roots = RootCertStore::empty();
+    if let Some(file) = &target.tls_ca {
+        for certificate in certificates(file)? {
+            roots.add(certificate).map_err(|error| invalid(file, &error))?;
+        }
+    }
+    let provider = Arc::new(ring::default_provider());
+    let algorithms = provider.signature_verification_algorithms;
+    let verifier = Verifier { roots, algorithms, checks_name: target.tls == Tls::VerifyIdentity };
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier));
+    let (Some(chain), Some(file)) = (&target.tls_cert, &target.tls_key) else {
+        return Ok(builder.with_no_client_auth());
+    };
+    let key = PrivateKeyDer::from_pem_file(file).map_err(|error| invalid(file, &error))?;
+    builder.with_client_auth_cert(certificates(chain)?, key).map_err(|error| invalid(file, &error))
+}
+
+fn certificates(file: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+    let all = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    all.map_err(|error| invalid(file, &error))
+}
+
+fn invalid(file: &Path, error: &dyn std::error::Error) -> io::Error {
+    io::Error::other(format!("{} can't be used: {error}", file.display()))
+}
+
+/// rustls' own verifier always checks the name, which the certificates that MySQL generates lack.
+#[derive(Debug)]
+struct Verifier {
+    roots: RootCertStore,
+    algorithms: WebPkiSupportedAlgorithms,
+    checks_name: bool,
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let (parsed, algorithms) = (ParsedCertificate::try_from(certificate)?, self.algorithms.all);
+        verify_server_cert_signed_by_trust_anchor(
+            &parsed,
+            &self.roots,
+            intermediates,
+            now,
+            algorithms,
+        )?;
+        if self.checks_name {
+            verify_server_name(&parsed, name)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}

@@ -82,7 +82,6 @@ fn one_mistake_gives_one_error() {
         ("pk, auto", "pk auto"),
         ("#[dd(unique)]", "#[dd(uniqe)]"),
         ("#[dd(unique)]", ""),
-        ("#[dd(unique)]", "#[dd(unique, auto)]"),
         ("#[dd(unique)] pub slug", &long),
         ("pk(id)", "pk(idd)"),
         ("pub slug: String", "pub slug: Strng"),

@@ -286,7 +286,8 @@ impl Draft {
                 }
             }
         }
-        if parts.is_empty() {
+        let expected: usize = declared.iter().map(|(index, _)| index.parts.len()).sum();
+        if parts.is_empty() || parts.len() < expected && self.gaps == Gaps::Columns {
             return;
         }
         let mut one = OneOf { problems };

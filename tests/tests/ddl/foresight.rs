@@ -134,8 +134,8 @@ async fn invalid_definitions_are_found_in_advance() {
             ("ALTER TABLE p MODIFY id BIGINT", child, "make them equal"),
             ("ALTER TABLE p DROP PRIMARY KEY", child, "no index on (id)"),
             (
-                "CREATE TABLE o (i INT, CONSTRAINT fk_id_p_id FOREIGN KEY (i) REFERENCES p (id))",
-                child,
+                "CREATE TABLE o (i INT, CONSTRAINT fk_taken FOREIGN KEY (i) REFERENCES p (id))",
+                r#"struct C { #[dd(references("=p".id, name = "fk_taken"))] id: i32 }"#,
                 "`o` has a foreign key with this name",
             ),
             ("DROP TABLE p", child, "`p` does not exist"),

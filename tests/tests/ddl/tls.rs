@@ -1,11 +1,14 @@
 //! TLS and logins, which the program and the data layer's pool share.
 
+use std::io::{self, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+
 use doudou_ddl::database::Connection;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _};
 
 use crate::cli::Project;
 use crate::deployments::{TLS, unusual};
-use crate::server::{private, servers};
+use crate::server::servers;
 
 #[tokio::test]
 async fn a_given_ca_is_checked() {
@@ -87,14 +90,44 @@ async fn a_fall_back_to_plain_text_is_a_warning() {
     project.run_at(&remote, "inspect").ended(0).prints("not encrypted: the server offers no TLS");
     assert_eq!(project.run_at(&remote, "inspect --tls disabled").ended(0).err, "");
 
-    // rustls has no cipher in common with this server.
-    let read = |name| std::fs::read_to_string(format!("{TLS}/first.{name}.pem")).unwrap();
-    let options = ["--tls-version=TLSv1.2", "--ssl-cipher=AES128-SHA:ECDHE-ECDSA-AES128-SHA"];
-    let files = [("ssl-cert", &*read("cert")), ("ssl-key", &read("key"))];
-    let project =
-        Project::with(Box::leak(Box::new(private("-old", &options, &files))), "", "").await;
-    project.run("inspect").ended(0).prints("not encrypted: the TLS handshake failed");
-    project.run("inspect --tls required").ended(2);
+    let url = with_broken_tls(&project.database.url);
+    project.run_at(&url, "inspect").ended(0).prints("not encrypted: the TLS handshake failed");
+    project.run_at(&url, "inspect --tls required").ended(2);
+}
+
+/// Returns the URL of a proxy that offers TLS but fails each handshake.
+fn with_broken_tls(url: &str) -> String {
+    fn packet(stream: &mut TcpStream) -> Vec<u8> {
+        let mut packet = vec![0; 4];
+        stream.read_exact(&mut packet).unwrap();
+        packet.resize(4 + usize::from(u16::from_le_bytes([packet[0], packet[1]])), 0);
+        stream.read_exact(&mut packet[4..]).unwrap();
+        packet
+    }
+    let address = url.split(['@', '/']).nth(3).unwrap().to_owned();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = url.replace(&address, &listener.local_addr().unwrap().to_string());
+    std::thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            let mut server = TcpStream::connect(&address).unwrap();
+            let mut greeting = packet(&mut server);
+            let version = 4 + greeting[4..].iter().position(|byte| *byte == 0).unwrap();
+            // `CLIENT_SSL`, here and in the response.
+            greeting[version + 15] |= 8;
+            client.write_all(&greeting).unwrap();
+            let response = packet(&mut client);
+            if response[5] & 8 != 0 {
+                client.write_all(b"no TLS record").unwrap();
+                let _ = io::copy(&mut client, &mut io::sink());
+                continue;
+            }
+            server.write_all(&response).unwrap();
+            let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            std::thread::spawn(move || io::copy(&mut from, &mut to));
+            let _ = io::copy(&mut client, &mut server);
+        }
+    });
+    url
 }
 
 /// An account's first login is a full one, like every account's after a restart.

@@ -65,10 +65,13 @@ impl Db {
         options.keep_undeclared = true;
         if let Target::MySql(target) = &self.shared.options.target {
             let mut link = mysql::connect(target).await?;
-            if self.should_apply(
-                schema,
-                &database::plan(&mut link, schema, &options).await.map_err(failed)?.plan,
-            )? {
+            // The pool has logged the warnings about the login.
+            link.take_warnings();
+            let planned = database::plan(&mut link, schema, &options).await.map_err(failed)?;
+            for warning in link.take_warnings() {
+                doudou_text::log!(WARN, "{warning}");
+            }
+            if self.should_apply(schema, &planned.plan)? {
                 let report =
                     database::apply(&mut link, schema, &options, &ApplyOptions::default(), &mut ())
                         .await

@@ -119,6 +119,7 @@ async fn other_spellings_find_their_rows(db: Db) {
         );
         assert_eq!(db.list(filter.not().select(sample::ID)).await.unwrap(), [Id(1)]);
     }
+    assert!(!db.exists(sample::TAGS.eq(Json(Vec::new()))).await.unwrap());
     let streamed: Vec<_> =
         db.stream(sample::all().sort(sample::FLAG.desc())).try_collect().await.unwrap();
     assert_eq!(streamed[0], row);

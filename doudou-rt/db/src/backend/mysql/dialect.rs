@@ -43,7 +43,8 @@ impl MySqlDialect {
         };
         let json_equality = match (is_mariadb(0), is_mariadb(7)) {
             (false, _) => Equality::Template("(? = CAST(? AS JSON))"),
-            (true, true) => Equality::Template("JSON_EQUALS(?, ?)"),
+            // In a `WHERE` of MariaDB 10.11, the bare function is true for `NULL`.
+            (true, true) => Equality::Template("(JSON_EQUALS(?, ?) = 1)"),
             (true, false) => Equality::Operator,
         };
         Self { can, has_json_type: !is_mariadb(0), json_equality }
@@ -155,6 +156,9 @@ impl Dialect for MySqlDialect {
             DateTime if ty.is_string() => plain.viewed(cast("DATETIME(6)"), Type::MICROSECONDS),
             // A set sorts by its bits and JSON by its type, but their fields compare as text.
             _ if matches!(ty, Type::Set(_)) => plain.viewed("CONCAT(?)", Type::TEXT),
+            _ if matches!(ty, Type::Enum(_)) && column.members().is_none() => {
+                plain.viewed("CONCAT(?)", Type::TEXT)
+            }
             _ if *ty == Type::Json && self.has_json_type => plain.viewed(exact_text, Type::TEXT),
             // MariaDB's `min` and `max` return the digits of a `bit` as its bytes.
             _ if column.is_bits => Form { order: Some("(? + 0)"), ..plain },
@@ -223,6 +227,10 @@ impl Dialect for MySqlDialect {
             // The decimal has 30 digits after its point.
             (true, true) => fill("TRIM(TRAILING '.' FROM TRIM(TRAILING '0' FROM ?))", new),
             (true, false) => fill("CONCAT(?)", new),
+            // The sum is checked for its field before it is stored, so it must be rounded already.
+            _ if form.stored == (Type::Float { is_single: true }) && !column.is_always_readable => {
+                fill("CAST(? AS FLOAT)", new)
+            }
             (false, _) => new,
         })
     }

@@ -21,7 +21,9 @@ fn set(at: usize, value: &Bound) -> Set<Row> {
 }
 
 async fn stored(db: &Db) -> Vec<Row> {
-    db.list(Filter::<Row>::all()).await.unwrap()
+    db.list(Filter::<Row>::all())
+        .await
+        .unwrap_or_else(|error| panic!("{error}: {:?}", table::pairs()))
 }
 
 /// Stores each sample on each database. Returns the pairs that have samples which all store alike.

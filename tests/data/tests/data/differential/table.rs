@@ -97,6 +97,10 @@ pub(super) async fn create(subjects: &[Subject], pairs: &[Pair]) {
     }
 }
 
+pub(super) fn pairs() -> &'static [Pair] {
+    PAIRS.get()
+}
+
 pub(super) const ID: Column<Row, i64> = Column::new(0);
 
 /// Returns a column, and lets its field read the results of the next query.

@@ -77,7 +77,7 @@ impl Comparison<'_> {
                     clauses.push(format!("{KEPT} UNIQUE ({})", columns.join(", ")));
                 }
                 Some(at) if marked.replace(at) == Some(at) => {
-                    clauses[at] += &format!(" {}", sql(rule))
+                    clauses[at] += &format!(" {}", sql(rule));
                 }
                 Some(at) => clauses[at] += &format!(" {KEPT} {}", sql(rule)),
                 None => clauses.push(format!("{KEPT} {}", sql(rule))),

@@ -177,7 +177,7 @@ fn relations(tokens: &[&str]) -> Vec<String> {
     for (at, token) in tokens.iter().enumerate() {
         let upper = token.to_ascii_uppercase();
         // A schema name precedes the table.
-        if expected && is(tokens.get(at + 1), &["."]) || expected && upper == "." {
+        if expected && (is(tokens.get(at + 1), &["."]) || upper == ".") {
             continue;
         }
         found.extend(expected.then(|| key(token)));

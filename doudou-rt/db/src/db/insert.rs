@@ -11,7 +11,7 @@ use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Change, Changes, Function, Node, Projection, Rows, Select, Term};
 use crate::sql::{Capabilities, InsertMode};
-use crate::table::{Shape, Table as _, Type};
+use crate::table::{Column, Shape, Table as _, Type};
 use crate::value::{Bound, Fetched};
 
 /// Limits of one statement of `insert_many`, below those of the database.
@@ -90,7 +90,7 @@ impl Session<'_> {
         shape: &'static Shape,
         batches: Vec<&mut [Changes]>,
     ) -> Result<u64> {
-        let narrow_id = shape.columns().iter().position(|column| column.outgrows_field());
+        let narrow_id = shape.columns().iter().position(Column::outgrows_field);
         if batches.len() > 1 || narrow_id.is_some() {
             self.begin().await?;
         }

@@ -116,7 +116,9 @@ impl Session<'_> {
         for (at, change) in &changes.0 {
             // The column accepts sums that its field could not read.
             let column = &rows.shape.columns()[*at];
-            if matches!(change, Change::By(_)) && !column.is_always_readable {
+            let is_sure =
+                || column.is_always_readable && !self.builder.forms(rows.shape)[*at].is_foreign;
+            if matches!(change, Change::By(_)) && !is_sure() {
                 self.begin().await?;
                 let preview = self.builder.preview(rows, *at, change.clone())?;
                 column.check_all(&self.run(preview, true).await?.rows)?;

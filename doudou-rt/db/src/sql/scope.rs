@@ -277,7 +277,8 @@ impl Scope<'_> {
                 if matches!(
                     form.stored,
                     Type::Enum(_) | Type::Set(_) | Type::Binary { is_fixed: true, .. }
-                ) || form.stored == Type::YEAR && !definition.is_always_readable
+                ) || form.stored == Type::YEAR
+                    && (definition.field.check)(Cell(Content::Signed(2155))).is_err()
                 {
                     return Err(failed(
                         "a column of this type cannot be increased; use `set`".into(),

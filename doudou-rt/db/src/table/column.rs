@@ -111,11 +111,13 @@ pub(crate) struct Column {
 impl Column {
     pub(super) fn new(table: &model::Table, column: &model::Column, field: FieldType) -> Self {
         let ty = Type::from(&column.ty);
+        // Not every database enforces the range of these.
+        let is_unchecked = matches!(column.ty, ColumnType::Bit(_) | ColumnType::Year);
         let indexes = table.primary_key.iter().chain(&table.indexes);
         let mut indexed = indexes.flat_map(model::Index::columns);
         Self {
             name: column.name.clone(),
-            is_always_readable: !field.is_converted && reads_all(field.kind, &ty),
+            is_always_readable: !field.is_converted && !is_unchecked && reads_all(field.kind, &ty),
             ty,
             field,
             is_nullable: column.nullable,

@@ -10,7 +10,7 @@ use super::finite;
 use super::traits::Value;
 use crate::error::BoxError;
 
-/// serde_json refuses to read more levels than this.
+/// `serde_json` refuses to read more levels than this.
 const MAX_DEPTH: usize = 127;
 
 /// A value that is stored as JSON. It is also the column type of a field with `#[sqlx(json)]`.

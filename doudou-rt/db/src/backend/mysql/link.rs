@@ -197,7 +197,7 @@ impl Link for MySqlLink {
                     self.is_spoiled |= level.is_some() && self.variables.keeps_level;
                 }
                 Step::Commit | Step::Rollback => {
-                    (self.transaction, self.writes_latest) = (None, false)
+                    (self.transaction, self.writes_latest) = (None, false);
                 }
                 Step::WriteLatest(is_on) => self.writes_latest = is_on,
                 _ => {}

@@ -49,7 +49,7 @@ pub(super) async fn variables(link: &mut MySqlConnection) -> sqlx::Result<Variab
             "innodb_snapshot_isolation" => found.checks_snapshot = is_on,
             "wsrep_on" => found.is_galera = is_on,
             "version" => {
-                found.keeps_level = value.contains("Vitess") || value.contains("PlanetScale")
+                found.keeps_level = value.contains("Vitess") || value.contains("PlanetScale");
             }
             "tx_isolation" | "transaction_isolation" => {
                 found.is_serializable = value == "SERIALIZABLE";

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
+use sqlx::error::DatabaseError;
 use sqlx::pool::PoolConnection;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{
@@ -121,7 +122,7 @@ impl SqliteLink {
     ) -> Failure {
         // After a value of the wrong type, SQLite may keep the statement's earlier rows.
         let is_partial =
-            error.as_database_error().and_then(|it| it.code()).is_some_and(|it| it == "3091");
+            error.as_database_error().and_then(DatabaseError::code).is_some_and(|it| it == "3091");
         let mut failure = classify(error, shape);
         if self.is_in_transaction
             && failure.damage != Damage::Connection

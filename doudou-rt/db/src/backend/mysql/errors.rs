@@ -24,6 +24,12 @@ pub(super) fn is_full(error: &sqlx::Error) -> bool {
     matches!(number(error), Some(1040 | 1203 | 1226))
 }
 
+/// Returns whether a later login may succeed. The relay for a CA file reports a server that it
+/// cannot reach as one that shuts down.
+pub(super) fn may_pass(error: &sqlx::Error) -> bool {
+    matches!(error, sqlx::Error::Io(_)) || is_full(error) || number(error) == Some(1053)
+}
+
 pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
     errors::classify(error, |error: &dyn DatabaseError| {
         let error = error.try_downcast_ref::<MySqlDatabaseError>()?;

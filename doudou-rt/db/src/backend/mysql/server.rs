@@ -88,8 +88,7 @@ impl Source for Arc<Server> {
                         Ok(link) => return Some(link),
                         Err(error) => {
                             cause = error.to_string();
-                            // A server that restarts or is full may accept the next attempt.
-                            if !matches!(error, sqlx::Error::Io(_)) && !errors::is_full(&error) {
+                            if !errors::may_pass(&error) {
                                 return None;
                             }
                         }

@@ -137,6 +137,8 @@ fn reexports<'s>(mut tokens: &[&'s str]) -> Vec<(&'s str, &'s str)> {
                 length = item_length(tokens);
                 found.extend(reexports(&tokens[3..length]).iter().map(|it| (*name, it.1)));
             }
+            // A module for generated code may repeat the whole root.
+            ["use", "crate", "::", "*", ..] => {}
             ["use", "crate" | "self" | "super", "::", path @ ..] | ["use", path @ ..] => {
                 let path = &path[..item_length(path)];
                 assert!(path[0] != "{" && !path.contains(&"*"), "name each re-export: {path:?}");

@@ -1,5 +1,6 @@
 //! [`Db`] and its operations. Generic methods only convert types; other functions do the work.
 
+mod additions;
 mod foreign_keys;
 mod handle;
 mod handwritten;

@@ -38,7 +38,8 @@ fn log(Statement { table, sql, changes, .. }: &Statement) {
 impl Db {
     /// Compares the tables with the structs and acts as [`Options::sync`] says.
     ///
-    /// It never drops a table, a column or an undeclared index or constraint, and never cuts a value.
+    /// It never drops a table, a column or an undeclared index or constraint, and never cuts a value
+    /// or adds one that its field cannot read.
     /// Differences that remain are an [`Error::Schema`] that names the command to run. The order of
     /// columns is ignored. Each change of a table is logged, and each undeclared index or constraint
     /// is logged as a warning.
@@ -56,10 +57,10 @@ impl Db {
         }
         let (db, schema) = (self.clone(), tables.schema(&self.shared.options.prefix));
         // A task of its own cannot be cancelled halfway, with SQLite's foreign keys off.
-        tokio::spawn(async move { db.sync_schema(&schema).await }).await.map_err(failed)?
+        tokio::spawn(async move { db.sync_schema(tables, &schema).await }).await.map_err(failed)?
     }
 
-    async fn sync_schema(&self, schema: &Schema) -> Result<()> {
+    async fn sync_schema(&self, tables: Tables, schema: &Schema) -> Result<()> {
         let mut options = doudou_ddl::Options::default();
         (options.prefix, options.ignore_order) = (self.shared.options.prefix.clone(), true);
         options.keep_undeclared = true;
@@ -72,6 +73,7 @@ impl Db {
                 doudou_text::log!(WARN, "{warning}");
             }
             if self.should_apply(schema, &planned.plan)? {
+                self.check_additions(tables, &planned.plan).await?;
                 let report =
                     database::apply(&mut link, schema, &options, &ApplyOptions::default(), &mut ())
                         .await
@@ -84,9 +86,9 @@ impl Db {
                     )));
                 }
             }
-        } else if let Some(link) =
-            backend::sqlite::driver(&mut self.shared.pool.acquire(Instant::now()).await?)
-        {
+        } else {
+            let mut connection = self.shared.pool.acquire(Instant::now()).await?;
+            let link = backend::sqlite::driver(&mut connection).ok_or(Error::Aborted)?;
             let foreign = sqlite::foreign_tables(link, schema).await.map_err(failed)?;
             if !foreign.is_empty() {
                 return Err(Error::Schema(format!(
@@ -97,7 +99,12 @@ impl Db {
                 )));
             }
             let plan = sqlite::plan(link, schema, &options).await.map_err(failed)?;
+            // The check needs a connection, and there may be only one.
+            drop(connection);
             if self.should_apply(schema, &plan)? {
+                self.check_additions(tables, &plan).await?;
+                let mut connection = self.shared.pool.acquire(Instant::now()).await?;
+                let link = backend::sqlite::driver(&mut connection).ok_or(Error::Aborted)?;
                 let applied = sqlite::apply(link, schema, &options, &[], None).await;
                 applied.map_err(failed)?.statements.iter().for_each(log);
             }

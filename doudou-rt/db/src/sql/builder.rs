@@ -45,7 +45,7 @@ impl Builder {
     }
 
     /// Returns the name of a table in the database.
-    pub(super) fn table(&self, shape: &Shape) -> String {
+    pub(crate) fn table(&self, shape: &Shape) -> String {
         [if shape.takes_prefix() { &self.prefix } else { "" }, shape.name()].concat()
     }
 

@@ -4,7 +4,7 @@ use rust_decimal::Decimal;
 use uuid::Uuid;
 
 use super::bound::Bound;
-use super::cell::Cell;
+use super::cell::{Cell, Content};
 use super::field::FieldKind;
 use super::traits::{Number, Value};
 use crate::error::BoxError;
@@ -65,7 +65,12 @@ numbers!(Decimal => Self);
 #[cfg(feature = "bigdecimal")]
 numbers!(bigdecimal::BigDecimal => Self);
 
-value!(bool, Bool, |flag| Bound::Integer((*flag).into()), |cell| cell.integer()? != 0);
+value!(bool, Bool, |flag| Bound::Integer((*flag).into()), |cell| match cell.0 {
+    // Older versions of Rails write these.
+    Content::Bytes(b"t" | b"true") => true,
+    Content::Bytes(b"f" | b"false") => false,
+    _ => cell.integer()? != 0,
+});
 value!(f32, Single, |number| Bound::Float((*number).into()), |cell| cell.float()? as Self);
 value!(f64, Double, |number| Bound::Float(*number), |cell| cell.float()?);
 value!(char, Char, |letter| Bound::Text(letter.to_string()), |cell| match &*cell.string()? {

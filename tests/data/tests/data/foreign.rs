@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use doudou_data_tests::dao::{self, narrow, sale, sample, team};
 use doudou_data_tests::domain::{Dept, Id, Narrow, Sale, Sample};
-use doudou_db::{Db, Error, Json, Result, count};
+use doudou_db::{Backend, Db, Error, Json, Result, count};
 use futures_util::TryStreamExt as _;
 use rust_decimal::Decimal;
 use serde_json::json;
@@ -13,7 +13,11 @@ use uuid::Uuid;
 
 use crate::{named, names, server, start};
 
-on_each!(unreadable_values_are_never_stored, other_spellings_find_their_rows);
+on_each!(
+    a_sync_adds_no_unreadable_value,
+    unreadable_values_are_never_stored,
+    other_spellings_find_their_rows
+);
 
 /// Returns a database with the table as Django or Rails would make it, and these rows.
 async fn sales(db: Db, price: &str, rows: &str) -> Db {
@@ -30,7 +34,7 @@ async fn the_values_of_another_tool_compare_sort_and_sum_rightly_on_sqlite() {
     let [a, b, c] = [0xa1, 0xb2, 0xc3].map(|byte| Uuid::from_bytes([byte; 16]));
     let rows = format!(
         "(1, '2026-01-05 15:00:00', '7.5', '{}', 1), (2, '2026-01-05T11:00:00.25+02:00', '20', '{a:X}', 2), \
-         (3, '2026-01-05 09:00:00.250000', '-0.05', x'{}', 0), (4, '2026-01-05', '100.10', '{}', '1')",
+         (3, '2026-01-05 09:00:00.250000', '-0.05', x'{}', 0), (4, '2026-01-05', '100.10', '{}', 't')",
         c.simple(),
         b.simple(),
         Uuid::nil()
@@ -61,6 +65,8 @@ async fn the_values_of_another_tool_compare_sort_and_sum_rightly_on_sqlite() {
             }
             assert_eq!(ids, expected, "{price} {order:?}");
         }
+        db.execute("CREATE UNIQUE INDEX one ON sale (token)", ()).await.unwrap();
+        fails!(db.patch(2, sale::TOKEN.set(c)), Error::Duplicate(_));
         db.patch(2, sale::PRICE.increase(Decimal::new(1, 2))).await.unwrap();
         let sum = db.find(sale::all().select(sale::PRICE.sum())).await.unwrap();
         assert_eq!(sum, Some(Decimal::new(12756, 2)));
@@ -76,7 +82,7 @@ async fn the_values_of_another_tool_compare_sort_and_sum_rightly_on_sqlite() {
 #[tokio::test]
 async fn a_value_that_its_field_cannot_read_is_never_compared_on_sqlite() {
     let db = Db::connect("sqlite::memory:").await.unwrap();
-    let db = sales(db, "decimal", "(1, 1767603600000, 0.125, '', 't')").await;
+    let db = sales(db, "decimal", "(1, 1767603600000, 0.125, '', 'maybe')").await;
     fails!(db.delete_where(sale::AT.lt(DateTime::UNIX_EPOCH)), Error::Decode { .. }, "`at`");
     fails!(db.delete_where(sale::PAID.ne(true)), Error::Decode { .. }, "`paid`");
     fails!(db.find(sale::all().select(sale::PRICE.sum())), Error::Decode { .. }, "`price`");
@@ -124,6 +130,24 @@ async fn other_spellings_find_their_rows(db: Db) {
         db.stream(sample::all().sort(sample::FLAG.desc())).try_collect().await.unwrap();
     assert_eq!(streamed[0], row);
     fails!(db.list(sample::JSON.lt(json!(1))), Error::Unsupported(_), "no order");
+}
+
+async fn a_sync_adds_no_unreadable_value(db: Db) {
+    let new = narrow::New { stats: Json(HashMap::new()) }.with(narrow::DEPT.set(Dept::Sales));
+    db.insert(new).await.unwrap();
+    let at = DateTime::UNIX_EPOCH + TimeDelta::days(1);
+    db.insert(sale::New { at, price: Decimal::ONE, token: Uuid::nil(), paid: true }).await.unwrap();
+    // SQLite fills a new time column with the year 1970, and the servers with zeros.
+    let has_zero_dates = db.backend() == Backend::MySql;
+    for (table, column, is_refused) in [("narrow", "stats", true), ("sale", "at", has_zero_dates)] {
+        db.execute(&format!("ALTER TABLE {table} DROP COLUMN {column}"), ()).await.unwrap();
+        if is_refused {
+            fails!(db.sync(dao::TABLES), Error::Schema(_), column);
+            db.execute(&format!("DELETE FROM {table}"), ()).await.unwrap();
+        }
+        db.sync(dao::TABLES).await.unwrap();
+    }
+    assert_eq!(db.list(sale::all()).await.unwrap().len(), usize::from(!has_zero_dates));
 }
 
 async fn unreadable_values_are_never_stored(db: Db) {

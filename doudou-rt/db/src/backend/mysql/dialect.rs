@@ -35,6 +35,7 @@ impl MySqlDialect {
             locks_rows: true,
             sorts_enums: true,
             joins_ranges: true,
+            has_zero_dates: true,
             names_foreign_keys: true,
             sorted_bytes: Some(1024),
             max_arguments: 65_535,

@@ -26,7 +26,8 @@ pub(super) enum Affinity {
 pub(super) enum Stored {
     /// doudou made the column, with this type.
     Own(Type),
-    Foreign(Affinity),
+    /// `length` is the number in a type such as `char(32)`, which SQLite itself ignores.
+    Foreign { affinity: Affinity, length: Option<u32> },
 }
 
 #[derive(Default)]
@@ -75,7 +76,7 @@ fn read_columns(sql: &str) -> HashMap<String, Stored> {
     let read = |definition: &Vec<Token<'_>>| {
         let (name, rest) = definition.split_first()?;
         let own = rest.get(1).and_then(|comment| own_type(comment.text)).filter(|_| is_strict);
-        let stored = own.map_or_else(|| Stored::Foreign(affinity(rest)), Stored::Own);
+        let stored = own.map_or_else(|| foreign(rest), Stored::Own);
         name.name()
             .filter(|_| !name.is("CONSTRAINT PRIMARY UNIQUE CHECK FOREIGN"))
             .zip(Some(stored))
@@ -91,16 +92,17 @@ fn own_type(comment: &str) -> Option<Type> {
 }
 
 /// Applies the rules of <https://sqlite.org/datatype3.html#determination_of_column_affinity>.
-fn affinity(definition: &[Token<'_>]) -> Affinity {
+fn foreign(definition: &[Token<'_>]) -> Stored {
     const CLAUSES: &str =
         "CONSTRAINT PRIMARY NOT NULL UNIQUE CHECK DEFAULT COLLATE REFERENCES GENERATED AS";
     let words = definition.iter().take_while(|token| !token.is(CLAUSES));
     let ty = words.filter_map(Token::name).collect::<Vec<_>>().join(" ");
-    match &*ty {
+    let affinity = match &*ty {
         _ if ty.contains("int") => Affinity::Number,
         _ if ["char", "clob", "text"].iter().any(|part| ty.contains(part)) => Affinity::Text,
         "" | "any" => Affinity::None,
         _ if ty.contains("blob") => Affinity::None,
         _ => Affinity::Number,
-    }
+    };
+    Stored::Foreign { affinity, length: ty.split(' ').find_map(|word| word.parse().ok()) }
 }

@@ -31,6 +31,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     locks_rows: false,
     sorts_enums: false,
     joins_ranges: false,
+    has_zero_dates: false,
     names_foreign_keys: false,
     sorted_bytes: None,
     max_arguments: 32_766,

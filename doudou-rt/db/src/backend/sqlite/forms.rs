@@ -74,7 +74,7 @@ pub(super) fn form(column: &Column, stored: Option<&Stored>) -> Form {
             }
             _ => (&column.ty, Some(Affinity::Text)),
         },
-        Some(Stored::Foreign(affinity)) => (&column.ty, Some(*affinity)),
+        Some(Stored::Foreign { affinity, .. }) => (&column.ty, Some(*affinity)),
         None => (&column.ty, Some(Affinity::None)),
     };
     let is_foreign = foreign.is_some();
@@ -95,7 +95,8 @@ pub(super) fn form(column: &Column, stored: Option<&Stored>) -> Form {
     let mut form = match kind {
         _ if column.is_json() => plain.viewed("(CAST(? AS TEXT) COLLATE doudou_json)", Type::TEXT),
         Bool if is_foreign || !matches!(ty, Type::Integer { .. }) => {
-            plain.viewed(format!("({} <> 0)", number()), Type::INTEGER)
+            let words = "WHEN ? IN ('t', 'true') THEN 1 WHEN ? IN ('f', 'false') THEN 0";
+            plain.viewed(format!("(CASE {words} ELSE {} <> 0 END)", number()), Type::INTEGER)
         }
         Bool if !column.is_indexed => plain.flag(),
         Single if is_foreign || *ty != (Type::Float { is_single: true }) => {
@@ -123,9 +124,22 @@ pub(super) fn form(column: &Column, stored: Option<&Stored>) -> Form {
         Uuid if is_foreign => {
             let digits = "lower(iif(length(?) = 16, hex(?), replace(?, '-', '')))";
             let compared = Type::Text { length: Some(32), is_fixed: false };
-            Form { equality: Equality::AnyOf(uuid_spellings), ..plain.viewed(digits, compared) }
+            // In another form than the tool's own, a unique index would miss a duplicate.
+            let stored = match stored {
+                Some(&Stored::Foreign { affinity, length: length @ (None | Some(32..)) })
+                    if affinity != Affinity::None && matches!(ty, Type::Binary { .. }) =>
+                {
+                    Type::Text { length, is_fixed: false }
+                }
+                _ => ty.clone(),
+            };
+            Form {
+                stored,
+                equality: Equality::AnyOf(uuid_spellings),
+                ..plain.viewed(digits, compared)
+            }
         }
-        Text if stored == Some(&Stored::Foreign(Affinity::None))
+        Text if matches!(stored, Some(Stored::Foreign { affinity: Affinity::None, .. }))
             && !matches!(ty, Type::Binary { .. }) =>
         {
             plain.viewed("CAST(? AS TEXT)", Type::TEXT)

@@ -102,3 +102,11 @@ fn quoted_input_is_shortened_and_the_advice_is_kept() {
         assert!(response.text.contains(advice), "{}", response.text);
     }
 }
+
+#[test]
+fn counting_ends_at_a_hundred_thousand_violations() {
+    let body = format!("[{}]", vec![r#"{"n":0}"#; 150_000].join(","));
+    let problem: Value = post(server(), "/items", &body).text.parse().unwrap();
+    let detail = problem["detail"].as_str().unwrap();
+    assert!(detail.ends_with("(and at least 99999 more)"), "{detail}");
+}

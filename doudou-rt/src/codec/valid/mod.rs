@@ -218,7 +218,8 @@ impl Findings {
         let Some(first) = self.listed.first() else { return Ok(()) };
         let mut detail = first.to_string();
         if self.count > 1 {
-            detail.push_str(&format!(" (and {} more)", self.count - 1));
+            let bound = if self.count < survey::MAX_COUNTED { "" } else { "at least " };
+            detail.push_str(&format!(" (and {bound}{} more)", self.count - 1));
         }
         Err(Problem::new(400).with_detail(detail).with("errors", self.listed).into())
     }

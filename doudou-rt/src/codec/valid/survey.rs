@@ -15,6 +15,10 @@ use super::MAX_LISTED;
 /// Number of items and nested values from which a value is validated in parts.
 const LARGE: usize = 1_000;
 
+/// Number of violations at which counting ends. garde formats a message for each, so counting all
+/// would make an invalid request several times as costly as a valid one.
+pub(super) const MAX_COUNTED: usize = 100_000;
+
 /// A position in the value that [`Findings::survey`](super::Findings::survey) visits. `C` is
 /// garde's context.
 pub struct Survey<'a, C> {
@@ -105,11 +109,12 @@ impl<C> Survey<'_, C> {
         self.state.budget.get().is_some()
     }
 
-    /// Counts a part of a value that is measured. Returns `false` once that value is large.
+    /// Counts a part of a value that is measured. Returns `false` once that value is large, or
+    /// enough violations were counted.
     fn spend(&self) -> bool {
         let budget = self.state.budget.get().map(|left| left.saturating_sub(1));
         self.state.budget.set(budget);
-        budget != Some(0)
+        budget != Some(0) && self.state.count.get() < MAX_COUNTED
     }
 
     fn path(&self) -> Path {

@@ -1,4 +1,4 @@
-//! What a database implements to run statements.
+//! The traits that a database implements to run statements.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -71,7 +71,7 @@ pub(crate) struct Failure {
     pub(crate) damage: Damage,
 }
 
-/// What a failure may have undone.
+/// The extent of the work that a failure may have undone.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Damage {
     Statement,

@@ -1,4 +1,4 @@
-//! What a database contributes to a statement: its spellings and its abilities.
+//! The trait for the SQL of a database, and the description of its abilities.
 
 use std::fmt::Write as _;
 
@@ -70,7 +70,7 @@ impl Capabilities {
     }
 }
 
-/// How a column is written and compared so that the database agrees with the field.
+/// The rules for writing and comparing a column, so that the database agrees with its field.
 ///
 /// Templates are SQL in which each `?` stands for the column.
 #[derive(Debug, Clone)]

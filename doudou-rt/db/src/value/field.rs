@@ -1,4 +1,4 @@
-//! What the data layer knows about the Rust type of a field.
+//! The description of a field's Rust type.
 
 use std::fmt::Display;
 

@@ -1,4 +1,4 @@
-//! The settings of a session, and what the server tells about it.
+//! The settings of a session, and the server variables that the data layer reads.
 
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 

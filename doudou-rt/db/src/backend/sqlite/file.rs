@@ -1,4 +1,4 @@
-//! An open database, and what is known about its tables.
+//! An open database, with the last known catalogue of its tables.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

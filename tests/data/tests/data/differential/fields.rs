@@ -39,7 +39,7 @@ pub(super) const COLUMN_TYPES: &[&str] = &[
     "json",
 ];
 
-/// How the model compares the values of a field.
+/// The way in which the model compares the values of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Class {
     /// A number that can be summed and increased.

@@ -1,4 +1,4 @@
-//! What the values and conditions mean, without a database.
+//! Evaluates values and conditions without a database.
 
 use std::cmp::Ordering;
 

@@ -225,6 +225,8 @@ async fn arguments_compare_by_value(db: Db) {
             }
         }
     }
+    let texts = Filter::<Sample>::raw("price > ? AND moment = ?", ("9", "2026-01-05 09:00:00"));
+    assert!(db.exists(texts).await.unwrap());
     let midnight = nine.date_naive();
     assert!(!db.exists(Filter::<User>::raw("created_at <= ?", (midnight,))).await.unwrap());
     for sql in ["price > ?", "? < price", "price + 0 > ?", "price BETWEEN ? AND 11"] {

@@ -14,7 +14,7 @@ use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Token, is_at};
 use crate::sql::{Purpose, coerce};
 use crate::table::Type;
-use crate::value::Bound;
+use crate::value::{Bound, parse_date_time};
 
 const EQUALITIES: &str = "= == <> != IS";
 const ORDERINGS: &str = "< <= > >=";
@@ -161,6 +161,18 @@ impl<'a> Columns<'a> {
     }
 }
 
+/// Reads a text as the time or the decimal that its column holds, if it spells one.
+fn parsed(value: &Bound, ty: Option<&Type>) -> Bound {
+    let found = match (value, ty) {
+        (Bound::Text(_), Some(Type::Decimal { .. })) => {
+            coerce(value.clone(), ty, Purpose::Compare).ok()
+        }
+        (Bound::Text(text), Some(_)) => parse_date_time(text).ok().map(Bound::DateTime),
+        _ => None,
+    };
+    found.unwrap_or_else(|| value.clone())
+}
+
 /// Returns the SQL with a bare `?` for each returned value. `table` is one that it may not name.
 pub(super) fn bind(
     sql: &str,
@@ -190,10 +202,6 @@ pub(super) fn bind(
     }
     let (mut edits, mut values) = (Vec::<(Range<usize>, &str)>::new(), Vec::new());
     for ((at, role), number) in roles.into_iter().zip(numbers) {
-        let value = &arguments[number - 1];
-        let is_time = matches!(value, Bound::Date(_) | Bound::DateTime(_) | Bound::Timestamp(_));
-        let is_decimal = matches!(value, Bound::Decimal(_));
-        let is_number = is_decimal || matches!(value, Bound::Integer(_) | Bound::Float(_));
         let (column, purpose) = match role {
             Role::Assigned(column) => (Some(column), Purpose::Store),
             Role::Compared { column, .. } | Role::Listed { column, .. } => {
@@ -202,6 +210,10 @@ pub(super) fn bind(
             Role::Other => (None, Purpose::Store),
         };
         let ty = column.and_then(|column| columns.ty(&tokens[column]));
+        let value = &parsed(&arguments[number - 1], ty);
+        let is_time = matches!(value, Bound::Date(_) | Bound::DateTime(_) | Bound::Timestamp(_));
+        let is_decimal = matches!(value, Bound::Decimal(_));
+        let is_number = is_decimal || matches!(value, Bound::Integer(_) | Bound::Float(_));
         let ty =
             ty.filter(|ty| if matches!(ty, Type::Decimal { .. }) { is_number } else { is_time });
         let has_collation = is_at(tokens, at.wrapping_sub(3), "COLLATE");

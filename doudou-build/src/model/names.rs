@@ -1,5 +1,6 @@
 //! Case conversion and spelling suggestions.
 
+pub use doudou_text::closest;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
@@ -57,28 +58,6 @@ fn push_capitalised(out: &mut String, word: &str) {
     out.push_str(chars.as_str());
 }
 
-/// Returns the most similar candidate, if at most a third of its characters differ.
-pub fn closest<'a>(
-    written: &str,
-    candidates: impl IntoIterator<Item = &'a str>,
-) -> Option<&'a str> {
-    let written: Vec<char> = written.chars().collect();
-    let (mut best, mut least) = (None, usize::MAX);
-    for candidate in candidates {
-        let length = candidate.chars().count();
-        let bound = least.min(length.div_ceil(3) + 1);
-        // Each missing character and each unknown one costs an edit.
-        if length.abs_diff(written.len()) < bound
-            && candidate.chars().filter(|c| !written.contains(c)).count() < bound
-            && let distance = distance(&written, &Vec::from_iter(candidate.chars()))
-            && distance < bound
-        {
-            (best, least) = (Some(candidate), distance);
-        }
-    }
-    best
-}
-
 /// Suggests names for the first errors of a run only, because each search reads all names.
 #[derive(Debug, Default)]
 pub struct Suggestions(Cell<usize>);
@@ -95,24 +74,6 @@ impl Suggestions {
         self.0.update(|searches| searches + 1);
         (self.0.get() <= Self::MAX_SEARCHES).then(|| closest(written, candidates))?
     }
-}
-
-/// Returns the optimal string alignment distance between two strings.
-fn distance(a: &[char], b: &[char]) -> usize {
-    let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];
-    for i in 1..=a.len() {
-        let mut row = vec![i];
-        for j in 1..=b.len() {
-            let replaced = rows[i - 1][j - 1] + usize::from(a[i - 1] != b[j - 1]);
-            let mut least = replaced.min(rows[i - 1][j] + 1).min(row[j - 1] + 1);
-            if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
-                least = least.min(rows[i - 2][j - 2] + 1);
-            }
-            row.push(least);
-        }
-        rows.push(row);
-    }
-    rows[a.len()][b.len()]
 }
 
 /// Whether the name is a valid header or cookie name (RFC 9110 §5.6.2, `token`).

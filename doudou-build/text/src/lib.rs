@@ -13,7 +13,9 @@ pub mod dotenv;
 pub mod encoding;
 pub mod escape;
 pub mod log;
+mod similar;
 mod units;
 pub mod yaml;
 
+pub use similar::closest;
 pub use units::{binary_unit, parse_duration, parse_size};

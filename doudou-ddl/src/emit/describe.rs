@@ -6,10 +6,10 @@ use super::attribute::Item;
 use super::names::{self, Names};
 use super::types::{self, RustType};
 use super::{keys, values};
-use crate::diff::replaces_default_collation;
 use crate::model::{Column, ColumnType, Mapping, Server, Table, TableOptions};
 use crate::normalise;
 use crate::parse::{column_name, snake_case};
+use doudou_schema::mysql::diff::replaces_default_collation;
 
 /// The names in use and the server, shared while structs are generated.
 #[derive(Debug)]

@@ -13,6 +13,7 @@ use super::syntax::{Item, Value, text};
 use super::types::{RustType, TypeSyntax};
 use super::{sql, sqlx, types};
 use crate::model::{Column, ColumnType, DefaultValue, Generated, Mapping};
+pub(super) use doudou_schema::mysql::limits::is_refused;
 
 /// A field before the names in its type are resolved.
 pub(super) enum MemberSyntax {
@@ -423,11 +424,6 @@ fn fill(column: &mut Column, declared: &Attributes, problems: &mut Vec<Problem>)
             refuse(default.place, format!("`{name}` is not nullable"), help);
         }
     }
-}
-
-/// Whether the type is the placeholder for a rejected type.
-pub(super) fn is_refused(ty: &ColumnType) -> bool {
-    matches!(ty, ColumnType::Other(name) if name.is_empty())
 }
 
 /// Makes a numeric type `UNSIGNED` and, with `fill`, `ZEROFILL`. Returns `false` for other types.

@@ -8,7 +8,7 @@ use doudou_build::Diagnostic;
 use doudou_build::syntax::{ItemId, Modules, Sources, Unreadable, encoding};
 
 use super::definition::{self, Definition};
-use crate::parallel;
+use doudou_schema::parallel;
 
 /// An error that prevents reading a domain.
 #[derive(Debug, thiserror::Error)]

@@ -70,8 +70,6 @@ mod unnamed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-#[cfg(feature = "mysql")]
-pub(crate) use check::is_compatible;
 pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
 pub use manifest::has_wide_columns;
@@ -81,7 +79,7 @@ pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 use crate::model::Schema;
 pub use crate::model::names::{foreign_key_name, index_name};
-use crate::parallel;
+use doudou_schema::parallel;
 
 /// The result of parsing a domain.
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ use super::reference::{ReferenceSyntax, Target};
 use super::unnamed;
 use crate::model::names::index_name;
 use crate::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name};
-use crate::parallel;
+use doudou_schema::parallel;
 
 /// A table with the source locations of its parts.
 #[derive(Debug)]

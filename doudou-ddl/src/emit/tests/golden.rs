@@ -4,10 +4,10 @@
 
 use std::path::{Path, PathBuf};
 
+use super::servers;
 use super::{Scratch, files, left, run, unformatted};
 use crate::emit::update;
 use crate::model::{Schema, Server};
-use crate::normalise::servers;
 use crate::sql::read_table;
 
 fn cases() -> PathBuf {

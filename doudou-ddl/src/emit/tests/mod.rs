@@ -2,14 +2,19 @@
 
 mod golden;
 mod random;
+#[allow(dead_code, reason = "the other fixtures are for doudou-schema")]
+#[path = "../../../schema/src/mysql/normalise/servers.rs"]
+mod servers;
 
+use crate::model::{Charsets, Flavor};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{update, write};
-use crate::diff::{Options, diff};
+use crate::Options;
 use crate::model::{Schema, Server};
 use crate::parse::parse;
+use doudou_schema::mysql::diff::diff;
 
 /// A temporary folder, removed on drop.
 pub(super) struct Scratch(PathBuf);
@@ -43,7 +48,10 @@ fn left(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<St
     let told: Vec<_> =
         parsed.diagnostics.iter().map(|one| parsed.diagnostics.render(one)).collect();
     assert!(!parsed.diagnostics.has_errors(), "{}", told.join("\n"));
-    let options = Options { ignore_order: true, prefix: prefix.to_owned(), ..Options::default() };
+    let mut options = Options::default();
+    options.ignore_order = true;
+    options.prefix = prefix.to_owned();
+
     match diff(&parsed.schema, actual, server, &options) {
         Ok(plan) => plan.statements.into_iter().map(|statement| statement.sql).collect(),
         Err(conflicts) => conflicts.iter().map(ToString::to_string).collect(),
@@ -90,7 +98,7 @@ fn run(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<Str
 
 #[test]
 fn a_latin1_table_charset_is_always_emitted() {
-    use crate::normalise::servers::{in_database, mariadb1011};
+    use servers::{in_database, mariadb1011};
 
     let create = "CREATE TABLE `t` (`a` varchar(60000)) ENGINE=InnoDB DEFAULT CHARSET=latin1 \
                   COLLATE=latin1_swedish_ci";

@@ -1,13 +1,13 @@
 //! Property tests: generated structs parse to the same tables, and updating structs reaches any
 //! other schema.
 
+use super::servers;
 use super::{Scratch, files, left, run, unformatted};
 use crate::emit::update;
 use crate::model::{
     Action, Check, Column, ColumnType, DefaultValue, ForeignKey, Generated, Index, IndexKind,
     IntegerKind, Schema, Server, Size, Table,
 };
-use crate::normalise::servers;
 use crate::sql::{create_table, read_table};
 
 /// A seeded random number generator (splitmix64).

@@ -22,10 +22,11 @@ use super::describe::{NamingContext, describe};
 use super::fresh::{claimed, files, of_module, types};
 use super::names::Names;
 use super::{File, case, render};
-use crate::diff::{Options, complete, diff_completed};
+use crate::Options;
 use crate::model::{Schema, Server, Table, by_name};
 use crate::normalise::canonical;
 use crate::parse::{Diagnostics, ParseError, Parsed, Site, mapping, parse};
+use doudou_schema::mysql::diff::{complete, diff_completed};
 
 /// A planned change to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -354,7 +355,9 @@ fn in_other_order(declared: &Table, actual: &Table) -> bool {
 /// Whether the tables are equal, ignoring column order.
 fn means_the_same(declared: &Table, actual: &Table, server: &Server) -> bool {
     let actual = Schema { tables: vec![actual.clone()], views: Vec::new() };
-    let options = Options { ignore_order: true, ..Options::default() };
+    let mut options = Options::default();
+    options.ignore_order = true;
+
     diff_completed(&[Cow::Borrowed(declared)], &[], &actual, server, &options)
         .is_ok_and(|plan| plan.is_empty())
 }

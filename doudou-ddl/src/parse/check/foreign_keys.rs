@@ -2,11 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::super::field::is_refused;
 use super::super::problem::Problem;
 use super::super::reader::Gaps;
 use super::super::table::{Draft, ForeignKeySpans};
-use crate::model::{Action, ColumnType, ForeignKey, Table, same_name};
+use crate::model::{Action, ForeignKey, Table, same_name};
+use doudou_schema::mysql::limits::is_compatible;
 
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
     // A name that two structs declare maps to `None`: the referenced struct is unknown.
@@ -80,33 +80,6 @@ fn compatible(draft: &Draft, other: &Draft, key: &ForeignKey, problems: &mut Vec
                     .also(their_place, "the referenced column")
                     .help("give both columns the same type"),
             );
-        }
-    }
-}
-
-/// Whether InnoDB allows a foreign key between the types. Integers must agree in size and sign;
-/// string lengths may differ.
-pub(crate) fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
-    let integer = |ty: &ColumnType| match ty {
-        ColumnType::Integer { kind, unsigned, zerofill, .. } => {
-            Some((*kind, *unsigned || *zerofill))
-        }
-        _ => None,
-    };
-    let text = |ty: &ColumnType| matches!(ty, ColumnType::Char(_) | ColumnType::Varchar(_));
-    let bytes = |ty: &ColumnType| matches!(ty, ColumnType::Binary(_) | ColumnType::Varbinary(_));
-    if is_refused(one) || is_refused(other) {
-        return true;
-    }
-    match (one, other) {
-        (ColumnType::Integer { .. }, ColumnType::Integer { .. }) => integer(one) == integer(other),
-        (ColumnType::Float { double: one, .. }, ColumnType::Float { double: other, .. }) => {
-            one == other
-        }
-        _ => {
-            (text(one) && text(other))
-                || (bytes(one) && bytes(other))
-                || std::mem::discriminant(one) == std::mem::discriminant(other)
         }
     }
 }

@@ -7,12 +7,9 @@ mod indexes;
 mod names;
 mod sizes;
 
-#[cfg(feature = "mysql")]
-pub(crate) use foreign_keys::is_compatible;
-
 use super::problem::Problem;
 use super::table::Draft;
-use crate::parallel;
+use doudou_schema::parallel;
 
 /// Checks each table and the relations between tables.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {

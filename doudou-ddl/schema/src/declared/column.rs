@@ -1,0 +1,131 @@
+//! A column as its field declares it.
+
+/// A column.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Column {
+    /// The column's name.
+    pub name: String,
+    /// `rename_from`.
+    pub renamed_from: Option<String>,
+    /// The values of the field's Rust type.
+    pub ty: Type,
+    /// `type = "…"`. Without it, the database chooses a type for `ty`.
+    pub sql_type: Option<String>,
+    /// Whether the column accepts `NULL`.
+    pub nullable: bool,
+    /// `default`.
+    pub default: Option<DefaultValue>,
+    /// `on_update`, as SQL: the column is set to the current time when its row changes.
+    pub on_update: Option<String>,
+    /// `auto`.
+    pub auto: Option<Auto>,
+    /// `sequence`: the options of an `auto` column's sequence, as SQL, such as `INCREMENT BY 2`.
+    pub sequence: Option<String>,
+    /// `generated` and `stored`.
+    pub generated: Option<Generated>,
+    /// The comment; empty if there is none.
+    pub comment: String,
+    /// Whether `comment` is from the attribute, and not from the doc comment.
+    pub is_comment_stated: bool,
+    /// `charset`.
+    pub charset: Option<String>,
+    /// `collation`.
+    pub collation: Option<String>,
+    /// `unsigned`.
+    pub unsigned: bool,
+    /// `zerofill`.
+    pub zerofill: bool,
+    /// `invisible`.
+    pub invisible: bool,
+    /// `srid`.
+    pub srid: Option<u32>,
+    /// `extra`: further clauses, as SQL.
+    pub extra: Option<String>,
+}
+
+/// The values of a Rust type.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Type {
+    /// `bool`.
+    Bool,
+    /// `i8` to `u64`, or an enum with such a `repr`.
+    Int {
+        /// 8, 16, 32 or 64.
+        bits: u8,
+        /// Whether the least value is 0.
+        unsigned: bool,
+    },
+    /// `f32`.
+    Float,
+    /// `f64`.
+    Double,
+    /// `Decimal`, with up to 28 digits.
+    Decimal,
+    /// `BigDecimal`.
+    BigDecimal,
+    /// `char`.
+    Char,
+    /// `String`.
+    Text,
+    /// `Vec<u8>`.
+    Bytes,
+    /// `Uuid`.
+    Uuid,
+    /// A day.
+    Date,
+    /// A time of day.
+    Time,
+    /// A length of time.
+    Duration,
+    /// A date and time without a zone.
+    DateTime,
+    /// A point in time.
+    Instant,
+    /// A JSON document.
+    Json,
+    /// `IpAddr`.
+    Address,
+    /// An enum without fields.
+    Enum {
+        /// The name of its type, for a database that has named types.
+        name: super::TableName,
+        /// The texts of the variants, in order.
+        labels: Vec<String>,
+    },
+    /// `Vec<T>` or `Vec<Option<T>>`, for any `T` but `u8`.
+    List(Box<Self>),
+    /// Any other type. The column has an `sql_type`.
+    #[default]
+    Native,
+}
+
+/// The value of `default`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DefaultValue {
+    /// `true` or `false`.
+    Bool(bool),
+    /// A number in decimal digits: `-1.5`.
+    Number(String),
+    /// SQL: `'jack'`, `CURRENT_TIMESTAMP`.
+    Sql(String),
+}
+
+/// The source of the values of an `auto` column. Only a database with sequences tells them apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Auto {
+    /// `auto`: an identity that an insert may set.
+    ByDefault,
+    /// `auto = "always"`: an identity that an insert may not set.
+    Always,
+    /// `auto = "serial"`: a default from a sequence that the column owns.
+    Serial,
+}
+
+/// The definition of a generated column.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Generated {
+    /// The expression, as SQL.
+    pub expression: String,
+    /// Whether the value is stored with the row.
+    pub stored: bool,
+}

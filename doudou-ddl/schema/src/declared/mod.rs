@@ -1,0 +1,82 @@
+//! Tables as the structs mean them, in terms of no database.
+//!
+//! SQL in attributes is kept as it was written. Each database reads it, chooses the column types
+//! and checks its own limits. A database refuses a property that it lacks, unless the property only
+//! tunes storage or speed.
+
+mod column;
+mod keys;
+
+pub use column::{Auto, Column, DefaultValue, Generated, Type};
+pub use keys::{
+    Action, Check, Deferral, Exclusion, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls,
+};
+
+/// The name of a table.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub struct TableName {
+    /// `schema = "…"`, or `database = "…"` in a foreign key. `None` is the connection's own.
+    pub namespace: Option<String>,
+    /// The name, including the prefix.
+    pub name: String,
+}
+
+/// A table.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Table {
+    /// The name, including the prefix.
+    pub name: String,
+    /// `schema = "…"`. `None` is the connection's own.
+    pub namespace: Option<String>,
+    /// `rename_from`, including the prefix.
+    pub renamed_from: Option<String>,
+    /// The comment; empty if there is none.
+    pub comment: String,
+    /// The columns, in order. A partition without any has those of its parent.
+    pub columns: Vec<Column>,
+    /// The primary key.
+    pub primary_key: Option<Index>,
+    /// The other indexes.
+    pub indexes: Vec<Index>,
+    /// The foreign keys.
+    pub foreign_keys: Vec<ForeignKey>,
+    /// The checks of the struct, then those of its fields.
+    pub checks: Vec<Check>,
+    /// The exclusion constraints.
+    pub exclusions: Vec<Exclusion>,
+    /// `partition_by`: the SQL after `PARTITION BY`. `None` keeps the existing partitioning.
+    pub partition_by: Option<String>,
+    /// `partition_of(Parent, values = "…")`: the parent, and the SQL after `FOR VALUES`, or
+    /// `DEFAULT`.
+    pub partition_of: Option<(TableName, String)>,
+    /// `inherits(Parent, …)`. The inherited columns are among `columns` too.
+    pub inherits: Vec<TableName>,
+    /// `unlogged`.
+    pub is_unlogged: bool,
+    /// `engine`.
+    pub engine: Option<String>,
+    /// `charset`.
+    pub charset: Option<String>,
+    /// `collation`: the default of the text columns.
+    pub collation: Option<String>,
+    /// `row_format`.
+    pub row_format: Option<String>,
+    /// `options`: further options or storage parameters, as SQL.
+    pub options: Option<String>,
+    /// Whether the package sets `wide-columns = true`.
+    pub has_wide_columns: bool,
+}
+
+impl Table {
+    /// Returns the column with exactly this name.
+    #[must_use]
+    pub fn column(&self, name: &str) -> Option<&Column> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+
+    /// Returns the name with its namespace.
+    #[must_use]
+    pub fn full_name(&self) -> TableName {
+        TableName { namespace: self.namespace.clone(), name: self.name.clone() }
+    }
+}

@@ -1,0 +1,101 @@
+//! A configured connection to one database.
+
+use std::fmt;
+
+use super::link::{Answer, Each, Link};
+use super::session::{self, Session};
+use super::{ConnectOptions, Error};
+use crate::mysql::model::Server;
+
+/// A connection to one database.
+///
+/// The session is strict regardless of the server's defaults. Dropping the connection closes it and
+/// releases the lock of [`apply`](super::apply()).
+pub struct Connection {
+    link: Link,
+    pub(super) session: Session,
+    options: ConnectOptions,
+    warnings: Vec<String>,
+}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Connection")
+            .field("server", self.server())
+            .field("database", &self.database())
+            .finish_non_exhaustive()
+    }
+}
+
+impl Connection {
+    /// Connects, configures the session and reads the server's properties.
+    ///
+    /// # Errors
+    /// Fails if the options are invalid, the server is unreachable or rejects the login, the
+    /// database does not exist, or the server is older than MySQL 5.7 or MariaDB 10.3.
+    pub async fn open(options: &ConnectOptions) -> Result<Self, Error> {
+        let mut warnings = Vec::new();
+        let mut link = Link::open(options, &mut warnings).await?;
+        let session =
+            session::configure(&mut link, options.lock_wait_timeout, &mut warnings).await?;
+        Ok(Self { link, session, options: options.clone(), warnings })
+    }
+
+    /// Returns the server's properties.
+    #[must_use]
+    pub fn server(&self) -> &Server {
+        &self.session.server
+    }
+
+    /// Returns the database name as the server spells it.
+    #[must_use]
+    pub fn database(&self) -> &str {
+        &self.session.database
+    }
+
+    /// Returns the options that the connection was opened with.
+    #[must_use]
+    pub fn options(&self) -> &ConnectOptions {
+        &self.options
+    }
+
+    /// Returns the number of round trips since the login.
+    #[must_use]
+    pub fn round_trips(&self) -> u64 {
+        self.link.round_trips
+    }
+
+    /// Removes and returns the warnings collected so far, such as missing privileges or values
+    /// that the server does not show. Show them to the user.
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
+    }
+
+    /// Returns the driver's connection and the options that opened it, for the data layer's pool.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn into_driver(self) -> (sqlx::MySqlConnection, sqlx::mysql::MySqlConnectOptions) {
+        (self.link.inner, self.link.driver)
+    }
+
+    pub(super) fn warn(&mut self, warning: String) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
+    /// Sends statements as one packet and reads all results. See [`Link::query`].
+    pub(super) async fn query(&mut self, statements: String) -> Answer {
+        self.link.query(statements).await
+    }
+
+    /// Runs all statements, even after one fails, and returns a result for each. `doing` names the
+    /// operation in the error for a lost connection.
+    pub(super) async fn query_each(
+        &mut self,
+        doing: &str,
+        statements: &[String],
+    ) -> Result<Each, Error> {
+        self.link.query_each(statements).await.map_err(|error| Error::server(doing, &error))
+    }
+}

@@ -1,0 +1,173 @@
+//! Database errors, each with its cause and a suggested fix.
+
+use std::io;
+
+use sqlx::mysql::MySqlDatabaseError;
+
+use super::relay;
+use crate::plan::Error;
+
+/// The driver's message, and the relay's, for a server without TLS.
+pub(super) const NO_TLS: &str = "server does not support TLS";
+
+impl Error {
+    pub(super) fn server(doing: impl Into<String>, error: &sqlx::Error) -> Self {
+        Self::Server { doing: doing.into(), code: code(error), message: describe(error) }
+    }
+}
+
+/// Returns the server's error code.
+pub(super) fn code(error: &sqlx::Error) -> Option<u16> {
+    let error = error.as_database_error()?;
+    Some(error.try_downcast_ref::<MySqlDatabaseError>()?.number())
+}
+
+/// Whether the connection was lost, which leaves the outcome of the last statement unknown.
+pub(super) fn is_lost(error: &sqlx::Error) -> bool {
+    match code(error) {
+        Some(code) => matches!(code, 1053 | 1077..=1079 | 1927 | 2006 | 2013 | 3169 | 4031),
+        None => matches!(error, sqlx::Error::Io(_) | sqlx::Error::Protocol(_)),
+    }
+}
+
+/// Describes the failure of a statement of the plan.
+pub(super) fn of_statement(error: &sqlx::Error) -> String {
+    let describe = describe(error);
+    if is_lost(error) {
+        return format!("{describe}: the statement may have completed; the next plan shows it");
+    }
+    describe
+}
+
+/// Describes an error and suggests a fix.
+pub(super) fn describe(error: &sqlx::Error) -> String {
+    if let Some(message) = relay::failure(error) {
+        return message.to_owned();
+    }
+    if let (Some(code), Some(error)) = (code(error), error.as_database_error()) {
+        return describe_server_error(code, error.message());
+    }
+    match error {
+        sqlx::Error::Io(error) => describe_io_error(error),
+        sqlx::Error::Tls(error) => format!("the TLS handshake failed: {error}"),
+        sqlx::Error::Configuration(error) => error.to_string(),
+        sqlx::Error::Protocol(message) if message.contains("authentication plugin") => {
+            // Strip the driver's source location.
+            let message = message.split(" (").next().unwrap_or(message);
+            format!(
+                "{message}: the account must use caching_sha2_password, mysql_native_password or \
+                 sha256_password"
+            )
+        }
+        error => error.to_string(),
+    }
+}
+
+fn describe_server_error(code: u16, message: &str) -> String {
+    let message = message.trim_end_matches(['.', ' ', '\n']);
+    if matches!(code, 1142 | 1143)
+        && let Some((privilege, _)) = message.split_once(" command denied")
+    {
+        return format!("the privilege {privilege} is missing: {message}");
+    }
+    // Error 1005 wraps an error of the engine. Only 150 concerns foreign keys.
+    match advice(code).filter(|_| code != 1005 || message.contains("errno: 150")) {
+        Some(advice) => format!("{message}: {advice}"),
+        None => format!("{message} (error {code})"),
+    }
+}
+
+/// Returns the suggested fix for a server error code.
+fn advice(code: u16) -> Option<&'static str> {
+    Some(match code {
+        1045 | 1698 => "the password is wrong, or there is no such account for this host",
+        1044 => "the account has no privilege on this database; GRANT it",
+        1227 | 1370 | 1410 | 1419 => "the account lacks a privilege; GRANT it or use another one",
+        1820 | 1862 => "the account's password has expired; set a new one",
+        3118 | 4151 => "the account is locked",
+        1040 | 1203 | 1226 => "too many connections; wait, or raise the limit",
+        1129 | 1130 => "the server blocks this host; allow it on the server",
+        1290 | 1792 | 1836 => "the server is read-only; use the primary",
+        1205 => {
+            "another session uses the table (SHOW PROCESSLIST shows it); end it or wait longer, \
+             and run again"
+        }
+        1213 => "another session changed the same rows; run again",
+        1317 | 3024 | 1969 => "the statement was killed or timed out; run again",
+        1053 | 1077..=1079 | 1927 | 2006 | 2013 | 3169 | 4031 => {
+            "the connection was lost; run again"
+        }
+        1062 | 1586 => "rows have duplicate values in a unique key; fix them and run again",
+        1048 | 1138 | 1364 => "rows have NULL in a NOT NULL column; fix them and run again",
+        1265 | 1366 | 1406 | 1264 | 1292 | 1367 => {
+            "rows hold values that don't fit the new type; fix them and run again"
+        }
+        3819 | 4025 => "rows violate the check; fix them and run again",
+        1451 | 1452 | 1216 | 1217 => "rows reference missing parent rows; fix them and run again",
+        1215 | 1005 | 3780 => {
+            "both sides of a foreign key need the same type, charset and collation, and the \
+             referenced columns need an index"
+        }
+        1822 | 1823 | 6125 => "the referenced columns need a unique or primary key",
+        1832 | 1833 | 3730 => "a foreign key blocks the change",
+        1553 => "a foreign key needs this index",
+        1674 => {
+            "the server's binary log can't replicate this default; remove the default, \
+             or run without the log"
+        }
+        1118 | 1117 | 139 => "the row is too wide; make columns shorter or use TEXT or BLOB",
+        1071 | 1709 => "give the index a prefix length, such as name(191)",
+        1115 | 1273 | 1253 => {
+            "this server doesn't know the charset or collation, or they don't fit"
+        }
+        1286 => "this server lacks the storage engine",
+        1114 | 1021 | 3675 | 28 => "the disk is full; make room and run again",
+        1845 | 1846 | 1800 | 1221 => "choose another algorithm or lock, or none",
+        1102 | 1103 | 1059 => "the name is too long or contains an invalid character",
+        _ => return None,
+    })
+}
+
+fn describe_io_error(error: &io::Error) -> String {
+    use io::ErrorKind as Kind;
+    match error.kind() {
+        Kind::ConnectionRefused => {
+            "nothing listens there; check the host, the port and the server".to_owned()
+        }
+        Kind::NotFound => "there is no such socket; check the path and the server".to_owned(),
+        Kind::PermissionDenied => "permission denied".to_owned(),
+        Kind::TimedOut => "no answer; check the host, the port and firewalls".to_owned(),
+        Kind::HostUnreachable | Kind::NetworkUnreachable => "the host can't be reached".to_owned(),
+        Kind::UnexpectedEof
+        | Kind::BrokenPipe
+        | Kind::ConnectionReset
+        | Kind::ConnectionAborted => "the connection was lost; run again".to_owned(),
+        Kind::InvalidData if error.to_string().contains("invalid peer certificate") => format!(
+            "the TLS handshake failed: {error}; the server needs a valid certificate issued by a \
+             trusted CA, and not the CA's own certificate"
+        ),
+        Kind::InvalidData => format!("the TLS handshake failed: {error}"),
+        _ if error.to_string().contains("lookup") => {
+            format!("the host's name can't be resolved: {error}")
+        }
+        _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_privilege_is_named() {
+        assert_eq!(
+            describe_server_error(1142, "ALTER command denied to user 'a'@'b' for table 't'"),
+            "the privilege ALTER is missing: ALTER command denied to user 'a'@'b' for table 't'"
+        );
+    }
+
+    #[test]
+    fn an_unknown_error_keeps_its_number() {
+        assert_eq!(describe_server_error(1, "Odd."), "Odd (error 1)");
+    }
+}

@@ -1,0 +1,64 @@
+//! The advisory lock that serialises runs on one database.
+
+use std::time::Duration;
+
+use super::{Connection, Error, error};
+use crate::mysql::sql;
+use crate::plan::Holder;
+
+/// Returns the holder of the lock that [`apply`](super::apply()) takes, or `None` if it is free.
+///
+/// # Errors
+/// Fails if the query fails.
+pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, Error> {
+    let doing = "reading the lock status";
+    let name = name(connection);
+    let sets = connection
+        .query(format!("SELECT IS_USED_LOCK({name}); SHOW PROCESSLIST"))
+        .await
+        .complete(doing)?;
+    let [used, processes] = &*sets else { return Ok(None) };
+    let Some(id) = used.first().and_then(|row| row.number(0)) else { return Ok(None) };
+    let process = processes.iter().find(|row| row.number(0) == Some(id));
+    let cell = |n| process.map(|row| row.text(n)).filter(|text| !text.is_empty());
+    Ok(Some(Holder { connection: id, user: cell(1), host: cell(2) }))
+}
+
+/// Takes the lock, or fails with its holder after `wait`.
+pub(super) async fn lock(connection: &mut Connection, wait: Duration) -> Result<(), Error> {
+    let query = format!("SELECT GET_LOCK({}, {})", name(connection), wait.as_secs());
+    // The holder may release the lock between the timeout and the status query.
+    for _ in 0..3 {
+        let answer = connection.query(query.clone()).await;
+        match &answer.error {
+            Some(error) if error::is_lost(error) => {
+                return Err(Error::server("taking the lock", error));
+            }
+            Some(error) => return Err(Error::LockUnavailable(error::describe(error))),
+            None if answer.sets.iter().flatten().any(|row| row.number(0) == Some(1)) => {
+                return Ok(());
+            }
+            None => {}
+        }
+        if let Some(holder) = lock_status(connection).await? {
+            return Err(Error::Locked { holder, waited: wait });
+        }
+    }
+    Err(Error::LockUnavailable("GET_LOCK fails although the lock is free".to_owned()))
+}
+
+/// Releases the lock. Errors are ignored: a lost connection releases it too.
+pub(super) async fn unlock(connection: &mut Connection) {
+    let name = name(connection);
+    connection.query(format!("SELECT RELEASE_LOCK({name})")).await;
+}
+
+/// Returns the quoted lock name. The database name is hashed (FNV-1a) to fit MySQL's limit of 64
+/// characters. The hash must stay the same across versions.
+fn name(connection: &Connection) -> String {
+    let database = connection.server().table_key(connection.database());
+    let hash = database.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    });
+    sql::string(&format!("doudou-ddl:{hash:016x}"))
+}

@@ -1,0 +1,176 @@
+//! Connects and logs in, with or without TLS.
+
+use std::net::IpAddr;
+
+use sqlx::ConnectOptions as _;
+use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlSslMode};
+
+use super::{ConnectOptions, Error, Tls, error, relay};
+use crate::mysql::sql;
+
+/// A connection, and the driver's options for further ones like it.
+type Login = (MySqlConnection, MySqlConnectOptions);
+
+/// Connects and logs in. Each way in which TLS is weaker than it appears is added to `warnings`.
+pub(super) async fn open(
+    options: &ConnectOptions,
+    warnings: &mut Vec<String>,
+) -> Result<Login, Error> {
+    check(options)?;
+    let failed = |error: &sqlx::Error| Error::Connect {
+        to: options.to_string(),
+        message: match error::code(error) {
+            Some(1049) => format!(
+                "there is no such database; create it: CREATE DATABASE {}",
+                sql::identifier(&options.schema)
+            ),
+            Some(1045) if options.socket.is_some() && options.tls == Tls::Disabled => format!(
+                "{}, or the account uses caching_sha2_password, which needs TLS on sockets",
+                error::describe(error)
+            ),
+            _ => error::describe(error),
+        },
+    };
+    tokio::time::timeout(options.connect_timeout, log_in(options, warnings))
+        .await
+        .map_err(|_| Error::Connect {
+            to: options.to_string(),
+            message: format!(
+                "no answer within {} s; check the host, the port and firewalls",
+                options.connect_timeout.as_secs()
+            ),
+        })?
+        .map_err(|error| failed(&error))
+}
+
+fn check(options: &ConnectOptions) -> Result<(), Error> {
+    if options.schema.is_empty() {
+        return Err(Error::Options(
+            "no database is named: add it after the host, as in mysql://host/database".to_owned(),
+        ));
+    }
+    if let Some(charset) = &options.charset
+        && !["utf8mb4", "utf8mb3", "utf8"].contains(&&*charset.to_ascii_lowercase())
+    {
+        return Err(Error::Options(format!(
+            "the connection's charset `{charset}` can't carry every name and comment: leave it \
+             out or write utf8mb4; tables have their own charset"
+        )));
+    }
+    if options.tls_cert.is_some() != options.tls_key.is_some() {
+        return Err(Error::Options(
+            "the client certificate and its key must be given together".to_owned(),
+        ));
+    }
+    for (file, label) in [
+        (&options.tls_ca, "CERTIFICATE"),
+        (&options.tls_cert, "CERTIFICATE"),
+        (&options.tls_key, "PRIVATE KEY"),
+    ] {
+        let Some(file) = file else { continue };
+        let invalid = |problem| Error::Options(format!("{} {problem}", file.display()));
+        let pem =
+            std::fs::read(file).map_err(|error| invalid(format!("can't be read: {error}")))?;
+        if !String::from_utf8_lossy(&pem).contains(&format!("{label}-----")) {
+            return Err(invalid(format!("holds no {} in PEM format", label.to_lowercase())));
+        }
+    }
+    Ok(())
+}
+
+/// Logs in. `Preferred` falls back to plain text, but never after a failed verification.
+async fn log_in(
+    options: &ConnectOptions,
+    warnings: &mut Vec<String>,
+) -> Result<Login, sqlx::Error> {
+    let has_ca = options.tls_ca.is_some();
+    if options.tls == Tls::Disabled && (has_ca || options.tls_cert.is_some()) {
+        warnings.push("TLS is disabled, so the certificate files are not used".to_owned());
+    }
+    if options.tls == Tls::VerifyCa && !has_ca {
+        warnings.push(
+            "verify_ca without a CA file accepts any public certificate for any name: set \
+             `tls-ca`, or use `tls=verify_identity`"
+                .to_owned(),
+        );
+    }
+    let driver = match options.tls {
+        Tls::Disabled => direct(options, MySqlSslMode::Disabled),
+        _ if has_ca => relay::route(account(options), options)?,
+        Tls::Preferred if is_local(options) => direct(options, MySqlSslMode::Preferred),
+        // The driver's own fall-back would be silent.
+        Tls::Preferred | Tls::Required => direct(options, MySqlSslMode::Required),
+        Tls::VerifyCa => direct(options, MySqlSslMode::VerifyCa),
+        Tls::VerifyIdentity => direct(options, MySqlSslMode::VerifyIdentity),
+    };
+    let error = match driver.connect().await {
+        Err(error) if options.tls == Tls::Preferred => error,
+        result => return Ok((result?, driver)),
+    };
+    let (mode, cause) = match (error.to_string().contains(error::NO_TLS), has_ca) {
+        (true, true) => {
+            (MySqlSslMode::Disabled, "the server offers no TLS, so the CA file is not used".into())
+        }
+        (true, false) => (MySqlSslMode::Preferred, "the server offers no TLS".into()),
+        (false, false) if is_failed_handshake(&error) => (MySqlSslMode::Disabled, cause_of(&error)),
+        (false, _) => return Err(error),
+    };
+    let driver = direct(options, mode);
+    let connection = driver.connect().await?;
+    warnings.push(format!(
+        "the connection to the database is not encrypted: {cause}; `tls=required` in the URL \
+         refuses this, and `tls=disabled` accepts it"
+    ));
+    Ok((connection, driver))
+}
+
+/// Returns the driver's options without the address and TLS.
+fn account(options: &ConnectOptions) -> MySqlConnectOptions {
+    let driver = MySqlConnectOptions::new()
+        .username(&options.user)
+        .database(&options.schema)
+        // `session::configure` sets these itself.
+        .pipes_as_concat(false)
+        .no_engine_substitution(false)
+        .timezone(None)
+        .set_names(false)
+        .disable_statement_logging();
+    match options.password.as_ref().filter(|password| !password.is_empty()) {
+        Some(password) => driver.password(password),
+        None => driver,
+    }
+}
+
+/// Returns the driver's options for a connection without the relay.
+fn direct(options: &ConnectOptions, mode: MySqlSslMode) -> MySqlConnectOptions {
+    let mut driver = account(options).host(&options.host).port(options.port).ssl_mode(mode);
+    if let Some(socket) = &options.socket {
+        driver = driver.socket(socket);
+    }
+    if let (Some(cert), Some(key)) = (&options.tls_cert, &options.tls_key) {
+        driver = driver.ssl_client_cert(cert).ssl_client_key(key);
+    }
+    driver
+}
+
+/// Whether the connection never leaves this machine.
+fn is_local(options: &ConnectOptions) -> bool {
+    options.socket.is_some()
+        || options.host.eq_ignore_ascii_case("localhost")
+        || options.host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+}
+
+fn is_failed_handshake(error: &sqlx::Error) -> bool {
+    match error {
+        sqlx::Error::Tls(_) => true,
+        sqlx::Error::Io(error) => error.kind() == std::io::ErrorKind::InvalidData,
+        _ => false,
+    }
+}
+
+fn cause_of(error: &sqlx::Error) -> String {
+    match error {
+        sqlx::Error::Io(error) => format!("the TLS handshake failed: {error}"),
+        error => error::describe(error),
+    }
+}

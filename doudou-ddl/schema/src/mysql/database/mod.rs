@@ -1,0 +1,40 @@
+//! Reads and changes MySQL and MariaDB databases.
+//!
+//! [`inspect()`] reads the database of a [`Connection`], [`plan()`] compares it with the structs,
+//! and [`apply()`] executes the plan. Queries are batched over the text protocol to keep the number
+//! of round trips low.
+
+mod apply;
+mod connection;
+mod error;
+mod expressions;
+mod foreign_keys;
+mod inspect;
+mod link;
+mod lock;
+mod login;
+mod monitor;
+mod options;
+mod plan;
+mod preflight;
+mod relay;
+mod reverse;
+mod scratch;
+mod session;
+mod trial;
+mod unicode;
+
+pub use apply::{apply, apply_without_lock};
+pub use connection::Connection;
+pub use inspect::{Inspected, inspect};
+pub use lock::lock_status;
+pub use options::{ConnectOptions, Tls};
+pub use plan::{Planned, plan};
+pub use reverse::{inspect_for_structs, server_spelling};
+pub use session::STRICT;
+pub use trial::ask;
+
+pub use crate::plan::{
+    Algorithm, ApplyOptions, Done, Error, Failed, Holder, Lock, Progress, Refusal, RefusedChange,
+    Report, Stage,
+};

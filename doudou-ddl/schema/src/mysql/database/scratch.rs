@@ -1,0 +1,67 @@
+//! Validates partitions, table options and special indexes, which temporary tables don't support,
+//! on an empty ordinary table. This writes to the database, so planning alone never does it.
+
+use std::collections::BTreeSet;
+
+use super::trial;
+use super::{Connection, Error, Refusal, error};
+use crate::mysql::model::{Schema, Server, Table};
+use crate::mysql::normalise::canonical;
+use crate::mysql::sql;
+use crate::plan::{Change, Plan};
+
+/// The name of the empty table. Inspection ignores it.
+pub(super) const SCRATCH: &str = "_doudou_ddl_scratch";
+const DOING: &str = "validating partitions and table options";
+
+/// Fails if the server rejects a table that a later statement of the plan creates or changes.
+pub(super) async fn validate(
+    connection: &mut Connection,
+    plan: &Plan,
+    declared: &Schema,
+) -> Result<(), Error> {
+    let server = connection.server().clone();
+    // If the first statement fails, nothing has changed.
+    let later = plan.statements.iter().skip(1).filter(|it| it.changes.iter().any(is_relevant));
+    let names: BTreeSet<_> = later.map(|it| server.table_key(&it.table)).collect();
+    let needs_trial = |table: &&Table| {
+        names.contains(&server.table_key(&table.name))
+            && trial::has_omitted_parts(table)
+            && is_local(table, &server)
+    };
+    let remove = format!("DROP TABLE IF EXISTS {SCRATCH}");
+    let mut refusals = Vec::new();
+    for table in declared.tables.iter().filter(needs_trial) {
+        let mut copy = table.clone();
+        SCRATCH.clone_into(&mut copy.name);
+        // Constraint names are unique in the database.
+        copy.checks.clear();
+        copy.indexes = trial::with_implicit_indexes(table, &server);
+        let create = sql::create_table(&copy, false, &server);
+        // The batch stops at its first error, so nothing is created that can't be dropped.
+        let answer = connection.query(format!("{remove}; {create}; {remove}")).await;
+        let Some(error) = answer.error else { continue };
+        if error::is_lost(&error) {
+            return Err(Error::server(DOING, &error));
+        }
+        let message = error::describe(&error);
+        if answer.sets.len() != 1 || trial::is_about_temporary(&error) {
+            connection.warn(format!("continuing without {DOING}: {message}"));
+            break;
+        }
+        let message = message.replace(SCRATCH, &table.name);
+        refusals.push(Refusal { table: table.name.clone(), message });
+    }
+    if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
+}
+
+fn is_relevant(change: &Change) -> bool {
+    ["table", "partitions", "engine", "row format", "option"].contains(&&*change.object)
+        || ["fulltext (", "spatial ("].iter().any(|kind| change.reason.contains(kind))
+}
+
+/// Whether the engine owns its data. Other engines may touch files or servers that options name.
+fn is_local(table: &Table, server: &Server) -> bool {
+    let engine = canonical(table, server).options.engine;
+    matches!(engine.as_deref(), Some("InnoDB" | "MyISAM" | "Aria" | "MEMORY"))
+}

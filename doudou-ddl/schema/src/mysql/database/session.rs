@@ -1,0 +1,233 @@
+//! Reads the server's properties and configures the session.
+
+use std::time::Duration;
+
+use super::link::{Link, Row};
+use super::{Error, error};
+use crate::mysql::model::{Charsets, Flavor, Server};
+
+/// The `sql_mode` of every session: truncation is an error, zero dates are accepted, and 0 in an
+/// `AUTO_INCREMENT` column is kept.
+pub const STRICT: &str = "STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO";
+
+/// Session variables that are set where the server has them. Other values would hide parts of a
+/// definition, or abort long counts and statements.
+const SETTINGS: [(&str, &str); 8] = [
+    ("max_execution_time", "0"),
+    ("max_statement_time", "0"),
+    ("show_create_table_verbosity", "OFF"),
+    ("show_gipk_in_create_table_and_information_schema", "ON"),
+    ("sql_big_selects", "ON"),
+    ("sql_notes", "ON"),
+    ("sql_quote_show_create", "ON"),
+    ("wait_timeout", "28800"),
+];
+
+/// Variables that affect the meaning or validity of definitions.
+const PROPERTIES: [&str; 10] = [
+    "binlog_format",
+    "character_set_collations",
+    "default_collation_for_utf8mb4",
+    "innodb_force_primary_key",
+    "log_bin",
+    "old_mode",
+    "restrict_fk_on_non_standard_key",
+    GENERATE_KEYS,
+    "sql_log_bin",
+    "sql_require_primary_key",
+];
+
+const GENERATE_KEYS: &str = "sql_generate_invisible_primary_key";
+const READING: &str = "reading the server's settings";
+/// The largest `lock_wait_timeout`, in seconds.
+const MAX_LOCK_WAIT: u64 = 31_536_000;
+
+/// Server settings that forbid otherwise valid definitions.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Policy {
+    /// The variable that requires every table to have a primary key, if one is on.
+    pub(super) primary_key: Option<&'static str>,
+    /// Whether foreign keys must reference a whole unique key.
+    pub(super) unique_references: bool,
+    /// Whether the binary log forbids adding a column with a non-deterministic default.
+    pub(super) deterministic_defaults: bool,
+}
+
+/// The properties of an open session.
+#[derive(Debug)]
+pub(super) struct Session {
+    pub(super) server: Server,
+    pub(super) database: String,
+    /// The result of `CONNECTION_ID()`.
+    pub(super) id: u64,
+    pub(super) policy: Policy,
+}
+
+/// Sets up a new session in two round trips. Settings that the server rejects are added to
+/// `warnings`.
+pub(super) async fn configure(
+    link: &mut Link,
+    lock_wait: Duration,
+    warnings: &mut Vec<String>,
+) -> Result<Session, Error> {
+    let names: Vec<_> = SETTINGS.iter().map(|(name, _)| *name).chain(PROPERTIES).collect();
+    // The limits are lifted first, because they apply to the queries of this batch too. MariaDB
+    // skips comments with a MySQL 5.7 version number.
+    let limits = format!(
+        "SET sql_select_limit = {} /*!50708 , max_execution_time = 0 */ \
+         /*M!100101 , max_statement_time = 0 */, sql_big_selects = 1",
+        i64::MAX
+    );
+    let batch = format!(
+        "SET NAMES utf8mb4; \
+         SET sql_mode = '{STRICT}', time_zone = '+00:00', autocommit = 1, foreign_key_checks = 1; \
+         SELECT VERSION(), @@version_comment, DATABASE(), @@character_set_database, \
+         @@collation_database, @@default_storage_engine, @@explicit_defaults_for_timestamp, \
+         @@lower_case_table_names, @@max_allowed_packet, CONNECTION_ID(); \
+         SELECT character_set_name, default_collate_name, maxlen \
+         FROM information_schema.character_sets; \
+         SELECT * FROM information_schema.collation_character_set_applicability; \
+         SHOW VARIABLES WHERE variable_name IN ('{}')",
+        names.join("', '")
+    );
+    let mut answer = link.query(format!("{limits}; {batch}")).await;
+    if answer.sets.is_empty() {
+        answer = link.query(batch).await;
+    }
+    let answer = answer.complete(READING)?;
+    let [.., facts, charsets, collations, variables] = &*answer else { return Err(incomplete()) };
+    let facts = facts.first().ok_or_else(incomplete)?;
+    let value = |name: &str| variables.iter().find(|row| row.text(0) == name).map(Row::last);
+    let is_on = |name: &str| value(name).is_some_and(|value| value == "ON");
+
+    let mut server = read_server(facts, read_charsets(charsets, collations, variables))?;
+    if server.mariadb(10, 6, 1)
+        && value("old_mode").is_some_and(|mode| !mode.contains("UTF8_IS_UTF8MB3"))
+    {
+        server.charsets.collations.insert("utf8_general_ci".to_owned(), "utf8mb4".to_owned());
+    }
+    if let Some(bytes) = facts.number(8) {
+        link.packet = bytes as usize;
+    }
+    let requires_key = ["sql_require_primary_key", "innodb_force_primary_key"]
+        .into_iter()
+        .find(|name| is_on(name));
+    let policy = Policy {
+        primary_key: requires_key.filter(|_| !is_on(GENERATE_KEYS)),
+        unique_references: is_on("restrict_fk_on_non_standard_key"),
+        deterministic_defaults: !server.is_mariadb()
+            && is_on("log_bin")
+            && is_on("sql_log_bin")
+            && value("binlog_format").is_none_or(|format| format != "STATEMENT"),
+    };
+
+    let seconds = lock_wait.as_secs().clamp(u64::from(!server.is_mariadb()), MAX_LOCK_WAIT);
+    let mut settings = vec![format!("lock_wait_timeout = {seconds}")];
+    let differing =
+        SETTINGS.iter().filter(|(name, desired)| value(name).is_some_and(|it| it != *desired));
+    settings.extend(differing.map(|(name, value)| format!("{name} = {value}")));
+    set(link, &settings, warnings).await?;
+    if is_on(GENERATE_KEYS) && requires_key.is_none() {
+        // This needs a privilege. Without it the server adds keys, which the comparison ignores.
+        set(link, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
+    }
+    Ok(Session { server, database: facts.text(2), id: facts.number(9).unwrap_or(0), policy })
+}
+
+/// Applies as many settings as possible. Proxies such as Vitess list variables that they can't set.
+async fn set(
+    link: &mut Link,
+    settings: &[String],
+    warnings: &mut Vec<String>,
+) -> Result<(), Error> {
+    if link.query(format!("SET {}", settings.join(", "))).await.error.is_none() {
+        return Ok(());
+    }
+    for setting in settings {
+        let Some(error) = link.query(format!("SET {setting}")).await.error else { continue };
+        if error::is_lost(&error) {
+            return Err(Error::server("setting session variables", &error));
+        }
+        warnings.push(format!("continuing without `{setting}`: {}", error::describe(&error)));
+    }
+    Ok(())
+}
+
+fn read_server(facts: &Row, charsets: Charsets) -> Result<Server, Error> {
+    let version = facts.text(0);
+    let mariadb = [0, 1].iter().any(|&n| facts.text(n).to_lowercase().contains("mariadb"));
+    let server = Server {
+        flavor: if mariadb { Flavor::MariaDb } else { Flavor::MySql },
+        version: read_version(&version),
+        charset: facts.text(3),
+        collation: facts.text(4),
+        engine: facts.text(5),
+        explicit_timestamps: facts.number(6) != Some(0),
+        lower_case_tables: facts.number(7) != Some(0),
+        charsets,
+    };
+    if !(server.mysql(5, 7, 0) || server.mariadb(10, 3, 0)) {
+        return Err(Error::TooOld(format!(
+            "server version {version} is not supported: use at least MySQL 5.7 or MariaDB 10.3"
+        )));
+    }
+    Ok(server)
+}
+
+fn incomplete() -> Error {
+    Error::Server {
+        doing: READING.to_owned(),
+        code: None,
+        message: "the response is incomplete; check that the server is MySQL or MariaDB".to_owned(),
+    }
+}
+
+/// Parses a version: `10.11.19-MariaDB-0+deb12u1` → 10, 11, 19.
+fn read_version(text: &str) -> (u16, u16, u16) {
+    let mut numbers =
+        text.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse().unwrap_or(0));
+    let mut next = || numbers.next().unwrap_or(0);
+    (next(), next(), next())
+}
+
+fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Charsets {
+    let mut known = Charsets::default();
+    for row in charsets {
+        known.defaults.insert(row.text(0), row.text(1));
+        known.widths.insert(row.text(0), row.number(2).unwrap_or(1) as u32);
+    }
+    for row in collations {
+        // MariaDB 10.10+ has the full name (`utf8mb4_uca1400_ai_ci`) in a third column.
+        let name = if row.bytes(2).is_some() { row.text(2) } else { row.text(0) };
+        known.collations.insert(name, row.text(1));
+    }
+    for row in variables {
+        match &*row.text(0) {
+            // utf8mb3=utf8mb3_uca1400_ai_ci,utf8mb4=utf8mb4_uca1400_ai_ci
+            "character_set_collations" => {
+                for pair in row.last().split(',') {
+                    if let Some((charset, collation)) = pair.split_once('=') {
+                        known.defaults.insert(charset.to_owned(), collation.to_owned());
+                    }
+                }
+            }
+            "default_collation_for_utf8mb4" => {
+                known.defaults.insert("utf8mb4".to_owned(), row.last());
+            }
+            _ => {}
+        }
+    }
+    known
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn versions_are_read() {
+        assert_eq!(read_version("10.11.19-MariaDB-0+deb12u1"), (10, 11, 19));
+        assert_eq!(read_version("8.0.46"), (8, 0, 46));
+        assert_eq!(read_version("9.7"), (9, 7, 0));
+    }
+}

@@ -1,0 +1,293 @@
+//! Compares the columns of one table.
+
+use super::counts;
+use super::loss::{self, Effect, Rows};
+use super::table::Pair;
+use crate::mysql::model::{
+    Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
+};
+use crate::mysql::sql::{identifier, string};
+use crate::plan::{Allow, AtStake, Change, Risk, Sign};
+
+/// The differences of a column that exists on both sides.
+pub(super) struct Difference {
+    /// Each aspect that changes.
+    pub(super) changes: Vec<Change>,
+    /// Whether the column is dropped and added again in the same statement.
+    pub(super) recreated: bool,
+    /// Whether foreign keys on the column must be dropped during the change.
+    pub(super) touches_keys: bool,
+}
+
+/// The names of the columns of `table` that `other` has too, in the order of `table`.
+pub(super) fn sequence(table: &Table, other: &Table) -> Vec<String> {
+    let shared = table.columns.iter().filter(|column| other.column(&column.name).is_some());
+    shared.map(|column| column.name.to_lowercase()).collect()
+}
+
+/// Returns the smallest set of columns to move so that `actual` has the order of `desired`.
+pub(super) fn moved(desired: &Table, actual: &Table) -> Vec<String> {
+    let (order, was) = (sequence(desired, actual), sequence(actual, desired));
+    let places: Vec<usize> =
+        order.iter().filter_map(|name| was.iter().position(|other| other == name)).collect();
+    let stay = longest_increasing(&places);
+    let moves = order.into_iter().enumerate().filter(|(at, _)| !stay.contains(at));
+    moves.map(|(_, name)| name).collect()
+}
+
+/// Returns the indices of a longest increasing subsequence.
+fn longest_increasing(values: &[usize]) -> Vec<usize> {
+    // `tails[n]` is the index of the smallest value that ends a subsequence of length n + 1.
+    let mut tails: Vec<usize> = Vec::new();
+    let mut before: Vec<Option<usize>> = Vec::with_capacity(values.len());
+    for (at, value) in values.iter().enumerate() {
+        let run = tails.partition_point(|tail| values[*tail] < *value);
+        before.push(run.checked_sub(1).map(|run| tails[run]));
+        match tails.get_mut(run) {
+            Some(tail) => *tail = at,
+            None => tails.push(at),
+        }
+    }
+    let mut places = Vec::with_capacity(tails.len());
+    let mut next = tails.last().copied();
+    while let Some(at) = next {
+        places.push(at);
+        next = before[at];
+    }
+    places.reverse();
+    places
+}
+
+/// Returns the column-level check, which only MariaDB keeps.
+pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check> {
+    let is_own =
+        |check: &&Check| check.column.as_deref().is_some_and(|name| same_name(name, column));
+    table.checks.iter().find(is_own)
+}
+
+/// Compares the desired and the actual definition of a column.
+pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> Difference {
+    let mut collected =
+        Changes { pair, object: format!("column `{}`", desired.name), changes: Vec::new() };
+    let c = identifier(pair.old_name(&actual.name));
+    let (stored, was_stored) = (kind(desired), kind(actual));
+    let computed = was_stored.is_some() && stored.is_some();
+
+    let (mut restored, mut replaced) = (false, false);
+    if desired.ty != actual.ty {
+        let effect = match computed {
+            true => Effect::Fits,
+            false => loss::of_type(actual, desired, &c, pair.server),
+        };
+        // MariaDB can't lengthen a VARCHAR that a foreign key uses.
+        let held = pair.server.is_mariadb() && matches!(desired.ty, ColumnType::Varchar(_));
+        restored = effect != Effect::Unchanged || held;
+        replaced = matches!(effect, Effect::Inconvertible(_));
+        collected.effect(format!("{} → {}", actual.ty, desired.ty), effect);
+    }
+    let recoded = desired.charset != actual.charset;
+    // MariaDB stores JSON as utf8mb4 text.
+    let was_json = actual.ty == ColumnType::Json && desired.charset.is_some();
+    if was_json && desired.charset.as_deref() != Some("utf8mb4") {
+        let text = Column { charset: Some("utf8mb4".to_owned()), ..actual.clone() };
+        let reason = format!("charset utf8mb4 → {}", or_none(&desired.charset));
+        collected.effect(reason, loss::of_charset(&text, desired, &c, pair.server));
+    }
+    if recoded && actual.charset.is_some() && desired.charset.is_some() {
+        let reason =
+            format!("charset {} → {}", or_none(&actual.charset), or_none(&desired.charset));
+        let effect = match computed {
+            true => Effect::Fits,
+            false => loss::of_charset(actual, desired, &c, pair.server),
+        };
+        collected.effect(reason, effect);
+    }
+    let recollated = !recoded && desired.collation != actual.collation;
+    if recollated {
+        let (before, after) = (or_none(&actual.collation), or_none(&desired.collation));
+        collected.note(format!("collation {before} → {after}"), Risk::Rebuild);
+    }
+    if desired.nullable != actual.nullable {
+        collected.nullability(desired, &c);
+    }
+    if desired.default != actual.default {
+        let (before, after) = (show(actual.default.as_ref()), show(desired.default.as_ref()));
+        collected.note(format!("default {before} → {after}"), Risk::Safe);
+    }
+    if desired.on_update != actual.on_update {
+        collected.switch("ON UPDATE CURRENT_TIMESTAMP", desired.on_update.is_some());
+    }
+    if desired.auto_increment != actual.auto_increment {
+        collected.switch("AUTO_INCREMENT", desired.auto_increment);
+    }
+    let recreated = collected.generated(desired, actual, &c) || replaced;
+    if desired.srid != actual.srid {
+        collected.srid(desired.srid, &c);
+    }
+    if desired.comment != actual.comment {
+        collected.note(format!("comment {}", string(&desired.comment)), Risk::Safe);
+    }
+    if desired.invisible != actual.invisible {
+        collected.switch("INVISIBLE", desired.invisible);
+    }
+    collected.check(own_check(&pair.desired, &desired.name), own_check(&pair.actual, &actual.name));
+    let tightened = actual.nullable && !desired.nullable;
+    let counts = desired.auto_increment != actual.auto_increment;
+    let touches_keys = restored || recoded || recollated || recreated || tightened || counts;
+    Difference { changes: collected.changes, recreated, touches_keys }
+}
+
+fn kind(column: &Column) -> Option<bool> {
+    column.generated.as_ref().map(|generated| generated.stored)
+}
+
+fn or_none(name: &Option<String>) -> &str {
+    name.as_deref().unwrap_or("none")
+}
+
+/// Formats a default for display.
+fn show(default: Option<&DefaultValue>) -> String {
+    match default {
+        None => "none".to_owned(),
+        Some(DefaultValue::Literal(text)) => string(text),
+        Some(DefaultValue::Bits(bits)) => format!("b'{bits:b}'"),
+        Some(DefaultValue::Bytes(bytes)) => {
+            let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!("x'{digits}'")
+        }
+        Some(DefaultValue::CurrentTimestamp(0)) => "CURRENT_TIMESTAMP".to_owned(),
+        Some(DefaultValue::CurrentTimestamp(digits)) => format!("CURRENT_TIMESTAMP({digits})"),
+        Some(DefaultValue::Expression(sql)) => format!("({sql})"),
+    }
+}
+
+/// Collects the changes of one column.
+struct Changes<'a> {
+    pair: &'a Pair<'a>,
+    object: String,
+    changes: Vec<Change>,
+}
+
+impl Changes<'_> {
+    fn push(&mut self, reason: String, risk: Risk, allow: Option<Allow>, rows: Option<Rows>) {
+        let at_stake = rows.map(|rows| self.pair.count(&rows));
+        let (object, sign) = (self.object.clone(), Sign::Change);
+        self.changes.push(Change { sign, object, reason, risk, allow, at_stake });
+    }
+
+    fn note(&mut self, reason: String, risk: Risk) {
+        self.push(reason, risk, None, None);
+    }
+
+    fn switch(&mut self, what: &str, on: bool) {
+        self.note(if on { what.to_owned() } else { format!("no {what}") }, Risk::Safe);
+    }
+
+    fn effect(&mut self, reason: String, effect: Effect) {
+        match effect {
+            Effect::Unchanged => self.note(reason, Risk::Safe),
+            Effect::Fits => self.note(reason, Risk::Rebuild),
+            Effect::Fails(rows) => self.push(reason, Risk::MayFail, None, Some(rows)),
+            Effect::Loses(rows) | Effect::Inconvertible(rows) => {
+                self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
+            }
+        }
+    }
+
+    fn nullability(&mut self, desired: &Column, c: &str) {
+        if desired.nullable {
+            return self.note("NOT NULL → NULL".to_owned(), Risk::Rebuild);
+        }
+        let rows = Rows { condition: format!("{c} IS NULL"), what: "rows that are NULL".into() };
+        let reason = "NULL → NOT NULL".to_owned();
+        // Replacing NULL in a foreign key column would create orphans.
+        let refers = self.pair.desired.foreign_keys.iter().flat_map(|key| &key.columns);
+        let refers = refers.into_iter().any(|name| same_name(name, &desired.name));
+        match desired.generated.is_some() || refers {
+            true => self.push(reason, Risk::MayFail, None, Some(rows)),
+            false => self.push(reason, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
+        }
+    }
+
+    fn srid(&mut self, desired: Option<u32>, c: &str) {
+        let Some(srid) = desired else {
+            return self.note("no SRID".to_owned(), Risk::Rebuild);
+        };
+        let (condition, what) = (format!("ST_SRID({c}) <> {srid}"), "rows of another SRID".into());
+        self.effect(format!("SRID {srid}"), Effect::Fails(Rows { condition, what }));
+    }
+
+    /// Compares the generation expressions. Returns whether the column must be recreated.
+    fn generated(&mut self, desired: &Column, actual: &Column, c: &str) -> bool {
+        let word = |stored: bool| if stored { "STORED" } else { "VIRTUAL" };
+        match (&desired.generated, &actual.generated) {
+            (None, None) => false,
+            (Some(new), Some(old)) if new.stored != old.stored => {
+                self.note(format!("{} → {}", word(old.stored), word(new.stored)), Risk::Rebuild);
+                true
+            }
+            (Some(new), Some(old)) => {
+                if new.expression != old.expression {
+                    let reason = format!("({}) → ({})", old.expression, new.expression);
+                    self.note(reason, Risk::Rebuild);
+                }
+                false
+            }
+            (None, Some(_)) => {
+                self.note("no longer generated; values are kept".to_owned(), Risk::Rebuild);
+                false
+            }
+            (Some(new), None) => {
+                let reason = format!("now generated: ({})", new.expression);
+                let what = "rows whose value is replaced".to_owned();
+                let rows = Rows { condition: format!("{c} IS NOT NULL"), what };
+                self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
+                true
+            }
+        }
+    }
+
+    fn check(&mut self, desired: Option<&Check>, actual: Option<&Check>) {
+        if desired.map(|check| &check.expression) == actual.map(|check| &check.expression) {
+            return;
+        }
+        match desired {
+            None => self.note("no CHECK".to_owned(), Risk::Safe),
+            Some(check) => {
+                let rows = counts::violating(self.pair, &check.expression);
+                self.push(format!("CHECK ({})", check.expression), Risk::MayFail, None, rows);
+            }
+        }
+    }
+}
+
+/// Describes dropping a column.
+pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
+    let object = format!("column `{}`", actual.name);
+    let (sign, reason) = (Sign::Remove, actual.ty.to_string());
+    if actual.generated.is_some() {
+        let reason = format!("{reason}, generated");
+        return Change { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None };
+    }
+    if actual.name == GENERATED_KEY && pair.actual.has_generated_key(pair.server) {
+        let reason = "the invisible primary key that the server generated".to_owned();
+        return Change { risk: Risk::Rebuild, ..Change::safe(sign, object, reason) };
+    }
+    let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&actual.name)));
+    let at_stake: AtStake = pair.count(&Rows { condition, what: "rows that hold a value".into() });
+    let (risk, allow) = (Risk::LosesData, Some(Allow::Drop));
+    Change { sign, object, reason, risk, allow, at_stake: Some(at_stake) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::longest_increasing;
+
+    #[test]
+    fn the_longest_increasing_subsequence_is_found() {
+        assert_eq!(longest_increasing(&[0, 1, 2]), [0, 1, 2]);
+        assert_eq!(longest_increasing(&[2, 0, 1]), [1, 2]);
+        assert_eq!(longest_increasing(&[1, 0, 3, 2]).len(), 2);
+        assert_eq!(longest_increasing(&[]), [0; 0]);
+    }
+}

@@ -1,0 +1,93 @@
+//! The collation of text for which the struct states none.
+//!
+//! The server would use the *implied* collation: that of the database, or the default of a stated
+//! `utf8mb4`. It is replaced if its charset lacks characters or it takes all emoji for equal.
+
+use std::collections::BTreeMap;
+
+use crate::mysql::model::Server;
+use crate::mysql::normalise::effective_collation;
+
+/// The case-insensitive collation that tells emoji apart on all supported servers.
+pub(super) const PORTABLE: &str = "utf8mb4_unicode_520_ci";
+const BINARY: &str = "utf8mb4_bin";
+
+/// The case-insensitive collations of utf8mb4 that are not for a particular language.
+const GENERAL: [&str; 5] = [
+    "utf8mb4_0900_ai_ci",
+    "utf8mb4_general_ci",
+    "utf8mb4_uca1400_ai_ci",
+    PORTABLE,
+    "utf8mb4_unicode_ci",
+];
+
+pub(super) struct Defaults<'a> {
+    server: &'a Server,
+    /// The default collation of the database.
+    pub(super) database: String,
+    /// The default collation of utf8mb4.
+    pub(super) utf8mb4: String,
+    /// The number of columns that have or state each collation.
+    uses: BTreeMap<String, usize>,
+}
+
+impl<'a> Defaults<'a> {
+    pub(super) fn new(server: &'a Server) -> Self {
+        let of = |charset, collation| {
+            effective_collation(Some(charset), collation, &server.collation, server)
+        };
+        let database = of(&server.charset, Some(&*server.collation));
+        Self { server, database, utf8mb4: of("utf8mb4", None), uses: BTreeMap::new() }
+    }
+
+    pub(super) fn count_use(&mut self, collation: String) {
+        *self.uses.entry(collation).or_default() += 1;
+    }
+
+    fn uses(&self, collation: &str) -> usize {
+        self.uses.get(collation).copied().unwrap_or(0)
+    }
+
+    /// Returns the collation for new text. Servers refuse to compare two case-insensitive
+    /// collations of one charset, so the one that other columns have wins.
+    pub(super) fn for_new<'s>(&'s self, implied: &'s str) -> &'s str {
+        if holds_all_characters(implied) {
+            let uses = self.uses(implied);
+            let better = self.successor(implied).filter(|it| uses == 0 || self.uses(it) > uses);
+            return better.unwrap_or(implied);
+        }
+        if !implied.ends_with("_ci") {
+            return BINARY;
+        }
+        let used = GENERAL.into_iter().filter(|it| self.uses(it) > 0);
+        used.max_by_key(|it| self.uses(it)).unwrap_or_else(|| self.for_new(&self.utf8mb4))
+    }
+
+    /// Whether existing text keeps its collation: it is the implied one, or one that
+    /// [`for_new`](Self::for_new) may have chosen.
+    pub(super) fn keeps(&self, implied: &str, existing: &str) -> bool {
+        existing == implied
+            || match (holds_all_characters(implied), implied.ends_with("_ci")) {
+                (true, _) => self.successor(implied) == Some(existing),
+                (false, true) => GENERAL.contains(&existing),
+                (false, false) => existing == BINARY,
+            }
+    }
+
+    /// Returns the replacement for a collation in which all characters above U+FFFF are equal.
+    pub(super) fn successor(&self, collation: &str) -> Option<&'static str> {
+        let successor = match collation {
+            "utf8mb4_general_ci" | "utf8mb4_unicode_ci" => PORTABLE,
+            "utf8mb4_general_nopad_ci" | "utf8mb4_unicode_nopad_ci" => {
+                "utf8mb4_unicode_520_nopad_ci"
+            }
+            _ => return None,
+        };
+        self.server.charsets.collations.contains_key(successor).then_some(successor)
+    }
+}
+
+fn holds_all_characters(collation: &str) -> bool {
+    let charset = collation.split('_').next();
+    matches!(charset, Some("utf8mb4" | "utf16" | "utf16le" | "utf32" | "gb18030" | "binary"))
+}

@@ -1,0 +1,60 @@
+//! Completes declared tables with the choices that depend on the database: the collations and the
+//! constraint names that the structs leave open.
+
+mod collations;
+mod defaults;
+mod names;
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::renames;
+use crate::mysql::model::{Schema, Server, Table};
+use crate::mysql::normalise::keep_former_collations;
+
+/// Declared tables with all choices made.
+#[derive(Debug)]
+pub struct Completed<'a> {
+    /// The tables, in the order of their declaration.
+    pub tables: Vec<Cow<'a, Table>>,
+    /// Warnings about new keys that can't tell all characters apart.
+    #[cfg_attr(not(feature = "mysql"), expect(dead_code))]
+    pub warnings: Vec<String>,
+}
+
+/// A declared table, and its definition in the database if it exists.
+struct Entry<'a, 'b> {
+    table: Cow<'a, Table>,
+    old: Option<&'b Table>,
+}
+
+/// Whether a table without a stated collation may get another one than the database's default,
+/// although that is of utf8mb4.
+pub fn replaces_default_collation(server: &Server) -> bool {
+    let defaults = defaults::Defaults::new(server);
+    defaults.successor(&defaults.database).is_some()
+}
+
+/// Completes the tables. Each choice that the database has already made is kept.
+pub fn complete<'a>(declared: &'a Schema, actual: &Schema, server: &Server) -> Completed<'a> {
+    let existing = actual.matcher(server);
+    // In a chain of renames, the table with the declared name is not the one that is meant.
+    let renames = renames::of_tables(&declared.tables, &actual.tables);
+    let old_names: BTreeMap<_, _> = renames.iter().map(|it| (&it.to, &it.from)).collect();
+    let vacated: BTreeSet<_> = renames.iter().map(|it| &it.from).collect();
+    let by_name = crate::mysql::model::by_name(&actual.tables);
+    let entry = |table: &'a Table| {
+        let old = match old_names.get(&table.name) {
+            Some(name) => by_name.get(name.as_str()).copied(),
+            None => existing(table).filter(|old| !vacated.contains(&old.name)),
+        };
+        let table =
+            old.map_or(Cow::Borrowed(table), |old| keep_former_collations(table, old, server));
+        Entry { table, old }
+    };
+    let mut entries: Vec<_> = declared.tables.iter().map(entry).collect();
+    let warnings = collations::choose(&mut entries, actual, server);
+    names::of_foreign_keys(&mut entries, actual);
+    names::of_checks(&mut entries, server);
+    Completed { tables: entries.into_iter().map(|entry| entry.table).collect(), warnings }
+}

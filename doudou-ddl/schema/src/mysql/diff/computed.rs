@@ -1,0 +1,79 @@
+//! Counts the rows for which the server can't compute and store a column's value.
+
+use super::counts::{self, rounded};
+use super::table::Pair;
+use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
+use crate::mysql::sql::identifier;
+use crate::plan::{AtStake, Change, Risk, Sign, UNSTORABLE};
+
+/// Returns the change that fills a column from its expression or counter, if rows can block it.
+/// `actual` is `None` for a new column.
+pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>) -> Option<Change> {
+    let rows = match actual {
+        None if desired.auto_increment => beyond_counter(pair, &desired.ty)?,
+        _ => {
+            let value = format!("({})", evaluated_expression(pair, desired, actual)?);
+            let mut condition = exceeds(&value, &desired.ty);
+            if !desired.nullable {
+                condition = format!("{value} IS NULL OR {condition}");
+            }
+            pair.count(&counts::matching(pair, &condition, UNSTORABLE)?)
+        }
+    };
+    let object = format!("column `{}`", desired.name);
+    let change = Change::safe(Sign::Change, object, "computed for every row".to_owned());
+    Some(Change { risk: Risk::MayFail, at_stake: Some(rows), ..change })
+}
+
+/// Returns the expression that `ALTER TABLE` evaluates for each row.
+fn evaluated_expression<'a>(
+    pair: &Pair<'_>,
+    desired: &'a Column,
+    actual: Option<&Column>,
+) -> Option<&'a str> {
+    match (&desired.generated, &desired.default) {
+        (Some(generated), _) => {
+            let mut indexed =
+                pair.desired.indexes.iter().flat_map(crate::mysql::model::Index::columns);
+            let is_stored = generated.stored || indexed.any(|it| same_name(it, &desired.name));
+            let is_new = actual.is_none_or(|it| it.generated != desired.generated);
+            let is_retyped = actual.is_some_and(|it| it.ty != desired.ty);
+            (is_retyped || is_new && (is_stored || !desired.nullable))
+                .then_some(&*generated.expression)
+        }
+        (None, Some(DefaultValue::Expression(sql))) if actual.is_none() => Some(sql),
+        _ => None,
+    }
+}
+
+/// Returns the condition under which `value` is too large for `ty`.
+fn exceeds(value: &str, ty: &ColumnType) -> String {
+    match ty {
+        ColumnType::Integer { kind, unsigned, .. } => {
+            let (min, max) = kind.range(*unsigned);
+            format!("ROUND({value} + 0) NOT BETWEEN {min} AND {max}")
+        }
+        ColumnType::Decimal { precision, scale, .. } => {
+            let zeros = "0".repeat(precision.saturating_sub(*scale).into());
+            format!("ABS(ROUND({value} + 0, {scale})) >= 1{zeros}")
+        }
+        ColumnType::Char(n) | ColumnType::Varchar(n) => {
+            format!("CHAR_LENGTH(RTRIM({value})) > {n}")
+        }
+        ColumnType::Binary(n) | ColumnType::Varbinary(n) => format!("LENGTH({value}) > {n}"),
+        // Never true, but the count fails if the value can't be evaluated.
+        _ => format!("LENGTH({}) < 0", rounded(value.to_owned(), ty)),
+    }
+}
+
+/// Counts the rows for which a small `AUTO_INCREMENT` type has no number left.
+fn beyond_counter(pair: &Pair<'_>, ty: &ColumnType) -> Option<AtStake> {
+    let ColumnType::Integer { kind, unsigned, .. } = ty else { return None };
+    let (_, max) = kind.range(*unsigned);
+    let table = identifier(&pair.original.name);
+    (max <= u32::MAX.into()).then(|| AtStake {
+        query: format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}"),
+        what: UNSTORABLE.to_owned(),
+        rows: None,
+    })
+}

@@ -1,0 +1,326 @@
+//! Builds the queries that count rows which would violate a constraint.
+//!
+//! The queries run before the plan does, so each column is replaced by an expression for the value
+//! that it will have: its converted current value, or the initial value of a new column.
+
+use super::loss::{self, Rows};
+use super::table::Pair;
+use crate::mysql::model::{
+    Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
+};
+use crate::mysql::sql::{self, identifier, string};
+use crate::plan::{AtStake, NEW_COLUMN};
+
+/// Predicts the values of a table's columns after the plan has run.
+struct Projection<'a> {
+    pair: &'a Pair<'a>,
+    /// The first new column that was used and gets a value other than `NULL`.
+    new_column: Option<&'a str>,
+    /// Whether any used value may differ from the stored one, or compare differently.
+    converted: bool,
+    /// Whether any used value is random, and therefore assumed to be unique.
+    random: bool,
+    /// The columns being expanded, to stop at circular definitions.
+    expanding: Vec<&'a str>,
+}
+
+impl<'a> Projection<'a> {
+    fn new(pair: &'a Pair<'a>) -> Self {
+        Self { pair, new_column: None, converted: false, random: false, expanding: Vec::new() }
+    }
+
+    /// Returns the future value of a column as SQL, or `None` if it is unpredictable.
+    fn column(&mut self, name: &str) -> Option<String> {
+        let desired = self.pair.desired.column(name)?;
+        if self.expanding.contains(&&*desired.name) {
+            return None;
+        }
+        self.expanding.push(&desired.name);
+        let value = self.value(desired);
+        self.expanding.pop();
+        value
+    }
+
+    fn value(&mut self, desired: &'a Column) -> Option<String> {
+        let actual = self.pair.actual.column(&desired.name).filter(|actual| {
+            actual.ty == desired.ty || !loss::are_inconvertible(&actual.ty, &desired.ty)
+        });
+        if let Some(generated) = &desired.generated {
+            let value = self.expression(&generated.expression)?;
+            self.converted |= actual.is_none_or(|actual| actual.generated != desired.generated);
+            return Some(collated(rounded(format!("({value})"), &desired.ty), desired));
+        }
+        let Some(actual) = actual else {
+            self.converted = true;
+            return self.initial(desired);
+        };
+        let stored = identifier(self.pair.old_name(&actual.name));
+        let mut value = stored.clone();
+        if matches!(
+            loss::of_type(actual, desired, &stored, self.pair.server),
+            loss::Effect::Loses(_)
+        ) {
+            value = match (&actual.ty, &desired.ty) {
+                // A value that is not a member becomes the empty string.
+                (
+                    ColumnType::Enum(_) | ColumnType::Char(_) | ColumnType::Varchar(_),
+                    ColumnType::Enum(members),
+                ) => format!("IF({value} NOT IN ({}), '', {value})", loss::list(members)),
+                _ => narrowed(value, &desired.ty),
+            };
+        }
+        // NULLs in an AUTO_INCREMENT column get distinct numbers.
+        if actual.nullable
+            && !desired.nullable
+            && !desired.auto_increment
+            && let Some(zero) = zero_value(&desired.ty)
+        {
+            value = format!("COALESCE({value}, {zero})");
+        }
+        if actual.collation != desired.collation {
+            value = collated(value, desired);
+        }
+        self.converted |= value != stored;
+        Some(value)
+    }
+
+    /// Returns the value that existing rows get for a new column.
+    fn initial(&mut self, column: &'a Column) -> Option<String> {
+        let value = match &column.default {
+            _ if column.auto_increment => return None,
+            None if column.nullable => return Some("NULL".to_owned()),
+            None => zero_value(&column.ty)?,
+            Some(DefaultValue::Expression(sql)) => self.expression(sql)?,
+            Some(DefaultValue::Bits(bits)) => bits.to_string(),
+            Some(literal) => sql::default_sql(literal, &column.ty, self.pair.server),
+        };
+        self.new_column.get_or_insert(&column.name);
+        Some(collated(format!("({value})"), column))
+    }
+
+    fn expression(&mut self, canonical: &str) -> Option<String> {
+        // Evaluating it would advance the sequence.
+        if canonical.contains("nextval(") || canonical.contains("next value for") {
+            return None;
+        }
+        self.random |= is_random(canonical);
+        sql::replace_names(canonical, |name| self.column(name))
+    }
+
+    fn key_part(&mut self, part: &IndexPart) -> Option<String> {
+        let value = match &part.key {
+            IndexKey::Column(name) => self.column(name)?,
+            // A multi-valued key is not a valid expression in a query.
+            IndexKey::Expression(sql) if sql.ends_with(" array)") => return None,
+            IndexKey::Expression(sql) => self.expression(sql)?,
+        };
+        Some(match part.prefix {
+            Some(length) => format!("LEFT({value}, {length})"),
+            None => value,
+        })
+    }
+
+    fn columns(&mut self, names: &[String]) -> Option<Vec<String>> {
+        if let [name] = names
+            && let Some(number) = self.row_number(name)
+        {
+            return Some(vec![number]);
+        }
+        names.iter().map(|name| self.column(name)).collect()
+    }
+
+    /// Returns the values of a new `AUTO_INCREMENT` column, in no particular order. The expression
+    /// is valid only in a select list.
+    fn row_number(&mut self, name: &str) -> Option<String> {
+        let Pair { desired, actual, server, .. } = self.pair;
+        let column = desired.column(name).filter(|it| it.auto_increment)?;
+        // An earlier counter would continue. MySQL 5.7 has no window functions.
+        if actual.column(name).is_some()
+            || actual.columns.iter().any(|it| it.auto_increment)
+            || !(server.is_mariadb() || server.mysql(8, 0, 2))
+        {
+            return None;
+        }
+        self.new_column.get_or_insert(&column.name);
+        Some(
+            "(ROW_NUMBER() OVER () - 1) * @@auto_increment_increment + @@auto_increment_offset"
+                .into(),
+        )
+    }
+
+    fn describe(&self, rows: &str) -> String {
+        match self.new_column {
+            Some(name) => format!("{rows}{NEW_COLUMN}`{name}`"),
+            None => rows.to_owned(),
+        }
+    }
+}
+
+/// Whether an expression gives each row a different value.
+fn is_random(canonical: &str) -> bool {
+    ["uuid(", "uuid_short(", "uuid_v", "sys_guid(", "rand(", "random_bytes("]
+        .iter()
+        .any(|call| canonical.contains(call))
+}
+
+/// Returns the implicit default of a `NOT NULL` column.
+fn zero_value(ty: &ColumnType) -> Option<String> {
+    use ColumnType as T;
+    Some(match ty {
+        T::Integer { .. } | T::Decimal { .. } | T::Float { .. } | T::Bit(_) | T::Year => "0".into(),
+        T::Char(_) | T::Varchar(_) | T::Text(_) | T::Set(_) | T::Varbinary(_) | T::Blob(_) => {
+            string("")
+        }
+        T::Binary(length) => format!("REPEAT(x'00', {length})"),
+        T::Enum(members) => string(members.first()?),
+        T::Date => string("0000-00-00"),
+        T::Time(_) => string("00:00:00"),
+        T::DateTime(_) | T::Timestamp(_) => string("0000-00-00 00:00:00"),
+        T::Json => string("null"),
+        T::Other(name) if name == "uuid" => string("00000000-0000-0000-0000-000000000000"),
+        T::Other(name) if name == "inet6" => string("::"),
+        T::Other(name) if name == "inet4" => string("0.0.0.0"),
+        T::Other(_) | T::Geometry(_) => return None,
+    })
+}
+
+/// Rounds a value to the precision of `ty`.
+pub(super) fn rounded(value: String, ty: &ColumnType) -> String {
+    match ty {
+        ColumnType::Integer { .. } => format!("CAST({value} AS DECIMAL(65,0))"),
+        ColumnType::Decimal { precision, scale, .. } => {
+            format!("CAST({value} AS DECIMAL({precision},{scale}))")
+        }
+        ColumnType::Date => format!("CAST({value} AS DATE)"),
+        ColumnType::Time(digits) => format!("CAST({value} AS TIME({digits}))"),
+        ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) => {
+            format!("CAST({value} AS DATETIME({digits}))")
+        }
+        _ => value,
+    }
+}
+
+/// Truncates, rounds or clamps a value as a lossy `ALTER TABLE` does.
+fn narrowed(value: String, ty: &ColumnType) -> String {
+    match ty {
+        ColumnType::Char(length) | ColumnType::Varchar(length) => {
+            format!("LEFT({value}, {length})")
+        }
+        ColumnType::Binary(length) => format!("CAST({value} AS BINARY({length}))"),
+        ColumnType::Varbinary(length) => format!("LEFT(CAST({value} AS BINARY), {length})"),
+        ColumnType::Integer { kind, unsigned, .. } => {
+            let (min, max) = kind.range(*unsigned);
+            format!("LEAST(GREATEST({}, {min}), {max})", rounded(value, ty))
+        }
+        _ => rounded(value, ty),
+    }
+}
+
+/// Gives a value the charset and collation of a text column.
+fn collated(value: String, column: &Column) -> String {
+    let (Some(charset), Some(collation)) = (&column.charset, &column.collation) else {
+        return value;
+    };
+    format!("(CONVERT({value} USING {charset}) COLLATE {})", identifier(collation))
+}
+
+/// Returns `value AS k0, value AS k1, …`.
+fn aliased(values: &[String]) -> String {
+    let values = values.iter().enumerate().map(|(n, value)| format!("{value} AS k{n}"));
+    values.collect::<Vec<_>>().join(", ")
+}
+
+fn for_keys(count: usize, separator: &str, term: impl Fn(usize) -> String) -> String {
+    (0..count).map(term).collect::<Vec<_>>().join(separator)
+}
+
+/// Whether column changes can create duplicates in an existing unique index.
+pub(super) fn affects_index(pair: &Pair<'_>, index: &Index) -> bool {
+    let mut projection = Projection::new(pair);
+    matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
+        && index.parts.iter().all(|part| projection.key_part(part).is_some())
+        && projection.converted
+}
+
+/// Whether column changes can alter the result of an existing check.
+pub(super) fn affects_check(pair: &Pair<'_>, expression: &str) -> bool {
+    let mut projection = Projection::new(pair);
+    projection.expression(expression).is_some() && projection.converted
+}
+
+/// Counts the surplus rows of a unique index. `None` if the server generates the key values.
+pub(super) fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
+    let mut projection = Projection::new(pair);
+    let keys: Vec<_> =
+        index.parts.iter().map(|part| projection.key_part(part)).collect::<Option<_>>()?;
+    if projection.random {
+        return None;
+    }
+    let query = format!(
+        "SELECT COALESCE(SUM(n - 1), 0) FROM (SELECT COUNT(*) AS n FROM (SELECT {} FROM {}) AS t \
+         WHERE {} GROUP BY {} HAVING COUNT(*) > 1) AS duplicates",
+        aliased(&keys),
+        identifier(&pair.original.name),
+        for_keys(keys.len(), " AND ", |n| format!("k{n} IS NOT NULL")),
+        for_keys(keys.len(), ", ", |n| format!("k{n}")),
+    );
+    Some(AtStake { query, what: projection.describe("rows with a duplicate value"), rows: None })
+}
+
+/// Selects the rows that will violate a check.
+pub(super) fn violating(pair: &Pair<'_>, expression: &str) -> Option<Rows> {
+    matching(pair, &format!("NOT ({expression})"), "rows that violate the check")
+}
+
+/// Selects the rows that will meet a condition whose column names are in backticks.
+pub(super) fn matching(pair: &Pair<'_>, condition: &str, what: &str) -> Option<Rows> {
+    let mut projection = Projection::new(pair);
+    let condition = projection.expression(condition)?;
+    Some(Rows { condition, what: projection.describe(what) })
+}
+
+/// The table that a foreign key references.
+#[derive(Clone, Copy)]
+pub(super) enum Parent<'a> {
+    /// Created by the plan, and therefore empty.
+    New,
+    /// Declared and present.
+    Existing(&'a Pair<'a>),
+    /// Not declared, so the plan does not change it.
+    External,
+}
+
+/// Counts the rows that will have no parent row.
+pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> Option<AtStake> {
+    let mut projection = Projection::new(pair);
+    let keys = projection.columns(&key.columns)?;
+    let parents = match parent {
+        Parent::New => None,
+        Parent::Existing(parent) => {
+            let mut projection = Projection::new(parent);
+            let values = aliased(&projection.columns(&key.references)?);
+            // Converted values have no index. DISTINCT makes the server build a temporary one.
+            let distinct = if projection.converted { "DISTINCT " } else { "" };
+            Some(format!("{distinct}{values} FROM {}", identifier(&parent.original.name)))
+        }
+        Parent::External => {
+            let values: Vec<_> = key.references.iter().map(|name| identifier(name)).collect();
+            let database =
+                key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
+            Some(format!("{} FROM {database}{}", aliased(&values), identifier(&key.table)))
+        }
+    };
+    let children =
+        format!("(SELECT {} FROM {}) AS c", aliased(&keys), identifier(&pair.original.name));
+    let not_null = for_keys(keys.len(), " AND ", |n| format!("c.k{n} IS NOT NULL"));
+    let query = match parents {
+        None => format!("SELECT COUNT(*) FROM {children} WHERE {not_null}"),
+        Some(parents) => format!(
+            "SELECT COUNT(*) FROM {children} LEFT JOIN (SELECT {parents}) AS p ON {} \
+             WHERE {not_null} AND p.k0 IS NULL",
+            for_keys(keys.len(), " AND ", |n| format!("c.k{n} = p.k{n}")),
+        ),
+    };
+    let what = projection.describe(&format!("rows without a parent row in `{}`", key.table));
+    Some(AtStake { query, what, rows: None })
+}

@@ -1,0 +1,117 @@
+//! Compares two schemas and produces a [`Plan`].
+//!
+//! A table is *declared* as its struct spells it, *desired* in canonical form, and *actual* as it
+//! exists in the database.
+
+mod columns;
+mod complete;
+mod computed;
+mod counts;
+mod drops;
+mod keys;
+mod loss;
+mod options;
+mod order;
+mod partitions;
+pub(crate) mod renames;
+mod statements;
+mod table;
+#[cfg(test)]
+mod tests;
+pub(crate) mod undeclared;
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use complete::{complete, replaces_default_collation};
+
+use crate::mysql::model::{Schema, Server, Table, by_name};
+use crate::mysql::normalise::{canonical, unsupported};
+use crate::parallel;
+use crate::plan::{Conflict, Options, Plan};
+
+/// Returns the plan that turns `actual` into `desired`.
+///
+/// The plan is empty if the schemas are equivalent on this server. No rows are read: a change that
+/// depends on rows carries a query that counts them ([`AtStake`](crate::plan::AtStake)).
+///
+/// # Errors
+/// Returns all conflicts that prevent planning.
+pub fn diff(
+    desired: &Schema,
+    actual: &Schema,
+    server: &Server,
+    options: &Options,
+) -> Result<Plan, Vec<Conflict>> {
+    diff_understood(desired, &[], actual, server, options)
+}
+
+/// Like [`diff`], but compares the tables in `understood` (desired tables in the server's own
+/// spelling) in place of their declarations. Statements still use the declared spelling.
+///
+/// # Errors
+/// As [`diff`].
+pub fn diff_understood(
+    desired: &Schema,
+    understood: &[Table],
+    actual: &Schema,
+    server: &Server,
+    options: &Options,
+) -> Result<Plan, Vec<Conflict>> {
+    diff_completed(&complete(desired, actual, server).tables, understood, actual, server, options)
+}
+
+/// Like [`diff_understood`], for the result of [`complete()`].
+pub fn diff_completed(
+    declared: &[Cow<'_, Table>],
+    understood: &[Table],
+    actual: &Schema,
+    server: &Server,
+    options: &Options,
+) -> Result<Plan, Vec<Conflict>> {
+    let mut conflicts = conflicts(declared, actual, server);
+    let understood = by_name(understood);
+    let to_canonical = |declared: &Cow<'_, Table>| {
+        let Some(&respelled) = understood.get(&*declared.name) else {
+            return canonical(declared, server);
+        };
+        let mut table = respelled.clone();
+        keep_renames(&mut table, declared);
+        canonical(&table, server)
+    };
+    let desired = parallel::map(declared, to_canonical);
+    let actual = parallel::map(&actual.tables, |table| canonical(table, server));
+    let plan = order::plan(declared, desired, &actual, server, options, &mut conflicts);
+    parallel::discard(actual);
+    if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
+}
+
+/// Restores the `rename_from` names, which a table read from the server lacks.
+fn keep_renames(table: &mut Table, declared: &Table) {
+    table.renamed_from.clone_from(&declared.renamed_from);
+    for column in &mut table.columns {
+        let declared = declared.column(&column.name).and_then(|column| column.renamed_from.clone());
+        column.renamed_from = declared;
+    }
+}
+
+fn conflicts(declared: &[Cow<'_, Table>], actual: &Schema, server: &Server) -> Vec<Conflict> {
+    let mut conflicts = Vec::new();
+    let mut names = BTreeMap::new();
+    let views: BTreeSet<_> = actual.views.iter().map(|view| server.table_key(view)).collect();
+    let checked = parallel::map(declared, |table| (table, unsupported(table, server)));
+    for (table, problems) in checked {
+        let problems = problems.into_iter();
+        conflicts.extend(problems.map(|one| Conflict { table: one.table, message: one.message }));
+        let key = server.table_key(&table.name);
+        if let Some(other) = names.insert(key.clone(), &table.name) {
+            let message = format!("`{other}` is the same table on this server: rename one of them");
+            conflicts.push(Conflict { table: table.name.clone(), message });
+        }
+        if views.contains(&key) {
+            let message = "a view with this name exists: drop it, or rename the struct";
+            conflicts.push(Conflict { table: table.name.clone(), message: message.to_owned() });
+        }
+    }
+    conflicts
+}

@@ -1,0 +1,118 @@
+//! Compares the options of a table.
+
+use super::loss::Rows;
+use super::table::{Clause, Group, Pair};
+use crate::mysql::model::TableOptions;
+use crate::mysql::sql::{self, string};
+use crate::plan::{Allow, Change, Risk, Sign};
+
+/// Engines that keep all rows on disk, so that converting a table to them loses nothing.
+const DURABLE_ENGINES: [&str; 5] = ["InnoDB", "MyISAM", "Aria", "ROCKSDB", "TokuDB"];
+
+/// Options that the database or its administrator sets. They change only if the struct names them.
+const ADMINISTRATIVE: [&str; 7] = [
+    "AUTOEXTEND_SIZE",
+    "ENCRYPTED",
+    "ENCRYPTION",
+    "ENCRYPTION_KEY_ID",
+    "SECONDARY_ENGINE",
+    "STORAGE",
+    "TABLESPACE",
+];
+
+/// Returns the clauses for differing options. Options that can't be changed are added to `kept`.
+pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
+    let (new, old) = (&pair.desired.options, &pair.actual.options);
+    let mut clauses = Vec::new();
+    let mut push = |sql: String, quick: bool, change: Change| {
+        let clause = Clause::new(Group::Option, sql).with(change);
+        clauses.push(if quick { clause.quick() } else { clause });
+    };
+    let object = |name: &str| name.to_owned();
+    if let Some(engine) = new.engine.as_ref().filter(|_| new.engine != old.engine) {
+        let reason = format!("{} → {engine}", old.engine.as_deref().unwrap_or("none"));
+        let mut change =
+            Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object("engine"), reason) };
+        if !DURABLE_ENGINES.contains(&&**engine) {
+            let what = format!("rows that {engine} may not keep");
+            change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
+            (change.risk, change.allow) = (Risk::LosesData, Some(Allow::DataLoss));
+        }
+        push(format!("ENGINE={engine}"), false, change);
+    }
+    if (&new.charset, &new.collation) != (&old.charset, &old.collation)
+        && let (Some(charset), Some(collation)) = (&new.charset, &new.collation)
+    {
+        let reason = format!("{} → {collation}", old.collation.as_deref().unwrap_or("none"));
+        let sql = format!("DEFAULT CHARACTER SET {charset} COLLATE {collation}");
+        push(sql, true, Change::safe(Sign::Change, object("default charset"), reason));
+    }
+    if new.row_format != old.row_format {
+        let format = new.row_format.as_deref().unwrap_or("DEFAULT");
+        let change = Change::safe(Sign::Change, object("row format"), format.to_lowercase());
+        push(format!("ROW_FORMAT={format}"), false, Change { risk: Risk::Rebuild, ..change });
+    }
+    for sql in assignments(pair, kept) {
+        let change = Change::safe(Sign::Change, object("option"), sql.clone());
+        push(sql, false, Change { risk: Risk::Rebuild, ..change });
+    }
+    if new.comment != old.comment {
+        let comment = string(&pair.declared.options.comment);
+        let change = Change::safe(Sign::Change, object("comment"), comment.clone());
+        push(format!("COMMENT={comment}"), true, change);
+    }
+    clauses
+}
+
+/// Returns the assignments for the differing options of [`TableOptions::more`].
+fn assignments(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<String> {
+    let (new, old) = (&pair.desired.options, &pair.actual.options);
+    let mut changed = Vec::new();
+    for (name, value) in new.more.iter().filter(|option| !old.more.contains(option)) {
+        match name.ends_with(" DIRECTORY") {
+            true => kept.push(format!("{name} differs, but ALTER TABLE can't change it")),
+            false => changed.push(sql::option(name, value)),
+        }
+    }
+    for (name, _) in old.more.iter().filter(|(name, _)| value(new, name).is_none()) {
+        // The canonical form omits an option that is declared with its default value.
+        let declared = value(&pair.declared.options, name);
+        if declared.is_none() && ADMINISTRATIVE.contains(&&**name) {
+            continue;
+        }
+        match reset_value(name, pair.server.is_mariadb()) {
+            Some(reset) => changed.push(sql::option(
+                name,
+                declared.filter(|it| !it.eq_ignore_ascii_case("DEFAULT")).unwrap_or(reset),
+            )),
+            None => kept.push(format!("{name} is not declared, but ALTER TABLE can't remove it")),
+        }
+    }
+    changed
+}
+
+fn value<'a>(options: &'a TableOptions, name: &str) -> Option<&'a str> {
+    options
+        .more
+        .iter()
+        .find(|(other, _)| other.eq_ignore_ascii_case(name))
+        .map(|(_, value)| &**value)
+}
+
+/// Returns the value that resets an option, if the server has a syntax for that.
+fn reset_value(name: &str, mariadb: bool) -> Option<&'static str> {
+    Some(match name {
+        "AUTOEXTEND_SIZE" | "AVG_ROW_LENGTH" | "CHECKSUM" | "DELAY_KEY_WRITE"
+        | "KEY_BLOCK_SIZE" | "MAX_ROWS" | "MIN_ROWS" => "0",
+        "COMPRESSION" | "CONNECTION" | "ENGINE_ATTRIBUTE" | "SECONDARY_ENGINE_ATTRIBUTE" => "''",
+        "ENCRYPTION" => "'N'",
+        "INSERT_METHOD" => "NO",
+        "SECONDARY_ENGINE" => "NULL",
+        "TABLESPACE" => "innodb_file_per_table",
+        "UNION" => "()",
+        "PACK_KEYS" | "STATS_AUTO_RECALC" | "STATS_PERSISTENT" | "STATS_SAMPLE_PAGES" => "DEFAULT",
+        // MariaDB accepts DEFAULT for all options that an engine defines.
+        _ if mariadb && !name.ends_with(" DIRECTORY") => "DEFAULT",
+        _ => return None,
+    })
+}

@@ -1,0 +1,491 @@
+//! Orders the statements of a plan: referenced tables first, dropped tables last. Foreign keys are
+//! dropped temporarily while their columns change.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::counts::{Parent, orphans};
+use super::drops::Dropped;
+use super::keys::{describe, same_foreign_key};
+use super::renames::{self, Rename};
+use super::statements::{add_key, create, drop_key, object, rename_table};
+use super::table::{self, Clause, Delta, Group, Pair};
+use super::{Conflict, Options, undeclared};
+use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
+use crate::parallel;
+use crate::plan::{Change, Kept, Plan, Risk, Sign};
+
+/// The planned work for one declared table.
+enum TablePlan<'a> {
+    /// A table to create, in declared and canonical form.
+    New(&'a Table, Box<Table>),
+    /// An existing table and its changes.
+    Existing(Box<Pair<'a>>, Delta),
+}
+
+impl TablePlan<'_> {
+    fn declared(&self) -> &Table {
+        match self {
+            Self::New(declared, _) => declared,
+            Self::Existing(pair, _) => pair.declared,
+        }
+    }
+
+    fn desired(&self) -> &Table {
+        match self {
+            Self::New(_, desired) => desired,
+            Self::Existing(pair, _) => &pair.desired,
+        }
+    }
+
+    fn into_desired(self) -> Table {
+        match self {
+            Self::New(_, desired) => *desired,
+            Self::Existing(pair, _) => pair.desired,
+        }
+    }
+}
+
+/// The foreign key changes of a table, by phase.
+#[derive(Default)]
+struct KeyMoves {
+    /// Dropped before any other change.
+    early: Vec<Clause>,
+    /// Dropped together with the table's other changes.
+    inline: Vec<Clause>,
+    /// Added with the table, or as soon as the referenced table is ready.
+    add: Vec<(ForeignKey, Option<Change>)>,
+    /// Added after all other changes.
+    late: Vec<Clause>,
+}
+
+pub(super) fn plan(
+    declared: &[Cow<'_, Table>],
+    desired: Vec<Table>,
+    actual: &[Table],
+    server: &Server,
+    options: &Options,
+    conflicts: &mut Vec<Conflict>,
+) -> Plan {
+    let mut plan = Plan::default();
+    let renamed = renames::of_tables(&desired, actual);
+    plan.statements.extend(renamed.iter().map(rename_table));
+    let swapped = renames::swapped_tables(&desired);
+    let mut actual = under_new_names(actual, &renamed, server);
+
+    let mut tables = Vec::with_capacity(desired.len());
+    for (declared, desired) in declared.iter().zip(desired) {
+        let Some((mut current, original)) = actual.remove(&desired.name) else {
+            tables.push(TablePlan::New(declared, Box::new(desired)));
+            continue;
+        };
+        // A generated key stays unless the struct has a primary key, an auto column or partitions.
+        if desired.primary_key.is_none()
+            && !desired.is_partitioned()
+            && !desired.columns.iter().any(|it| it.auto_increment)
+        {
+            current.to_mut().remove_generated_key(server);
+        }
+        match renames::of_columns(&desired, &current) {
+            Err(conflict) => conflicts.push(conflict),
+            Ok((renames, done)) => {
+                let table = desired.name.clone();
+                plan.kept.extend(done.map(|reason| Kept { table, reason }));
+                let actual = match renames.is_empty() {
+                    true => current,
+                    false => Cow::Owned(renames::renamed(current.into_owned(), &renames)),
+                };
+                let mut pair = Pair { declared, desired, actual, original, renames, server };
+                if options.keep_undeclared {
+                    undeclared::keep_checks(&mut pair, &mut plan.kept);
+                }
+                tables.push(TablePlan::Existing(Box::new(pair), Delta::default()));
+            }
+        }
+    }
+    let deltas = parallel::map(&tables, |entry| match entry {
+        TablePlan::Existing(pair, _) => table::delta(pair, options),
+        TablePlan::New(..) => Delta::default(),
+    });
+    for (entry, found) in tables.iter_mut().zip(deltas) {
+        if let TablePlan::Existing(_, delta) = entry {
+            *delta = found;
+        }
+    }
+    follow_column_renames(&mut tables);
+    for entry in tables.iter_mut().filter(|_| options.keep_undeclared) {
+        if let TablePlan::Existing(pair, _) = entry {
+            undeclared::keep_foreign_keys(pair, &mut plan.kept);
+        }
+    }
+
+    // The remaining tables have no struct.
+    let outside: Vec<&Table> = actual.values().map(|(current, _)| &**current).collect();
+    let dropped =
+        Dropped::new(to_drop(&tables, &outside, server, options, &mut plan.kept, conflicts));
+    conflicts.extend(external_conflicts(&tables, &outside, &dropped));
+    let mut moves = key_moves(&tables);
+
+    for entry in &tables {
+        if let TablePlan::Existing(pair, delta) = entry
+            && !delta.clauses.is_empty()
+        {
+            plan.statements.extend(dropped.drop_keys_to(&pair.desired.name));
+        }
+    }
+    for entry in &tables {
+        let name = &entry.desired().name;
+        let early = moves.get_mut(name).map(|moves| std::mem::take(&mut moves.early));
+        plan.statements.extend(table::alter(name, early.unwrap_or_default()));
+    }
+    let mut late = Vec::new();
+    let mut done: BTreeSet<String> = BTreeSet::new();
+    for at in parents_first(&tables) {
+        let entry = &tables[at];
+        let name = entry.desired().name.clone();
+        done.insert(name.clone());
+        let mut moves = moves.remove(&name).unwrap_or_default();
+        let is_ready = |key: &ForeignKey| {
+            let known = done.contains(&key.table) || actual.contains_key(&key.table);
+            key.database.is_some() || known && !waits_for_its_table(entry, key)
+        };
+        let (ready, waiting): (Vec<_>, Vec<_>) =
+            moves.add.into_iter().partition(|(key, _)| is_ready(key));
+        moves.late.extend(waiting.into_iter().map(|(key, change)| add_key(&key, change)));
+        match entry {
+            TablePlan::New(declared, _) => {
+                let keys: Vec<ForeignKey> = ready.into_iter().map(|(key, _)| key).collect();
+                plan.statements.push(create(declared, keys, server));
+            }
+            TablePlan::Existing(pair, delta) => {
+                plan.statements.extend(delta.before.clone());
+                let mut clauses = delta.clauses.clone();
+                clauses.extend(moves.inline);
+                clauses.extend(ready.into_iter().map(|(key, change)| add_key(&key, change)));
+                plan.statements.extend(table::alter(&name, clauses));
+                plan.statements.extend(delta.after.iter().cloned());
+                let kept = delta.kept.iter().cloned();
+                plan.kept
+                    .extend(kept.map(|reason| Kept { table: pair.desired.name.clone(), reason }));
+            }
+        }
+        late.extend(table::alter(&name, moves.late));
+    }
+    plan.statements.extend(late);
+    plan.statements.extend(dropped.into_statements());
+    renames::report_swaps(&swapped, &mut plan, conflicts);
+    parallel::discard(tables.into_iter().map(TablePlan::into_desired).collect());
+    plan
+}
+
+/// Returns the tables without a struct that are dropped, and reports the other managed ones.
+fn to_drop<'a>(
+    tables: &[TablePlan<'_>],
+    outside: &[&'a Table],
+    server: &Server,
+    options: &Options,
+    kept: &mut Vec<Kept>,
+    conflicts: &mut Vec<Conflict>,
+) -> Vec<&'a Table> {
+    let desired = tables.iter().map(TablePlan::desired);
+    let new_names: BTreeMap<_, _> =
+        desired.filter_map(|it| Some((it.renamed_from.as_ref()?, &it.name))).collect();
+    let mut dropped = Vec::new();
+    for current in outside.iter().filter(|it| server.has_prefix(&it.name, &options.prefix)) {
+        let new_name = new_names.get(&current.name).map(|name| name.as_str());
+        match undeclared::is_dropped(&current.name, new_name, options, kept) {
+            Ok(is_dropped) => dropped.extend(is_dropped.then_some(*current)),
+            Err(conflict) => conflicts.push(conflict),
+        }
+    }
+    dropped
+}
+
+/// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the
+/// same statement renames one of its columns. MariaDB needs the index of a self-reference to exist
+/// already, and both servers need its referenced columns to have their new type.
+fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
+    let TablePlan::Existing(pair, delta) = entry else { return false };
+    let itself = key.table == pair.desired.name && key.database.is_none();
+    let is_renamed = |name: &String| pair.renames.iter().any(|rename| same_name(&rename.to, name));
+    if key.columns.iter().any(is_renamed) || itself && key.references.iter().any(is_renamed) {
+        return true;
+    }
+    let other_engine = pair.desired.options.engine != pair.actual.options.engine;
+    let mut indexes = pair.actual.primary_key.iter().chain(&pair.actual.indexes);
+    let leads = |index: &Index| {
+        let mut columns = index.columns();
+        key.references.iter().all(|name| columns.next().is_some_and(|it| same_name(it, name)))
+    };
+    let is_touched = |name: &String| delta.touched.contains(&name.to_lowercase());
+    let is_new = other_engine || !indexes.any(leads);
+    itself && (pair.server.is_mariadb() && is_new || key.references.iter().any(is_touched))
+}
+
+/// Maps each table's new name to its renamed and its original definition.
+fn under_new_names<'a>(
+    actual: &'a [Table],
+    renamed: &[Rename],
+    server: &Server,
+) -> BTreeMap<String, (Cow<'a, Table>, &'a Table)> {
+    let new_names: BTreeMap<_, _> = renamed.iter().rev().map(|it| (&*it.from, &*it.to)).collect();
+    let new_name = |name: &str| new_names.get(name).copied().unwrap_or(name).to_owned();
+    let renamed = |table: &'a Table| {
+        if renamed.is_empty() {
+            return (table.name.clone(), (Cow::Borrowed(table), table));
+        }
+        let mut current = table.clone();
+        current.name = new_name(&table.name);
+        // Server-generated constraint names follow the table name.
+        let follow = |name: &mut String, kind: &str| {
+            if let Some(number) = name.strip_prefix(&format!("{}{kind}", table.name)) {
+                *name = format!("{}{kind}{number}", new_name(&table.name));
+            }
+        };
+        current.foreign_keys.iter_mut().for_each(|key| follow(&mut key.name, "_ibfk_"));
+        if !server.is_mariadb() {
+            current
+                .checks
+                .iter_mut()
+                .filter_map(|it| it.name.as_mut())
+                .for_each(|it| follow(it, "_chk_"));
+        }
+        for key in current.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
+            key.table = new_name(&key.table);
+        }
+        (current.name.clone(), (Cow::Owned(current), table))
+    };
+    actual.iter().map(renamed).collect()
+}
+
+/// Applies column renames to the foreign keys that reference those columns.
+fn follow_column_renames(tables: &mut [TablePlan<'_>]) {
+    let renames: BTreeMap<String, Vec<Rename>> = tables
+        .iter()
+        .filter_map(|entry| match entry {
+            TablePlan::Existing(pair, _) if !pair.renames.is_empty() => {
+                Some((pair.desired.name.clone(), pair.renames.clone()))
+            }
+            _ => None,
+        })
+        .collect();
+    for entry in tables.iter_mut().filter(|_| !renames.is_empty()) {
+        let TablePlan::Existing(pair, _) = entry else { continue };
+        let own = pair.desired.name.clone();
+        for key in pair.actual.to_mut().foreign_keys.iter_mut().filter(|key| key.table != own) {
+            let Some(renames) = renames.get(&key.table) else { continue };
+            for column in &mut key.references {
+                if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, column))
+                {
+                    column.clone_from(&rename.to);
+                }
+            }
+        }
+    }
+}
+
+/// Returns the (table, column) pairs whose foreign keys must be dropped during the change.
+fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, String)> {
+    let mut touched = BTreeSet::new();
+    for entry in tables {
+        if let TablePlan::Existing(pair, delta) = entry {
+            let name = &*pair.desired.name;
+            touched.extend(delta.touched.iter().map(|column| (name, column.clone())));
+            if !renames_alone(pair, delta) {
+                let renamed = pair.renames.iter().map(|rename| (name, rename.to.to_lowercase()));
+                touched.extend(renamed);
+            }
+        }
+    }
+    touched
+}
+
+/// Whether the only changes are renames to unused names. Only then can the server rename foreign
+/// key columns.
+fn renames_alone(pair: &Pair<'_>, delta: &Delta) -> bool {
+    let trade = |rename: &Rename| pair.renames.iter().any(|it| same_name(&it.from, &rename.to));
+    let keys = &pair.desired.foreign_keys;
+    // MySQL copies a table that has checks in order to rename a column.
+    let copies = !pair.server.is_mariadb() && !pair.actual.checks.is_empty();
+    !copies
+        && delta.clauses.len() <= pair.renames.len()
+        && !pair.renames.iter().any(trade)
+        && keys.iter().all(|key| pair.actual.foreign_key(&key.name).is_some())
+}
+
+/// Whether a foreign key of `table` uses a column in `touched`.
+fn uses_any(touched: &BTreeSet<(&str, String)>, table: &str, key: &ForeignKey) -> bool {
+    let hit = |table: &str, column: &String| touched.contains(&(table, column.to_lowercase()));
+    key.columns.iter().any(|column| hit(table, column))
+        || (key.database.is_none() && key.references.iter().any(|column| hit(&key.table, column)))
+}
+
+fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
+    let touched = touched(tables);
+    let parents: BTreeMap<&str, Parent<'_>> = tables
+        .iter()
+        .map(|entry| match entry {
+            TablePlan::Existing(pair, _) => (&*pair.desired.name, Parent::Existing(pair)),
+            TablePlan::New(_, desired) => (&*desired.name, Parent::New),
+        })
+        .collect();
+    // These tables may lose an index that a foreign key references.
+    let changing: BTreeSet<&str> = tables
+        .iter()
+        .filter_map(|entry| match entry {
+            TablePlan::Existing(pair, delta) if !delta.clauses.is_empty() => {
+                Some(&*pair.desired.name)
+            }
+            _ => None,
+        })
+        .collect();
+    let keys = tables.iter().flat_map(|entry| &entry.desired().foreign_keys);
+    let declared_names: BTreeSet<_> = keys.map(|key| key.name.to_lowercase()).collect();
+    let mut all = BTreeMap::new();
+    for entry in tables {
+        let desired = entry.desired();
+        let mut moves = KeyMoves::default();
+        let as_declared = |key: &ForeignKey| {
+            let declared = entry.declared().foreign_key(&key.name);
+            let mut written = declared.unwrap_or(key).clone();
+            written.table.clone_from(&key.table);
+            written
+        };
+        let (pair, delta) = match entry {
+            TablePlan::New(..) => {
+                moves.add = desired
+                    .foreign_keys
+                    .iter()
+                    .map(|key| (as_declared(key), Some(added(key))))
+                    .collect();
+                all.insert(desired.name.clone(), moves);
+                continue;
+            }
+            TablePlan::Existing(pair, delta) => (pair, delta),
+        };
+        let counted = |key: &ForeignKey| {
+            let parent = parents.get(&*key.table).filter(|_| key.database.is_none());
+            Change {
+                at_stake: orphans(pair, key, parent.copied().unwrap_or(Parent::External)),
+                ..added(key)
+            }
+        };
+        for old in &pair.actual.foreign_keys {
+            let drop = drop_key(old);
+            let is_affected = uses_any(&touched, &desired.name, old);
+            match desired.foreign_key(&old.name) {
+                Some(new) if same_foreign_key(new, old) => {
+                    if is_affected {
+                        let reason = "dropped temporarily while its columns change".to_owned();
+                        let change = Change::safe(Sign::Change, object(old), reason);
+                        moves.early.push(drop.with(change));
+                        let reason = "added again".to_owned();
+                        let restored = Change { sign: Sign::Change, reason, ..counted(new) };
+                        moves.late.push(add_key(&as_declared(new), Some(restored)));
+                    }
+                }
+                Some(new) => {
+                    let reason = format!("{}, to be replaced by {}", describe(old), describe(new));
+                    moves.early.push(drop.with(Change::safe(Sign::Change, object(old), reason)));
+                    let change = counted(new);
+                    moves
+                        .add
+                        .push((as_declared(new), Some(Change { sign: Sign::Change, ..change })));
+                }
+                None => {
+                    let drop = drop.with(Change::safe(Sign::Remove, object(old), describe(old)));
+                    let engine = pair.desired.options.engine != pair.actual.options.engine;
+                    let drops = |clause: &Clause| clause.group == Group::DropIndex;
+                    let is_early = match old.table == desired.name {
+                        true => is_affected || engine || delta.clauses.iter().any(drops),
+                        false => is_affected || engine || changing.contains(&*old.table),
+                    };
+                    let is_reused = declared_names.contains(&old.name.to_lowercase());
+                    if is_early || is_reused {
+                        moves.early.push(drop);
+                    } else {
+                        moves.inline.push(drop);
+                    }
+                }
+            }
+        }
+        for new in &desired.foreign_keys {
+            if pair.actual.foreign_key(&new.name).is_none() {
+                let change = counted(new);
+                moves.add.push((as_declared(new), Some(change)));
+            }
+        }
+        all.insert(desired.name.clone(), moves);
+    }
+    all
+}
+
+fn added(key: &ForeignKey) -> Change {
+    let change = Change::safe(Sign::Add, object(key), describe(key));
+    Change { risk: Risk::MayFail, ..change }
+}
+
+/// Sorts the tables topologically, referenced tables first. Cycles are broken arbitrarily.
+fn parents_first(tables: &[TablePlan<'_>]) -> Vec<usize> {
+    let places: BTreeMap<&str, usize> =
+        tables.iter().enumerate().map(|(at, entry)| (&*entry.desired().name, at)).collect();
+    let parents = |at: usize| {
+        let keys = tables[at].desired().foreign_keys.iter();
+        keys.filter_map(|key| places.get(&*key.table).copied()).collect::<Vec<_>>()
+    };
+    let mut order = Vec::with_capacity(tables.len());
+    let mut collected = vec![false; tables.len()];
+    for start in 0..tables.len() {
+        // Depth first, without recursion: a chain may be as long as there are tables.
+        let mut path = vec![(start, false)];
+        while let Some((at, parents_done)) = path.pop() {
+            if parents_done {
+                order.push(at);
+            } else if !std::mem::replace(&mut collected[at], true) {
+                path.push((at, true));
+                path.extend(
+                    parents(at)
+                        .into_iter()
+                        .rev()
+                        .filter(|parent| !collected[*parent])
+                        .map(|parent| (parent, false)),
+                );
+            }
+        }
+    }
+    order
+}
+
+/// Returns the conflicts with foreign keys of undeclared tables.
+fn external_conflicts(
+    tables: &[TablePlan<'_>],
+    outside: &[&Table],
+    dropped: &Dropped<'_>,
+) -> Vec<Conflict> {
+    let touched = touched(tables);
+    let mut conflicts = Vec::new();
+    for table in outside.iter().filter(|table| !dropped.contains(&table.name)) {
+        for key in &table.foreign_keys {
+            let (name, other) = (&key.name, &table.name);
+            if uses_any(&touched, "", key) {
+                conflicts.push(Conflict {
+                    table: key.table.clone(),
+                    message: format!(
+                        "its columns can't change while the foreign key `{name}` of `{other}`, \
+                         which no struct declares, refers to them: drop that key first"
+                    ),
+                });
+            }
+            if dropped.contains(&key.table) {
+                conflicts.push(Conflict {
+                    table: key.table.clone(),
+                    message: format!(
+                        "it can't be dropped while the foreign key `{name}` of `{other}` \
+                         refers to it"
+                    ),
+                });
+            }
+        }
+    }
+    conflicts
+}

@@ -1,0 +1,156 @@
+//! Compares the partitions of a table.
+
+use super::counts;
+use super::loss::Rows;
+use super::table::Pair;
+use crate::mysql::model::Table;
+use crate::mysql::normalise::partitioning_problems;
+use crate::mysql::sql::{first_group, identifier};
+use crate::plan::{Change, Risk, Sign, Statement};
+
+/// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
+/// are kept.
+pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
+    let (desired, actual) = (&pair.desired.partitioning, &pair.actual.partitioning);
+    let Some(new) = desired else {
+        return match actual {
+            None => Ok(None),
+            Some(_) => {
+                Err("partitions are kept because the struct has no `partition_by`".to_owned())
+            }
+        };
+    };
+    if new == actual.as_deref().unwrap_or_default() {
+        return Ok(None);
+    }
+    let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
+    let table = identifier(&pair.desired.name);
+    if new.is_empty() {
+        return Ok(Some(remove(pair)));
+    }
+    if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
+        let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
+        let change = Change::safe(Sign::Add, "partitions".to_owned(), appended);
+        return Ok(Some(statement(pair, sql, change)));
+    }
+    // No data is lost: the server redistributes the rows or rejects the statement.
+    let sign = if actual.is_some() { Sign::Change } else { Sign::Add };
+    let change = Change::safe(sign, "partitions".to_owned(), declared.to_owned());
+    let sql = format!("ALTER TABLE {table} {declared}");
+    let at_stake = without_partition(pair, new).map(|rows| pair.count(&rows));
+    let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
+    Ok(Some(statement(pair, sql, Change { risk, at_stake, ..change })))
+}
+
+fn remove(pair: &Pair<'_>) -> Statement {
+    let change =
+        Change::safe(Sign::Remove, "partitions".to_owned(), "all rows are kept".to_owned());
+    let sql = format!("ALTER TABLE {} REMOVE PARTITIONING", identifier(&pair.desired.name));
+    statement(pair, sql, Change { risk: Risk::Rebuild, ..change })
+}
+
+/// Removes the old partitions of a table that gets new ones, if they rule out its new columns or
+/// keys.
+pub(super) fn remove_if_blocking(pair: &Pair<'_>) -> Option<Statement> {
+    let between = Table { partitioning: pair.actual.partitioning.clone(), ..pair.desired.clone() };
+    (!partitioning_problems(&between, pair.server).is_empty()).then(|| remove(pair))
+}
+
+/// Selects the rows that fit no partition of a canonical `RANGE` or `LIST` clause.
+fn without_partition(pair: &Pair<'_>, clause: &str) -> Option<Rows> {
+    let (head, partitions) = definitions(clause)?;
+    let key = first_group(head)?;
+    let values: Vec<_> = partitions
+        .iter()
+        .map(|it| first_group(it.split_once(" values ")?.1))
+        .collect::<Option<_>>()?;
+    let condition = if head.starts_with("partition by range") {
+        let bound = values.last().filter(|bound| !bound.contains("maxvalue"))?;
+        format!("({key}) >= ({bound})")
+    } else {
+        let list = values.join(",");
+        let unlisted = format!("(({key}) IN ({list})) IS NOT TRUE");
+        // `IN` never matches NULL, but a partition can.
+        match list.contains("null") {
+            true => format!("{unlisted} AND CONCAT({key}) IS NOT NULL"),
+            false => unlisted,
+        }
+    };
+    counts::matching(pair, &condition, "rows that fit no partition")
+}
+
+fn statement(pair: &Pair<'_>, sql: String, change: Change) -> Statement {
+    Statement {
+        table: pair.desired.name.clone(),
+        sql,
+        changes: vec![change],
+        alter: false,
+        instant: false,
+        estimate: None,
+    }
+}
+
+/// Returns the declared partition definitions that follow those of `old`, if `old` is a prefix of
+/// `new`.
+fn appended(old: &str, new: &str, declared: &str) -> Option<String> {
+    let (head, before) = definitions(old)?;
+    let (new_head, after) = definitions(new)?;
+    let (_, declared) = definitions(declared)?;
+    let more = declared.get(before.len()..).filter(|more| !more.is_empty())?;
+    (head == new_head && after.starts_with(&before)).then(|| more.join(", "))
+}
+
+/// Splits a partition clause into its head and its partition definitions.
+fn definitions(clause: &str) -> Option<(&str, Vec<&str>)> {
+    let (mut depth, mut quoted, mut open) = (0_usize, false, 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for (at, c) in clause.char_indices() {
+        match c {
+            '\'' => quoted = !quoted,
+            _ if quoted => {}
+            '(' => {
+                depth += 1;
+                if depth == 1 {
+                    (open, start) = (at, at + 1);
+                    parts.clear();
+                }
+            }
+            ',' if depth == 1 => {
+                parts.push(clause[start..at].trim());
+                start = at + 1;
+            }
+            ')' => {
+                depth = depth.checked_sub(1)?;
+                if depth == 0 {
+                    parts.push(clause[start..at].trim());
+                }
+            }
+            _ => {}
+        }
+    }
+    let is_list = parts.first()?.to_lowercase().starts_with("partition ");
+    is_list.then(|| (clause[..open].trim(), parts))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn partitions_behind_the_others_are_appended() {
+        let old = "partition by range (`id`) (partition `a` values less than (1))";
+        let new = "partition by range (`id`) (partition `a` values less than (1), partition `b` values less than (2), partition `c` values less than (3))";
+        let declared = "PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (1), PARTITION b VALUES LESS THAN (2), PARTITION c VALUES LESS THAN (3))";
+        let more = "PARTITION b VALUES LESS THAN (2), PARTITION c VALUES LESS THAN (3)";
+        assert_eq!(appended(old, new, declared).as_deref(), Some(more));
+        assert_eq!(appended(new, old, declared), None);
+    }
+
+    #[test]
+    fn quoted_commas_do_not_split_partitions() {
+        let list = "PARTITION BY LIST COLUMNS (c) (PARTITION a VALUES IN ('x,(y'), PARTITION b VALUES IN ('z'))";
+        assert_eq!(definitions(list).map(|(_, parts)| parts.len()), Some(2));
+        assert_eq!(definitions("PARTITION BY HASH (id) PARTITIONS 4"), None);
+    }
+}

@@ -1,0 +1,360 @@
+//! Compares two versions of a table and builds its `ALTER TABLE` clauses.
+
+use std::borrow::Cow;
+
+use super::columns::{self, own_check, sequence};
+use super::loss::Rows;
+use super::renames::Rename;
+use super::{Options, computed, keys, options, partitions};
+use crate::mysql::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
+use crate::mysql::sql::{self, identifier};
+use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};
+
+/// A table that is both declared and present in the database.
+pub(super) struct Pair<'a> {
+    /// The table as its struct spells it. Used to write statements.
+    pub(super) declared: &'a Table,
+    /// The declared table in canonical form. Used for comparison.
+    pub(super) desired: Table,
+    /// The database's table in canonical form, with pending renames applied.
+    pub(super) actual: Cow<'a, Table>,
+    /// The database's table in canonical form, with its current names. Used to count rows.
+    pub(super) original: &'a Table,
+    /// The columns that are to be renamed.
+    pub(super) renames: Vec<Rename>,
+    pub(super) server: &'a Server,
+}
+
+/// The position of a clause in its statement. Drops come first, to free names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Group {
+    DropForeignKey,
+    DropCheck,
+    DropIndex,
+    DropColumn,
+    Column,
+    AddIndex,
+    AddFulltext,
+    /// Like `AddFulltext`, but an earlier statement must drop the index of the same name.
+    AddFulltextAgain,
+    AddCheck,
+    AddForeignKey,
+    Option,
+}
+
+/// One clause of an `ALTER TABLE`, and what it changes.
+#[derive(Debug, Clone)]
+pub(super) struct Clause {
+    pub(super) group: Group,
+    /// The clause's SQL. Empty if another clause makes this change.
+    pub(super) sql: String,
+    pub(super) changes: Vec<Change>,
+    /// Whether the clause may be metadata-only.
+    pub(super) instant: bool,
+}
+
+impl Clause {
+    pub(super) fn new(group: Group, sql: impl Into<String>) -> Self {
+        let instant = matches!(group, Group::DropColumn | Group::Column);
+        Self { group, sql: sql.into(), changes: Vec::new(), instant }
+    }
+
+    /// Creates a clause without SQL that only reports a change.
+    pub(super) fn of(change: Change) -> Self {
+        Self { changes: vec![change], ..Self::new(Group::Option, "").quick() }
+    }
+
+    pub(super) fn quick(self) -> Self {
+        Self { instant: true, ..self }
+    }
+
+    pub(super) fn with(mut self, change: Change) -> Self {
+        self.changes.push(change);
+        self
+    }
+}
+
+impl Change {
+    /// Creates a change without risk.
+    pub(super) fn safe(sign: Sign, object: String, reason: String) -> Self {
+        Self { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None }
+    }
+}
+
+impl Pair<'_> {
+    /// Returns the current database name of a column of `actual`.
+    pub(super) fn old_name<'n>(&'n self, name: &'n str) -> &'n str {
+        let rename = self.renames.iter().find(|rename| same_name(&rename.to, name));
+        rename.map_or(name, |rename| &rename.from)
+    }
+
+    /// Builds the query that counts `rows`.
+    pub(super) fn count(&self, rows: &Rows) -> AtStake {
+        let table = identifier(&self.original.name);
+        let query = format!("SELECT COUNT(*) FROM {table} WHERE {}", rows.condition);
+        AtStake { query, what: rows.what.clone(), rows: None }
+    }
+
+    /// Whether an expression of `actual` uses a column with a pending rename.
+    pub(super) fn names_renamed(&self, expression: &str) -> bool {
+        self.renames.iter().any(|rename| expression.contains(&identifier(&rename.to)))
+    }
+
+    /// Whether the server supports `RENAME INDEX`.
+    pub(super) fn renames_indexes(&self) -> bool {
+        !self.server.is_mariadb() || self.server.mariadb(10, 5, 2)
+    }
+
+    fn renames_columns(&self) -> bool {
+        self.server.mysql(8, 0, 0) || self.server.mariadb(10, 5, 2)
+    }
+
+    fn declared_column<'s>(&'s self, desired: &'s Column) -> &'s Column {
+        self.declared.column(&desired.name).unwrap_or(desired)
+    }
+
+    fn definition(&self, desired: &Column) -> String {
+        let check = own_check(&self.desired, &desired.name);
+        sql::column(self.declared_column(desired), check, self.server)
+    }
+}
+
+/// The changes to one table, excluding foreign keys.
+#[derive(Debug, Default)]
+pub(super) struct Delta {
+    pub(super) clauses: Vec<Clause>,
+    /// A statement that runs before the main `ALTER TABLE`.
+    pub(super) before: Option<Statement>,
+    /// Statements that run after the main `ALTER TABLE`.
+    pub(super) after: Vec<Statement>,
+    /// Lower-case names of the columns whose foreign keys must be dropped during the change.
+    pub(super) touched: Vec<String>,
+    /// Differences that are left unchanged.
+    pub(super) kept: Vec<String>,
+}
+
+/// Compares the two versions of a table, excluding foreign keys.
+pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
+    let Options { ignore_order, keep_undeclared, .. } = *options;
+    let mut delta = Delta::default();
+    // Fast path: most tables are unchanged.
+    if pair.renames.is_empty() && pair.desired == *pair.actual {
+        return delta;
+    }
+    let mut recreated = Vec::new();
+    for actual in &pair.actual.columns {
+        if pair.desired.column(&actual.name).is_none() {
+            let sql = format!("DROP COLUMN {}", identifier(pair.old_name(&actual.name)));
+            let change = columns::dropped(pair, actual);
+            delta.clauses.push(Clause::new(Group::DropColumn, sql).with(change));
+            delta.touched.push(actual.name.to_lowercase());
+        }
+    }
+    let moved = match ignore_order {
+        true => Vec::new(),
+        false => columns::moved(&pair.desired, &pair.actual),
+    };
+    let mut previous: Option<&Column> = None;
+    for desired in &pair.desired.columns {
+        let place = match previous {
+            None => " FIRST".to_owned(),
+            Some(column) => format!(" AFTER {}", identifier(&column.name)),
+        };
+        match pair.actual.column(&desired.name) {
+            Some(actual) => {
+                let is_moved = moved.contains(&desired.name.to_lowercase());
+                let place = is_moved.then_some((&*place, previous));
+                existing(pair, desired, actual, place, &mut delta, &mut recreated);
+            }
+            None => added(pair, desired, if ignore_order { "" } else { &place }, &mut delta),
+        }
+        previous = Some(desired);
+    }
+    delta.clauses.extend(keys::indexes(
+        pair,
+        &recreated,
+        keep_undeclared.then_some(&mut delta.kept),
+    ));
+    delta.clauses.extend(keys::checks(pair, &recreated));
+    delta.clauses.extend(options::clauses(pair, &mut delta.kept));
+    split_fulltext(pair, &mut delta);
+    match partitions::change(pair) {
+        // Partitions would block the keys that the main statement adds.
+        Ok(statement) if !pair.desired.is_partitioned() => delta.before = statement,
+        Ok(statement) => {
+            delta.before = statement.as_ref().and_then(|_| partitions::remove_if_blocking(pair));
+            delta.after.extend(statement);
+        }
+        Err(kept) => delta.kept.push(kept),
+    }
+    delta
+}
+
+fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
+    let last = pair.desired.columns.last().is_some_and(|last| last.name == desired.name);
+    // A last column needs no position unless other columns move.
+    let in_order = sequence(&pair.desired, &pair.actual) == sequence(&pair.actual, &pair.desired);
+    let place = if last && in_order { "" } else { place };
+    let sql = format!("ADD COLUMN {}{place}", pair.definition(desired));
+    let object = format!("column `{}`", desired.name);
+    let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
+    let needs_one = match desired.ty {
+        ColumnType::Geometry(_) => {
+            let mut spatial =
+                pair.desired.indexes.iter().filter(|it| it.kind == IndexKind::Spatial);
+            !pair.server.is_mariadb()
+                || spatial.any(|it| it.columns().any(|name| same_name(name, &desired.name)))
+        }
+        ColumnType::Json => pair.server.is_mariadb(),
+        _ => false,
+    };
+    if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
+        let what = format!("rows without a valid value{NEW_COLUMN}`{}`", desired.name);
+        let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
+        change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
+    }
+    if let Some(computed) = computed::change(pair, desired, None) {
+        change = Change { sign: Sign::Add, reason: change.reason, ..computed };
+    }
+    let mut clause = Clause::new(Group::Column, sql).with(change);
+    if let Some(check) = own_check(&pair.desired, &desired.name) {
+        clause = clause.with(keys::check_change(pair, Sign::Add, check));
+    }
+    delta.clauses.push(Clause { instant: !desired.auto_increment, ..clause });
+}
+
+fn existing(
+    pair: &Pair<'_>,
+    desired: &Column,
+    actual: &Column,
+    place: Option<(&str, Option<&Column>)>,
+    delta: &mut Delta,
+    recreated: &mut Vec<String>,
+) {
+    let difference = columns::difference(pair, desired, actual);
+    let object = || format!("column `{}`", desired.name);
+    let old_name = pair.old_name(&actual.name);
+    let renamed = old_name != desired.name;
+    let mut changes = difference.changes;
+    changes.extend(computed::change(pair, desired, Some(actual)));
+    if renamed {
+        let reason = format!("renamed from `{old_name}`");
+        changes.insert(0, Change::safe(Sign::Change, object(), reason));
+    }
+    if let Some((_, previous)) = place {
+        let reason = previous.map_or_else(
+            || "moved to the front".to_owned(),
+            |column| format!("moved after `{}`", column.name),
+        );
+        changes
+            .push(Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object(), reason) });
+    }
+    if difference.touches_keys {
+        delta.touched.push(actual.name.to_lowercase());
+    }
+    // MySQL renames a column only if the generated columns that use it are redefined too.
+    let redefined = !pair.server.is_mariadb()
+        && actual.generated.as_ref().is_some_and(|made| pair.names_renamed(&made.expression));
+    if changes.is_empty() && !redefined {
+        return;
+    }
+    let only_renamed = renamed && changes.len() == 1 && pair.renames_columns();
+    let definition = pair.definition(desired);
+    let position = place.map_or("", |(place, _)| place);
+    let was_virtual = actual.generated.as_ref().is_some_and(|made| !made.stored);
+    let instant = changes
+        .iter()
+        .all(|change| change.risk == Risk::Safe || change.reason.starts_with("moved "));
+    if desired.generated.is_none() && was_virtual {
+        materialise(pair, desired, position, changes, delta);
+        recreated.push(actual.name.clone());
+        return;
+    }
+    if difference.recreated {
+        let drop = Clause::new(Group::DropColumn, format!("DROP COLUMN {}", identifier(old_name)));
+        delta.clauses.push(drop);
+        let place = position_clause(pair, desired);
+        let clause = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
+        delta.clauses.push(Clause { changes, instant: false, ..clause });
+        recreated.push(actual.name.clone());
+        return;
+    }
+    let sql = if only_renamed {
+        format!("RENAME COLUMN {} TO {}", identifier(old_name), identifier(&desired.name))
+    } else if renamed {
+        format!("CHANGE COLUMN {} {definition}{position}", identifier(old_name))
+    } else {
+        format!("MODIFY COLUMN {definition}{position}")
+    };
+    delta.clauses.push(Clause { changes, instant, ..Clause::new(Group::Column, sql) });
+}
+
+/// Returns the column's `FIRST` or `AFTER` clause.
+fn position_clause(pair: &Pair<'_>, column: &Column) -> String {
+    let columns = &pair.desired.columns;
+    let at = columns.iter().position(|other| other.name == column.name).unwrap_or(0);
+    match at.checked_sub(1).and_then(|before| columns.get(before)) {
+        None => " FIRST".to_owned(),
+        Some(before) => format!(" AFTER {}", identifier(&before.name)),
+    }
+}
+
+/// Converts a virtual column to an ordinary one through a stored column, to keep its values.
+fn materialise(
+    pair: &Pair<'_>,
+    desired: &Column,
+    position: &str,
+    changes: Vec<Change>,
+    delta: &mut Delta,
+) {
+    let Some(actual) = pair.actual.column(&desired.name) else { return };
+    let mut stored = desired.clone();
+    stored.generated.clone_from(&actual.generated);
+    if let Some(made) = &mut stored.generated {
+        made.stored = true;
+    }
+    (stored.default, stored.on_update, stored.auto_increment) = (None, None, false);
+    stored.nullable |= pair.server.is_mariadb();
+    let name = identifier(pair.old_name(&actual.name));
+    let definition = sql::column(&stored, None, pair.server);
+    let place =
+        if position.is_empty() { position_clause(pair, desired) } else { position.to_owned() };
+    delta.clauses.push(Clause::new(Group::DropColumn, format!("DROP COLUMN {name}")));
+    let add = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
+    delta.clauses.push(Clause { changes: changes.clone(), instant: false, ..add });
+    let sql = format!("MODIFY COLUMN {}", pair.definition(desired));
+    let free = Clause { changes, ..Clause::new(Group::Column, sql) };
+    delta.after.extend(alter(&pair.desired.name, vec![free]));
+}
+
+/// Moves additional full-text indexes to separate statements: InnoDB builds one at a time.
+fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
+    let mut first = true;
+    let (stay, later): (Vec<_>, Vec<_>) =
+        delta.clauses.drain(..).partition(|clause| match clause.group {
+            Group::AddFulltext => std::mem::replace(&mut first, false),
+            Group::AddFulltextAgain => false,
+            _ => true,
+        });
+    delta.clauses = stay;
+    for mut clause in later {
+        let object = clause.sql.trim_start_matches("ADD ").to_owned();
+        let change = Change::safe(Sign::Add, "index".to_owned(), object);
+        clause.changes.push(Change { risk: Risk::Rebuild, ..change });
+        delta.after.extend(alter(&pair.desired.name, vec![clause]));
+    }
+}
+
+/// Joins clauses into one `ALTER TABLE`. Returns `None` if they contain no SQL.
+pub(super) fn alter(table: &str, mut clauses: Vec<Clause>) -> Option<Statement> {
+    clauses.sort_by_key(|clause| clause.group);
+    let texts: Vec<&str> =
+        clauses.iter().map(|clause| &*clause.sql).filter(|sql| !sql.is_empty()).collect();
+    if texts.is_empty() {
+        return None;
+    }
+    let sql = format!("ALTER TABLE {} {}", identifier(table), texts.join(", "));
+    let instant = clauses.iter().all(|clause| clause.instant);
+    let changes = clauses.into_iter().flat_map(|clause| clause.changes).collect();
+    Some(Statement { table: table.to_owned(), sql, changes, alter: true, instant, estimate: None })
+}

@@ -1,0 +1,194 @@
+//! Plans for any database: ordered statements, their risks, and the policy for refusing them.
+
+mod error;
+mod options;
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+mod policy;
+mod run;
+
+pub use error::{Error, Holder, Refusal, RefusedChange};
+pub use options::{Conflict, Options};
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub(crate) use policy::admit;
+pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage};
+
+/// The statements that make a database match the structs.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Plan {
+    /// The statements, in execution order.
+    pub statements: Vec<Statement>,
+    /// Differences that the plan leaves unchanged.
+    pub kept: Vec<Kept>,
+}
+
+impl Plan {
+    /// Whether there is nothing to run.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.statements.is_empty()
+    }
+
+    /// Every change of every statement.
+    pub fn changes(&self) -> impl Iterator<Item = &Change> {
+        self.statements.iter().flat_map(|statement| &statement.changes)
+    }
+}
+
+/// One statement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Statement {
+    /// The table's name at the time the statement runs.
+    pub table: String,
+    /// The SQL, without a trailing semicolon.
+    pub sql: String,
+    /// The changes that the statement makes. Never empty.
+    pub changes: Vec<Change>,
+    /// Whether it is an `ALTER TABLE` to which `, ALGORITHM=…` and `, LOCK=…` can be added.
+    pub alter: bool,
+    /// Whether the change may be metadata-only, so that `ALGORITHM=INSTANT` is tried first.
+    pub instant: bool,
+    /// The server's estimate of the table's current size.
+    pub estimate: Option<Estimate>,
+}
+
+impl Statement {
+    /// Returns the highest risk among the changes.
+    #[must_use]
+    pub fn risk(&self) -> Risk {
+        self.changes.iter().map(|change| change.risk).max().unwrap_or(Risk::Safe)
+    }
+}
+
+/// The server's estimate of a table's size.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Estimate {
+    /// Number of rows.
+    pub rows: u64,
+    /// Bytes of rows and indexes.
+    pub bytes: u64,
+}
+
+/// One change to a table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Change {
+    /// Whether the object is added, changed or removed.
+    pub sign: Sign,
+    /// The object: ``column `name` ``.
+    pub object: String,
+    /// A description of the change: `varchar(80) → varchar(40)`.
+    pub reason: String,
+    /// The worst possible consequence.
+    pub risk: Risk,
+    /// The permission that overrides a refusal. `None` if the rows must be fixed first.
+    pub allow: Option<Allow>,
+    /// The rows that block the change or lose data through it.
+    pub at_stake: Option<AtStake>,
+}
+
+impl Change {
+    /// Whether the change is refused under the given permissions.
+    ///
+    /// A lossy change always needs its permission. A change that may fail is refused if rows block
+    /// it, or if those rows have not been counted.
+    #[must_use]
+    pub fn is_refused(&self, allowed: &[Allow]) -> bool {
+        let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
+        let blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
+        match self.risk {
+            Risk::Safe | Risk::Rebuild => false,
+            Risk::MayFail => blocked && !permitted,
+            Risk::LosesData => !permitted,
+        }
+    }
+
+    /// Returns advice for a refused change that no permission overrides.
+    #[must_use]
+    pub fn advice(&self) -> &'static str {
+        match &self.at_stake {
+            Some(stake) if stake.rows.is_none() => {
+                "the rows must be counted first; fix the cause and run again"
+            }
+            Some(stake) if stake.what.starts_with(UNSTORABLE) => {
+                "change the column's type or expression, or fix the rows"
+            }
+            Some(stake) if stake.what.contains(NEW_COLUMN) => {
+                "add the column as an `Option` without a default first, fill it, then add the rest"
+            }
+            _ => "fix the rows first",
+        }
+    }
+}
+
+/// Precedes the column name in [`AtStake::what`] when a column that doesn't exist yet is the cause.
+pub(crate) const NEW_COLUMN: &str = " after adding column ";
+
+/// Starts [`AtStake::what`] when the server computes the column's values.
+pub(crate) const UNSTORABLE: &str = "rows whose computed value doesn't fit";
+
+/// The kind of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "lowercase"))]
+pub enum Sign {
+    /// The object is added.
+    Add,
+    /// The object is modified.
+    Change,
+    /// The object is dropped.
+    Remove,
+}
+
+/// The worst possible consequence of a change, in ascending order of severity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
+pub enum Risk {
+    /// No effect on existing rows.
+    Safe,
+    /// The table may be locked or rebuilt.
+    Rebuild,
+    /// Existing rows may make the statement fail.
+    MayFail,
+    /// Values are lost.
+    LosesData,
+}
+
+/// A permission for destructive changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
+pub enum Allow {
+    /// `--allow-drop`: tables and columns may be dropped.
+    Drop,
+    /// `--allow-data-loss`: values may be truncated, rounded or replaced.
+    DataLoss,
+}
+
+/// The rows that block a change or lose data through it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct AtStake {
+    /// A query that counts the rows. It runs before the first statement of the plan.
+    pub query: String,
+    /// A description of the rows: `rows longer than 40 characters`.
+    pub what: String,
+    /// The number of rows. `None` if the query has not run or has failed.
+    pub rows: Option<u64>,
+}
+
+/// A difference that is reported but left unchanged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Kept {
+    /// The table.
+    pub table: String,
+    /// The part that is left unchanged, and the reason.
+    pub reason: String,
+}
+
+impl Kept {
+    pub(crate) fn undeclared(kind: &str, name: &str) -> String {
+        format!("no struct declares the {kind} `{name}`; `doudou-ddl sync` would drop it")
+    }
+}

@@ -1,0 +1,217 @@
+//! Plans the changes of one existing table.
+
+use super::catalog::Actual;
+use super::changes::{change, guard, removal, rows_where, statement};
+use super::convert::{convert, zero};
+use super::definition::{Definition, Kind};
+use super::dependents::{Dependents, ROWID};
+use super::error::Error;
+use super::impact::Converted;
+use super::tokens::{identifier, string};
+use super::undeclared::Comparison;
+use super::{indexes, write};
+use crate::mysql::model::{Column, Table};
+use crate::plan::{Allow, Change, Kept, Options, Risk, Sign, Statement};
+
+/// Name of a table while it is rebuilt.
+const SCRATCH: &str = "doudou_rebuild";
+
+/// The result of comparing the columns.
+#[derive(Default)]
+struct Columns<'a> {
+    changes: Vec<Change>,
+    /// The quoted name of each column that a rebuild fills, and the expression for its value.
+    copied: Vec<(String, String)>,
+    converted: Vec<Converted<'a>>,
+}
+
+pub(super) fn alter(
+    table: &Table,
+    actual: &Actual,
+    dependents: &Dependents<'_>,
+    options: &Options,
+    kept: &mut Vec<Kept>,
+) -> Result<Option<Statement>, Error> {
+    let mut clauses = write::clauses(table)?;
+    let declared = write::create_table(SCRATCH, &clauses, true);
+    let (old, new) = (Definition::of(actual), Definition::parse(&declared, table.columns.len()));
+    let Columns { mut changes, mut copied, converted } = compare_columns(table, actual, &old, &new);
+    let positions = table.columns.iter().filter_map(|column| actual.position(&column.name));
+    if !options.ignore_order && !positions.is_sorted() {
+        changes.push(change(Sign::Change, "columns", "new order", Risk::Rebuild));
+    }
+    let comparison = Comparison { table, old: &old, new: &new, converted: &converted, options };
+    let mut notes = Vec::new();
+    comparison.carry_over(&mut clauses, &mut changes, &mut notes);
+    let has_rowids = comparison.has_rowids(&mut changes);
+
+    let rebuilds = !changes.is_empty();
+    let mut steps = Vec::new();
+    if rebuilds {
+        let create = write::create_table(SCRATCH, &clauses, has_rowids);
+        let result = Definition::parse(&create, table.columns.len());
+        let moved = keep_rowids(table, &old, &result, &mut copied);
+        changes.extend(dependents.check_rebuild(&table.name, &old, &result, &converted, moved)?);
+        steps = rebuild(table, actual, create.clone(), copied);
+    }
+    steps.extend(indexes::compare(
+        &comparison,
+        actual,
+        dependents,
+        rebuilds,
+        &mut changes,
+        &mut notes,
+    )?);
+    kept.extend(notes.into_iter().map(|reason| Kept { table: table.name.clone(), reason }));
+    Ok((!changes.is_empty()).then(|| statement(&table.name, &steps, changes)))
+}
+
+fn compare_columns<'a>(
+    table: &'a Table,
+    actual: &'a Actual,
+    old: &'a Definition<'a>,
+    new: &Definition<'_>,
+) -> Columns<'a> {
+    let mut columns = Columns::default();
+    for column in &table.columns {
+        let value = columns.compare(actual, old, new, column);
+        columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
+    }
+    for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
+        let (object, reason) = (format!("column `{name}`"), "not in the struct");
+        let generated = old.rule(&name.to_ascii_lowercase(), Kind::Generated);
+        columns.changes.push(match generated {
+            Some(rule) if !rule.is_handwritten => {
+                change(Sign::Remove, object, reason, Risk::Rebuild)
+            }
+            _ => discarding(actual, name, removal(object, reason)),
+        });
+    }
+    columns
+}
+
+/// Marks a change as one that discards the values of a column.
+fn discarding(actual: &Actual, column: &str, change: Change) -> Change {
+    let condition = format!("{} NOT NULL", identifier(column));
+    let at_stake = rows_where(&actual.name, &condition, "rows with a value");
+    Change { risk: Risk::LosesData, allow: Some(Allow::Drop), at_stake, ..change }
+}
+
+impl<'a> Columns<'a> {
+    /// Records the changes of a column. Returns the expression that fills it in a rebuild, if any.
+    fn compare(
+        &mut self,
+        actual: &'a Actual,
+        old: &'a Definition<'a>,
+        new: &Definition<'_>,
+        column: &'a Column,
+    ) -> Option<String> {
+        let (name, ty) = (identifier(&column.name), &column.ty);
+        let object = format!("column `{}`", column.name);
+        let is_stored = column.generated.is_none();
+        let Some(stored) = old.column(&column.name) else {
+            self.changes.push(change(Sign::Add, object, ty.to_string(), Risk::Rebuild));
+            let is_filled = column.nullable || column.default.is_some() || column.auto_increment;
+            return (is_stored && !is_filled).then(|| zero(ty));
+        };
+        if stored.recorded.is_some()
+            && new.column(&column.name).is_some_and(|it| it.own == stored.own)
+        {
+            return is_stored.then_some(name);
+        }
+        let conversion = convert(&name, stored.recorded.as_ref(), ty);
+        if is_stored {
+            let reason =
+                format!("redefined as {ty}{}", if column.nullable { "" } else { " NOT NULL" });
+            self.changes.push(change(Sign::Change, &object, &reason, Risk::Rebuild));
+            let null = format!("{name} IS NULL");
+            let conditions = [
+                (&conversion.invalid, "rows that do not fit the type", None),
+                (&conversion.lossy, "rows whose value would be cut", Some(Allow::DataLoss)),
+            ];
+            let null = (!column.nullable).then_some((&null, "rows with NULL", None));
+            for (condition, what, allow) in conditions.into_iter().chain(null) {
+                // A value that doesn't fit is not also reported as cut.
+                let condition = match allow {
+                    Some(_) => format!("({condition}) AND ({}) IS NOT TRUE", conversion.invalid),
+                    None => condition.clone(),
+                };
+                let at_stake = rows_where(&actual.name, &condition, what);
+                self.changes.push(Change { allow, ..guard(&object, &reason, at_stake) });
+            }
+        } else {
+            let changed =
+                change(Sign::Change, object, "generated from an expression", Risk::Rebuild);
+            self.changes.push(match old.rule(&stored.key, Kind::Generated) {
+                Some(_) => changed,
+                None => discarding(actual, &column.name, changed),
+            });
+        }
+        let value = is_stored.then(|| conversion.value.clone());
+        self.converted.push(Converted { table: &actual.name, old: stored, ty, conversion });
+        value
+    }
+}
+
+/// Makes a rebuild copy the rowids, to which full-text tables refer.
+///
+/// Returns the condition under which a row gets another rowid nevertheless.
+fn keep_rowids(
+    table: &Table,
+    old: &Definition<'_>,
+    new: &Definition<'_>,
+    copied: &mut Vec<(String, String)>,
+) -> Option<String> {
+    // A column with such a name hides the rowid.
+    let rowid = ROWID.into_iter().find(|it| old.column(it).is_none() && new.column(it).is_none());
+    let Some(rowid) = rowid.filter(|_| old.has_rowids && new.has_rowids) else {
+        if copied.is_empty() {
+            copied.push((ROWID[0].to_owned(), "NULL".to_owned()));
+        }
+        return old.has_rowids.then(|| "1".to_owned());
+    };
+    let Some(key) = new.rowid_column() else {
+        copied.push((rowid.to_owned(), rowid.to_owned()));
+        return None;
+    };
+    let name = identifier(key);
+    if let Some((_, value)) = copied.iter().find(|(it, _)| it.eq_ignore_ascii_case(&name)) {
+        return Some(format!("{rowid} <> {value}"));
+    }
+    let is_auto = table.columns.iter().any(|column| column.auto_increment);
+    copied.extend((is_auto || copied.is_empty()).then(|| (name, rowid.to_owned())));
+    (!is_auto).then(|| "1".to_owned())
+}
+
+/// Returns the steps that replace a table and keep its rows, triggers and id counter.
+fn rebuild(
+    table: &Table,
+    actual: &Actual,
+    create: String,
+    copied: Vec<(String, String)>,
+) -> Vec<String> {
+    let name = identifier(&table.name);
+    let mut steps = vec![create];
+    if table.columns.iter().any(|column| column.auto_increment) {
+        steps.push(format!(
+            "INSERT INTO sqlite_sequence SELECT '{SCRATCH}', seq FROM sqlite_sequence WHERE name = {}",
+            string(&actual.name)
+        ));
+    }
+    let (columns, values): (Vec<String>, Vec<String>) = copied.into_iter().unzip();
+    steps.extend([
+        // Without `OR ABORT`, a kept conflict clause could skip or replace rows.
+        format!(
+            "INSERT OR ABORT INTO {SCRATCH} ({})\n  SELECT {} FROM {name}",
+            columns.join(", "),
+            values.join(", ")
+        ),
+        format!("DROP TABLE {name}"),
+        // Otherwise the rename fails on views and triggers that use the dropped table.
+        "PRAGMA legacy_alter_table = ON".to_owned(),
+        format!("ALTER TABLE {SCRATCH} RENAME TO {name}"),
+        "PRAGMA legacy_alter_table = OFF".to_owned(),
+    ]);
+    steps.extend(actual.triggers.iter().map(|(_, sql)| sql.clone()));
+    steps
+}

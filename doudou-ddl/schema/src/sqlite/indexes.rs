@@ -1,0 +1,109 @@
+//! Compares the indexes of a table.
+
+use super::catalog::Actual;
+use super::changes::change;
+use super::dependents::Dependents;
+use super::error::Error;
+use super::impact::on_expression;
+use super::tokens::{code, column_at, has, identifier, is, key, list, tokens};
+use super::undeclared::{Comparison, Fate, note};
+use super::write;
+use crate::mysql::model::{Index, IndexKind};
+use crate::plan::{AtStake, Change, Kept, Risk, Sign};
+
+/// Records the changes of the indexes, and returns the statements for them.
+///
+/// If the table is rebuilt, these create all indexes.
+pub(super) fn compare(
+    comparison: &Comparison<'_>,
+    actual: &Actual,
+    dependents: &Dependents<'_>,
+    rebuilds: bool,
+    changes: &mut Vec<Change>,
+    notes: &mut Vec<String>,
+) -> Result<Vec<String>, Error> {
+    let table = comparison.table;
+    let (mut declared, mut steps) = (Vec::new(), Vec::new());
+    for index in write::indexes(table) {
+        let new = write::create_index(table, &index)?;
+        let is_new = !actual.indexes.iter().any(|(_, old)| tokens(&new) == tokens(old));
+        declared.push((new, index, is_new));
+    }
+    for (name, old) in &actual.indexes {
+        if declared.iter().any(|(new, ..)| tokens(new) == tokens(old)) {
+            continue;
+        }
+        let (object, content) = (format!("index `{name}`"), content(old));
+        // This crate names an index `table.index`, and writes no partial ones.
+        let is_own = comparison.old.is_own() && name.contains('.') && !has(&content.1, &["WHERE"]);
+        // A redefined index has the same name; a renamed one has the same content.
+        let is_replaced = declared.iter().any(|(new, index, is_new)| {
+            let suffix = format!(".{}", index.name.to_ascii_lowercase());
+            *is_new
+                && (is_own && name.to_ascii_lowercase().ends_with(&suffix)
+                    || self::content(new) == content)
+        });
+        let (mut used, computed) = split(&content.1);
+        used.extend((0..computed.len()).filter_map(|at| column_at(&computed, at)));
+        let dropped = comparison.dropped(&used);
+        let stays = if is_replaced
+            || is_own && (dropped.is_some() || !comparison.options.keep_undeclared)
+        {
+            changes.push(change(Sign::Remove, &object, "not in the struct", Risk::Safe));
+            false
+        } else {
+            let fate = dropped.unwrap_or_else(|| {
+                on_expression(comparison.converted, &object, &computed)
+                    .map_or_else(Fate::Lost, Fate::Kept)
+            });
+            comparison.record(fate, &object, changes)
+        };
+        if stays {
+            notes.push(if is_own { Kept::undeclared("index", name) } else { note(&object) });
+            // The line break ends a trailing comment.
+            steps.extend(rebuilds.then(|| format!("{old}\n")));
+        } else {
+            dependents.check_index_drop(&table.name, name)?;
+            steps.extend((!rebuilds).then(|| format!("DROP INDEX {}", identifier(name))));
+        }
+    }
+    for (new, index, is_new) in declared {
+        changes.extend(is_new.then(|| added(actual, &index)));
+        steps.extend((is_new || rebuilds).then_some(new));
+    }
+    Ok(steps)
+}
+
+/// Returns whether a `CREATE INDEX` is unique, and its tokens after the names of index and table.
+fn content(create: &str) -> (bool, Vec<&str>) {
+    let content = code(create).into_iter().skip_while(|token| *token != "(");
+    (create.starts_with("CREATE UNIQUE"), content.collect())
+}
+
+/// Returns the columns that are indexed as they are, and the tokens of expressions and `WHERE`.
+fn split<'a>(content: &[&'a str]) -> (Vec<String>, Vec<&'a str>) {
+    let (plain, mut computed): (Vec<_>, Vec<_>) = list(content)
+        .into_iter()
+        .partition(|part| part.len() == 1 || is(part.get(1), &["ASC", "DESC", "COLLATE"]));
+    computed.push(content.iter().copied().skip_while(|it| !is(Some(it), &["WHERE"])).collect());
+    (plain.iter().map(|part| key(part[0])).collect(), computed.join(&","))
+}
+
+fn added(actual: &Actual, index: &Index) -> Change {
+    let columns = index.columns().map(identifier).collect::<Vec<_>>();
+    let list = columns.join(", ");
+    let added =
+        change(Sign::Add, format!("index `{}`", index.name), format!("({list})"), Risk::Rebuild);
+    let existing = index.columns().filter_map(|name| actual.position(name)).count();
+    if index.kind != IndexKind::Unique || existing < index.parts.len() {
+        return added;
+    }
+    let query = format!(
+        "SELECT coalesce(sum(n - 1), 0) FROM \
+         (SELECT count(*) AS n FROM {} WHERE {} NOT NULL GROUP BY {list})",
+        identifier(&actual.name),
+        columns.join(" NOT NULL AND ")
+    );
+    let at_stake = Some(AtStake { query, what: "duplicate rows".to_owned(), rows: None });
+    Change { risk: Risk::MayFail, at_stake, ..added }
+}

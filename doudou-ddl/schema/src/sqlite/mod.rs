@@ -1,0 +1,33 @@
+//! Creates and changes SQLite tables from the same structs as MySQL's.
+//!
+//! SQLite keeps the text of each `CREATE` statement, so a table is up to date if that text has the
+//! tokens that this module would write. Any other table is rebuilt, following "Making Other Kinds
+//! Of Table Schema Changes" in SQLite's manual. A whole run is one transaction.
+//!
+//! A rebuild keeps the constraints, collations, defaults and indexes that were written by hand or by
+//! another tool. One that cannot be kept needs [`Allow::Drop`](crate::plan::Allow::Drop), and
+//! [`Options::prune`](crate::plan::Options::prune) drops them all. A change that would break a view, a
+//! trigger, a full-text index or another table's foreign key is refused.
+
+mod alter;
+mod catalog;
+mod changes;
+mod convert;
+mod definition;
+mod dependents;
+mod describe;
+mod diff;
+mod error;
+mod impact;
+mod indexes;
+mod open;
+mod run;
+mod tokens;
+mod undeclared;
+mod verify;
+mod write;
+
+pub use describe::describe;
+pub use error::Error;
+pub use open::{connect_options, open};
+pub use run::{apply, definitions, foreign_tables, plan};

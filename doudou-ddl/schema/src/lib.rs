@@ -7,5 +7,6 @@ pub mod declared;
 pub mod mysql;
 pub mod parallel;
 pub mod plan;
+pub mod postgres;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;

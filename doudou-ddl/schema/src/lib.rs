@@ -4,6 +4,7 @@
 //! one can change in any release.
 
 pub mod declared;
+pub mod matching;
 pub mod mysql;
 pub mod parallel;
 pub mod plan;

@@ -1,72 +1,26 @@
 //! Compares declared tables with the catalog.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::alter::alter;
-use super::catalog::{Actual, Catalog};
+use super::catalog::Catalog;
 use super::changes::{change, removal, rows_where, statement};
 use super::dependents::Dependents;
-use super::error::{Error, conflict};
+use super::error::{Error, conflict, first};
+use super::renames::Paired;
 use super::tokens::identifier;
 use super::write;
-use crate::mysql::diff::renames::in_cycles;
-use crate::mysql::diff::undeclared::is_dropped;
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::plan::{Change, Kept, Options, Plan, Risk, Sign, Statement};
 
-/// Returns a pending rename: one whose old name exists and whose new name is unused.
-pub(super) fn next_rename(desired: &Schema, catalog: &Catalog) -> Result<Option<Statement>, Error> {
-    let find = |name: &str| catalog.get(&name.to_ascii_lowercase());
-    let pending = desired.tables.iter().find_map(|table| {
-        let name = identifier(&table.name);
-        let rename = |sql: String, object: String, old: &str, allowed: Result<(), Error>| {
-            let change = change(Sign::Change, object, format!("renamed from `{old}`"), Risk::Safe);
-            Some(allowed.map(|()| statement(&table.name, &[sql], vec![change])))
-        };
-        let Some(actual) = find(&table.name) else {
-            let old = &find(table.renamed_from.as_ref()?)?.name;
-            let sql = format!("ALTER TABLE {} RENAME TO {name}", identifier(old));
-            return rename(
-                sql,
-                "table".to_owned(),
-                old,
-                Dependents::new(catalog).check_rename(old, None),
-            );
-        };
-        let mut missing = table.columns.iter().filter(|it| actual.position(&it.name).is_none());
-        missing.find_map(|column| {
-            let old = column.renamed_from.as_ref().filter(|old| actual.position(old).is_some())?;
-            let (from, to) = (identifier(old), identifier(&column.name));
-            let sql = format!("ALTER TABLE {name} RENAME COLUMN {from} TO {to}");
-            let allowed = Dependents::new(catalog).check_rename(&table.name, Some(old));
-            rename(sql, format!("column `{}`", column.name), old, allowed)
-        })
-    });
-    pending.transpose()
-}
-
-/// Rejects names that trade places: the database does not show whether the trade has happened.
-pub(super) fn reject_rename_cycles(desired: &Schema) -> Result<(), Error> {
-    fn cycle<'a>(names: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> Option<String> {
-        let renames = names.filter_map(|(new, old)| {
-            Some((new.to_ascii_lowercase(), old.as_ref()?.to_ascii_lowercase()))
-        });
-        in_cycles(renames.filter(|(new, old)| new != old).collect()).pop_first()
-    }
-    let tables = cycle(desired.tables.iter().map(|table| (&table.name, &table.renamed_from)));
-    let columns = desired.tables.iter().find(|table| {
-        cycle(table.columns.iter().map(|column| (&column.name, &column.renamed_from))).is_some()
-    });
-    let message =
-        "on SQLite, `rename_from` cannot swap names in one run; rename through a third name";
-    tables
-        .or(columns.map(|table| table.name.clone()))
-        .map_or(Ok(()), |table| Err(conflict(&table, message)))
-}
-
 /// Plans everything but renames, which must have been applied.
-pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Result<Plan, Error> {
-    let mut plan = Plan::default();
+pub(super) fn diff(
+    desired: &Schema,
+    paired: &Paired,
+    catalog: &Catalog,
+    options: &Options,
+) -> Result<Plan, Error> {
+    let mut plan = Plan { statements: Vec::new(), kept: paired.kept.clone() };
     let mut created = Vec::new();
     let dependents = Dependents::new(catalog);
     for table in &desired.tables {
@@ -87,31 +41,24 @@ pub(super) fn diff(desired: &Schema, catalog: &Catalog, options: &Options) -> Re
     }
     // A renamed table gives up its index names before a new table takes them.
     plan.statements.append(&mut created);
-    let declared: BTreeSet<_> =
-        desired.tables.iter().map(|it| it.name.to_ascii_lowercase()).collect();
-    let new_names: BTreeMap<_, _> = (desired.tables.iter())
-        .filter_map(|it| Some((it.renamed_from.as_ref()?.to_ascii_lowercase(), &*it.name)))
-        .collect();
-    let mut dropped = BTreeSet::new();
-    for (key, Actual { name, kind, .. }) in catalog {
-        if declared.contains(key) || kind != "table" || !name.starts_with(&options.prefix) {
-            continue;
-        }
-        if dependents.may_be_shadow(key) {
-            continue;
-        }
-        if is_dropped(name, new_names.get(key).copied(), options, &mut plan.kept)
-            .map_err(Error::Conflict)?
-        {
-            let drop = Change {
-                at_stake: rows_where(name, "1", "rows"),
-                ..removal("table", "no struct declares it")
-            };
-            dropped.insert(key);
-            let sql = format!("DROP TABLE {}", identifier(name));
-            plan.statements.push(statement(name, &[sql], vec![drop]));
-        }
+    let is_managed = |at: usize| {
+        let (key, actual) = (&paired.keys[at], &catalog[&paired.keys[at]]);
+        actual.kind == "table"
+            && actual.name.starts_with(&options.prefix)
+            && !dependents.may_be_shadow(key)
+    };
+    let (mut dropped, mut conflicts) = (BTreeSet::new(), Vec::new());
+    for at in paired.tables.prune(is_managed, options, &mut plan.kept, &mut conflicts) {
+        let name = &catalog[&paired.keys[at]].name;
+        let drop = Change {
+            at_stake: rows_where(name, "1", "rows"),
+            ..removal("table", "no struct declares it")
+        };
+        dropped.insert(&paired.keys[at]);
+        let sql = format!("DROP TABLE {}", identifier(name));
+        plan.statements.push(statement(name, &[sql], vec![drop]));
     }
+    first(conflicts)?;
     dependents.check_drops(&dropped)?;
     Ok(plan)
 }

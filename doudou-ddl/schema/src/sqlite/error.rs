@@ -26,3 +26,8 @@ pub enum Error {
 pub(super) fn conflict(table: &str, message: impl Into<String>) -> Error {
     Error::Conflict(Conflict { table: table.to_owned(), message: message.into() })
 }
+
+/// Fails with the first conflict, if there is one.
+pub(super) fn first(conflicts: Vec<Conflict>) -> Result<(), Error> {
+    conflicts.into_iter().next().map_or(Ok(()), |conflict| Err(conflict.into()))
+}

@@ -21,6 +21,7 @@ mod error;
 mod impact;
 mod indexes;
 mod open;
+mod renames;
 mod run;
 mod tokens;
 mod undeclared;

@@ -3,9 +3,9 @@
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqliteConnection};
 
 use super::definition::Definition;
-use super::error::{Error, conflict};
+use super::error::{Error, conflict, first};
 use super::verify::Baseline;
-use super::{catalog, diff};
+use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
 use crate::plan::{Allow, Options, Plan, Risk, Sign, Statement};
 
@@ -36,9 +36,9 @@ pub async fn foreign_tables(
     desired: &Schema,
 ) -> Result<Vec<String>, Error> {
     let catalog = catalog::read(connection).await?;
-    let find = |name: &String| catalog.get(&name.to_ascii_lowercase());
-    let existing = (desired.tables.iter())
-        .filter_map(|table| find(&table.name).or_else(|| find(table.renamed_from.as_ref()?)));
+    let entries: Vec<_> = catalog.values().collect();
+    let sources = renames::pair_tables(desired, &catalog).sources;
+    let existing = sources.into_iter().flatten().map(|at| entries[at]);
     let foreign = existing.filter(|it| it.kind == "table" && Definition::of(it).is_foreign());
     Ok(foreign.map(|actual| actual.name.clone()).collect())
 }
@@ -56,7 +56,7 @@ pub async fn plan(
     desired: &Schema,
     options: &Options,
 ) -> Result<Plan, Error> {
-    let renames = diff::next_rename(desired, &catalog::read(connection).await?)?.is_some();
+    let renames = !renames::pair(desired, &catalog::read(connection).await?)?.steps.is_empty();
     let mut transaction =
         connection.begin_with(if renames { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
     let (plan, _) = rename_and_plan(&mut transaction, desired, options).await?;
@@ -108,14 +108,15 @@ async fn rename_and_plan(
 ) -> Result<(Plan, usize), Error> {
     let mut statements = Vec::new();
     let mut catalog = catalog::read(connection).await?;
-    diff::reject_rename_cycles(desired)?;
-    while let Some(rename) = diff::next_rename(desired, &catalog)? {
+    let paired = renames::pair(desired, &catalog)?;
+    for step in &paired.steps {
+        let rename = step.statement(&catalog)?;
         run(connection, &rename).await?;
         statements.push(rename);
         catalog = catalog::read(connection).await?;
     }
     let renames = statements.len();
-    let plan = diff::diff(desired, &catalog, options)?;
+    let plan = diff::diff(desired, &paired, &catalog, options)?;
     for mut statement in plan.statements {
         for change in &mut statement.changes {
             let Some(stake) = &mut change.at_stake else { continue };
@@ -129,7 +130,10 @@ async fn rename_and_plan(
         });
         statements.push(statement);
     }
-    Ok((Plan { statements, kept: plan.kept }, renames))
+    let (mut plan, mut conflicts) = (Plan { statements, kept: plan.kept }, Vec::new());
+    paired.tables.report_swaps(&mut plan, &mut conflicts);
+    first(conflicts)?;
+    Ok((plan, renames))
 }
 
 /// Runs statements, and fails if they break a view, a trigger or a foreign key.

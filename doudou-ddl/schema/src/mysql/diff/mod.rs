@@ -13,12 +13,12 @@ mod loss;
 mod options;
 mod order;
 mod partitions;
-pub(crate) mod renames;
+mod renames;
 mod statements;
 mod table;
 #[cfg(test)]
 mod tests;
-pub(crate) mod undeclared;
+mod undeclared;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::counts::{Parent, orphans};
 use super::drops::Dropped;
 use super::keys::{describe, same_foreign_key};
-use super::renames::{self, Rename};
 use super::statements::{add_key, create, drop_key, object, rename_table};
 use super::table::{self, Clause, Delta, Group, Pair};
-use super::{Conflict, Options, undeclared};
+use super::{Conflict, Options, renames, undeclared};
+use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::parallel;
 use crate::plan::{Change, Kept, Plan, Risk, Sign};
@@ -68,10 +68,10 @@ pub(super) fn plan(
     conflicts: &mut Vec<Conflict>,
 ) -> Plan {
     let mut plan = Plan::default();
-    let renamed = renames::of_tables(&desired, actual);
-    plan.statements.extend(renamed.iter().map(rename_table));
-    let swapped = renames::swapped_tables(&desired);
-    let mut actual = under_new_names(actual, &renamed, server);
+    let paired = renames::of_tables(&desired, actual);
+    plan.statements.extend(paired.renames.iter().map(rename_table));
+    let existing = actual;
+    let mut actual = under_new_names(existing, &paired.renames, server);
 
     let mut tables = Vec::with_capacity(desired.len());
     for (declared, desired) in declared.iter().zip(desired) {
@@ -89,8 +89,7 @@ pub(super) fn plan(
         match renames::of_columns(&desired, &current) {
             Err(conflict) => conflicts.push(conflict),
             Ok((renames, done)) => {
-                let table = desired.name.clone();
-                plan.kept.extend(done.map(|reason| Kept { table, reason }));
+                plan.kept.extend(done);
                 let actual = match renames.is_empty() {
                     true => current,
                     false => Cow::Owned(renames::renamed(current.into_owned(), &renames)),
@@ -121,8 +120,11 @@ pub(super) fn plan(
 
     // The remaining tables have no struct.
     let outside: Vec<&Table> = actual.values().map(|(current, _)| &**current).collect();
+    let is_managed = |at: usize| server.has_prefix(&existing[at].name, &options.prefix);
+    let pruned = paired.prune(is_managed, options, &mut plan.kept, conflicts);
+    let pruned: BTreeSet<&str> = pruned.into_iter().map(|at| &*existing[at].name).collect();
     let dropped =
-        Dropped::new(to_drop(&tables, &outside, server, options, &mut plan.kept, conflicts));
+        Dropped::new(outside.iter().copied().filter(|it| pruned.contains(&*it.name)).collect());
     conflicts.extend(external_conflicts(&tables, &outside, &dropped));
     let mut moves = key_moves(&tables);
 
@@ -173,32 +175,9 @@ pub(super) fn plan(
     }
     plan.statements.extend(late);
     plan.statements.extend(dropped.into_statements());
-    renames::report_swaps(&swapped, &mut plan, conflicts);
+    paired.report_swaps(&mut plan, conflicts);
     parallel::discard(tables.into_iter().map(TablePlan::into_desired).collect());
     plan
-}
-
-/// Returns the tables without a struct that are dropped, and reports the other managed ones.
-fn to_drop<'a>(
-    tables: &[TablePlan<'_>],
-    outside: &[&'a Table],
-    server: &Server,
-    options: &Options,
-    kept: &mut Vec<Kept>,
-    conflicts: &mut Vec<Conflict>,
-) -> Vec<&'a Table> {
-    let desired = tables.iter().map(TablePlan::desired);
-    let new_names: BTreeMap<_, _> =
-        desired.filter_map(|it| Some((it.renamed_from.as_ref()?, &it.name))).collect();
-    let mut dropped = Vec::new();
-    for current in outside.iter().filter(|it| server.has_prefix(&it.name, &options.prefix)) {
-        let new_name = new_names.get(&current.name).map(|name| name.as_str());
-        match undeclared::is_dropped(&current.name, new_name, options, kept) {
-            Ok(is_dropped) => dropped.extend(is_dropped.then_some(*current)),
-            Err(conflict) => conflicts.push(conflict),
-        }
-    }
-    dropped
 }
 
 /// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the

@@ -1,8 +1,8 @@
 //! Builds the statements for whole tables and the clauses for foreign keys.
 
 use super::keys::describe;
-use super::renames::Rename;
 use super::table::{self, Clause, Group};
+use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Server, Table};
 use crate::mysql::sql::{self, identifier};
 use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};

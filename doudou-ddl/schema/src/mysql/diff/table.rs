@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use super::columns::{self, own_check, sequence};
 use super::loss::Rows;
-use super::renames::Rename;
 use super::{Options, computed, keys, options, partitions};
+use crate::matching::Rename;
 use crate::mysql::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
 use crate::mysql::sql::{self, identifier};
 use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};

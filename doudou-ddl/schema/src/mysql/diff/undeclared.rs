@@ -1,10 +1,9 @@
-//! Decides which tables and constraints stay although no struct declares them.
+//! Decides which constraints stay although no struct declares them.
 //!
 //! A kept constraint is added to the desired table. It still goes with its column, or when a declared one replaces it.
 
 use super::columns::own_check;
 use super::table::Pair;
-use super::{Conflict, Options};
 use crate::mysql::model::{Check, ForeignKey, same_name};
 use crate::mysql::sql::identifier;
 use crate::plan::Kept;
@@ -59,30 +58,4 @@ pub(super) fn keep_foreign_keys(pair: &mut Pair<'_>, kept: &mut Vec<Kept>) {
         kept.push(Kept { table: pair.desired.name.clone(), reason });
         pair.desired.foreign_keys.push(key);
     }
-}
-
-/// Whether a managed table without a struct is dropped. Otherwise it is added to `kept`.
-/// `new_name` is the table whose struct names it in `rename_from`.
-///
-/// # Errors
-/// The table would be dropped although a struct asks for its rows.
-pub(crate) fn is_dropped(
-    table: &str,
-    new_name: Option<&str>,
-    options: &Options,
-    kept: &mut Vec<Kept>,
-) -> Result<bool, Conflict> {
-    let blocked = new_name.map(|new| {
-        format!(
-            "it can't be renamed to `{new}`, which exists: drop or rename one of the two tables, \
-             or remove the `rename_from`"
-        )
-    });
-    let table = table.to_owned();
-    if options.prune {
-        return blocked.map_or(Ok(true), |message| Err(Conflict { table, message }));
-    }
-    let reason = blocked.unwrap_or_else(|| "no struct declares it; `--prune` would drop it".into());
-    kept.push(Kept { table, reason });
-    Ok(false)
 }

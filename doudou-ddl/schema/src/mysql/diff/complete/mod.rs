@@ -39,7 +39,7 @@ pub fn replaces_default_collation(server: &Server) -> bool {
 pub fn complete<'a>(declared: &'a Schema, actual: &Schema, server: &Server) -> Completed<'a> {
     let existing = actual.matcher(server);
     // In a chain of renames, the table with the declared name is not the one that is meant.
-    let renames = renames::of_tables(&declared.tables, &actual.tables);
+    let renames = renames::of_tables(&declared.tables, &actual.tables).renames;
     let old_names: BTreeMap<_, _> = renames.iter().map(|it| (&it.to, &it.from)).collect();
     let vacated: BTreeSet<_> = renames.iter().map(|it| &it.from).collect();
     let by_name = crate::mysql::model::by_name(&actual.tables);

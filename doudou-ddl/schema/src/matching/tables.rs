@@ -1,0 +1,105 @@
+//! Pairs tables, and decides what happens to those without a struct.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::names::{Case, Name, Pairing, Rename, cycles};
+use crate::plan::{Conflict, Kept, Options, Plan};
+
+/// The declared tables, paired with the existing ones.
+#[derive(Debug)]
+pub struct Tables {
+    /// For each declared table: the position of its existing table, or `None` if it is new.
+    pub sources: Vec<Option<usize>>,
+    /// The pending renames, in execution order.
+    pub renames: Vec<Rename>,
+    undeclared: Vec<Undeclared>,
+    /// The declared tables whose `rename_from` names form cycles.
+    swapped: BTreeSet<String>,
+}
+
+/// An existing table without a struct.
+#[derive(Debug)]
+struct Undeclared {
+    position: usize,
+    name: String,
+    /// The declared table that names this one in `rename_from`, but exists already.
+    new_name: Option<String>,
+}
+
+impl Tables {
+    /// Pairs the tables. A name that differs only in a case that `case` ignores is left as it is.
+    #[must_use]
+    pub fn pair(declared: &[Name<'_>], existing: &[&str], case: Case) -> Self {
+        let pairing = Pairing::new(declared, existing, case);
+        let renames =
+            pairing.pending.iter().filter_map(|at| pairing.rename(*at, declared, existing));
+        let new_names: BTreeMap<usize, &str> = (pairing.requested.iter().zip(declared))
+            .filter_map(|(old, new)| Some(((*old)?, new.name)))
+            .collect();
+        let undeclared =
+            pairing.undeclared(existing.len()).into_iter().map(|position| Undeclared {
+                position,
+                name: existing[position].to_owned(),
+                new_name: new_names.get(&position).map(|name| (*name).to_owned()),
+            });
+        let swapped = cycles(declared, case).into_iter().flatten();
+        Self {
+            renames: renames.collect(),
+            undeclared: undeclared.collect(),
+            swapped: swapped.map(|at| declared[at].name.to_owned()).collect(),
+            sources: pairing.sources,
+        }
+    }
+
+    /// Returns the positions of the existing tables to drop, and adds the other tables without a
+    /// struct to `kept`. `is_managed` selects the tables that count, such as those with the prefix.
+    ///
+    /// A table is a conflict if it would be dropped although a `rename_from` asks for its rows.
+    pub fn prune(
+        &self,
+        is_managed: impl Fn(usize) -> bool,
+        options: &Options,
+        kept: &mut Vec<Kept>,
+        conflicts: &mut Vec<Conflict>,
+    ) -> Vec<usize> {
+        let mut dropped = Vec::new();
+        for undeclared in self.undeclared.iter().filter(|it| is_managed(it.position)) {
+            let table = undeclared.name.clone();
+            let blocked = undeclared.new_name.as_ref().map(|new| {
+                format!(
+                    "it can't be renamed to `{new}`, which exists: drop or rename one of the two \
+                     tables, or remove the `rename_from`"
+                )
+            });
+            match (options.prune, blocked) {
+                (true, None) => dropped.push(undeclared.position),
+                (true, Some(message)) => conflicts.push(Conflict { table, message }),
+                (false, Some(reason)) => kept.push(Kept { table, reason }),
+                (false, None) => {
+                    let reason = "no struct declares it; `--prune` would drop it".to_owned();
+                    kept.push(Kept { table, reason });
+                }
+            }
+        }
+        dropped
+    }
+
+    /// Notes in the finished plan that tables whose names trade places count as renamed already,
+    /// because nothing shows whether they are. If they aren't, the plan changes the wrong tables, so
+    /// a change that may lose their values is a conflict.
+    pub fn report_swaps(&self, plan: &mut Plan, conflicts: &mut Vec<Conflict>) {
+        const ADVICE: &str = "tables aren't swapped in one run: rename through a third name, or \
+                              remove the `rename_from` if that is done";
+        let lossy: BTreeSet<&String> = (plan.statements.iter())
+            .filter(|it| it.changes.iter().any(|change| change.allow.is_some()))
+            .map(|it| &it.table)
+            .collect();
+        for table in self.swapped.iter().cloned() {
+            if lossy.contains(&table) {
+                conflicts.push(Conflict { table, message: ADVICE.to_owned() });
+            } else {
+                plan.kept.push(Kept { table, reason: ADVICE.to_owned() });
+            }
+        }
+    }
+}

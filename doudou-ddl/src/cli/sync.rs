@@ -106,7 +106,7 @@ async fn apply(
 }
 
 fn lines(changes: &[RefusedChange]) -> Vec<String> {
-    changes.iter().map(|refused| text::refusal(&refused.table, &refused.change)).collect()
+    changes.iter().map(text::refusal).collect()
 }
 
 /// Prints the result of a run.

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use anstyle::Style;
 use doudou_ddl::{Allow, AtStake, Change, Estimate, Kept, Plan, Risk, Sign, Statement};
+use doudou_schema::plan::{Effect, RefusedChange, refused};
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 use super::wrap::wrap;
@@ -100,15 +101,11 @@ fn remedy(change: &Change) -> String {
 
 /// Returns one line per refused change.
 pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
-    let of = |statement: &'_ Statement| {
-        let refused = statement.changes.iter().filter(|change| change.is_refused(allowed));
-        refused.map(|change| refusal(&statement.table, change)).collect::<Vec<_>>()
-    };
-    plan.statements.iter().flat_map(of).collect()
+    refused(plan, allowed).iter().map(refusal).collect()
 }
 
 /// Formats a refused change.
-pub(crate) fn refusal(table: &str, change: &Change) -> String {
+pub(crate) fn refusal(RefusedChange { table, change }: &RefusedChange) -> String {
     let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
     let stake = stake.unwrap_or_default();
     let line = format!("{table}: {}{stake}; refused {}", title(change), remedy(change));
@@ -149,9 +146,12 @@ pub(crate) fn statement(statement: &Statement) -> String {
 
 /// Returns whether the statements create, change or drop their table.
 fn table_sign(statements: &[Statement]) -> Sign {
-    let mut changes = statements.iter().flat_map(|statement| &statement.changes);
-    let whole = changes.find(|change| change.object == "table" && change.sign != Sign::Change);
-    whole.map_or(Sign::Change, |change| change.sign)
+    let whole = statements.iter().find_map(|statement| match Effect::of(statement) {
+        Effect::Create => Some(Sign::Add),
+        Effect::Drop => Some(Sign::Remove),
+        Effect::Rename | Effect::Alter | Effect::Rebuild => None,
+    });
+    whole.unwrap_or(Sign::Change)
 }
 
 fn sign(sign: Sign) -> (char, Style) {

@@ -65,6 +65,9 @@ pub enum Error {
     /// The server does not support the advisory lock.
     #[error("can't take the advisory lock: {0}")]
     LockUnavailable(String),
+    /// This kind of database lacks the requested feature.
+    #[error("{0}")]
+    Unsupported(String),
 }
 
 fn list<T>(all: &[T], one: fn(&T) -> String) -> String {

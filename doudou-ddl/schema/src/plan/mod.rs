@@ -2,15 +2,15 @@
 
 mod error;
 mod options;
-#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 mod policy;
 mod run;
+pub(crate) mod wording;
 
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::{Conflict, Options};
-#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
-pub(crate) use policy::admit;
+pub use policy::{admit, refused};
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage};
+pub use wording::{Effect, Object};
 
 /// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -88,46 +88,6 @@ pub struct Change {
     /// The rows that block the change or lose data through it.
     pub at_stake: Option<AtStake>,
 }
-
-impl Change {
-    /// Whether the change is refused under the given permissions.
-    ///
-    /// A lossy change always needs its permission. A change that may fail is refused if rows block
-    /// it, or if those rows have not been counted.
-    #[must_use]
-    pub fn is_refused(&self, allowed: &[Allow]) -> bool {
-        let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
-        let blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
-        match self.risk {
-            Risk::Safe | Risk::Rebuild => false,
-            Risk::MayFail => blocked && !permitted,
-            Risk::LosesData => !permitted,
-        }
-    }
-
-    /// Returns advice for a refused change that no permission overrides.
-    #[must_use]
-    pub fn advice(&self) -> &'static str {
-        match &self.at_stake {
-            Some(stake) if stake.rows.is_none() => {
-                "the rows must be counted first; fix the cause and run again"
-            }
-            Some(stake) if stake.what.starts_with(UNSTORABLE) => {
-                "change the column's type or expression, or fix the rows"
-            }
-            Some(stake) if stake.what.contains(NEW_COLUMN) => {
-                "add the column as an `Option` without a default first, fill it, then add the rest"
-            }
-            _ => "fix the rows first",
-        }
-    }
-}
-
-/// Precedes the column name in [`AtStake::what`] when a column that doesn't exist yet is the cause.
-pub(crate) const NEW_COLUMN: &str = " after adding column ";
-
-/// Starts [`AtStake::what`] when the server computes the column's values.
-pub(crate) const UNSTORABLE: &str = "rows whose computed value doesn't fit";
 
 /// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

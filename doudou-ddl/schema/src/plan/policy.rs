@@ -1,10 +1,52 @@
-//! Decides whether a plan may run.
+//! Decides whether a plan may run, by the same rules on every database.
 
-use super::{ApplyOptions, Change, Error, Plan, RefusedChange, Risk, Statement};
+use super::wording::Cause;
+use super::{Allow, ApplyOptions, Change, Error, Plan, RefusedChange, Risk, Statement};
 
-/// Fails if a change lacks its permission, rows block it, or it is riskier than what was confirmed.
-pub(crate) fn admit(plan: &Plan, apply: &ApplyOptions) -> Result<(), Error> {
-    let refused = changes(plan, |_, change| change.is_refused(&apply.allow));
+impl Change {
+    /// Whether the change is refused under the given permissions.
+    ///
+    /// A lossy change always needs its permission. A change that may fail is refused if rows block
+    /// it, or if those rows have not been counted.
+    #[must_use]
+    pub fn is_refused(&self, allowed: &[Allow]) -> bool {
+        let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
+        let blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
+        match self.risk {
+            Risk::Safe | Risk::Rebuild => false,
+            Risk::MayFail => blocked && !permitted,
+            Risk::LosesData => !permitted,
+        }
+    }
+
+    /// Returns advice for a refused change that no permission overrides.
+    #[must_use]
+    pub fn advice(&self) -> &'static str {
+        match self.at_stake.as_ref().map(|stake| (stake.rows, Cause::of(stake))) {
+            Some((None, _)) => "the rows must be counted first; fix the cause and run again",
+            Some((_, Cause { is_computed: true, .. })) => {
+                "change the column's type or expression, or fix the rows"
+            }
+            Some((_, Cause { is_new_column: true, .. })) => {
+                "add the column as an `Option` without a default first, fill it, then add the rest"
+            }
+            _ => "fix the rows first",
+        }
+    }
+}
+
+/// Returns the changes that lack their permission, or that rows block.
+#[must_use]
+pub fn refused(plan: &Plan, allowed: &[Allow]) -> Vec<RefusedChange> {
+    changes(plan, |_, change| change.is_refused(allowed))
+}
+
+/// Checks a plan that was made under the lock, before its first statement runs.
+///
+/// # Errors
+/// A change is [`refused`], or is riskier than what was confirmed.
+pub fn admit(plan: &Plan, apply: &ApplyOptions) -> Result<(), Error> {
+    let refused = refused(plan, &apply.allow);
     if !refused.is_empty() {
         return Err(Error::Refused(refused));
     }

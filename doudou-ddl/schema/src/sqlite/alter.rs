@@ -11,7 +11,7 @@ use super::tokens::{identifier, string};
 use super::undeclared::Comparison;
 use super::{indexes, write};
 use crate::mysql::model::{Column, Table};
-use crate::plan::{Allow, Change, Kept, Options, Risk, Sign, Statement};
+use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
 
 /// Name of a table while it is rebuilt.
 const SCRATCH: &str = "doudou_rebuild";
@@ -62,6 +62,9 @@ pub(super) fn alter(
         &mut changes,
         &mut notes,
     )?);
+    if rebuilds {
+        changes.push(change(Sign::Change, Object::Rows, "copied into a new table", Risk::Rebuild));
+    }
     kept.extend(notes.into_iter().map(|reason| Kept { table: table.name.clone(), reason }));
     Ok((!changes.is_empty()).then(|| statement(&table.name, &steps, changes)))
 }
@@ -78,7 +81,7 @@ fn compare_columns<'a>(
         columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
-        let (object, reason) = (format!("column `{name}`"), "not in the struct");
+        let (object, reason) = (Object::Column(name).to_string(), "not in the struct");
         let generated = old.rule(&name.to_ascii_lowercase(), Kind::Generated);
         columns.changes.push(match generated {
             Some(rule) if !rule.is_handwritten => {
@@ -107,7 +110,7 @@ impl<'a> Columns<'a> {
         column: &'a Column,
     ) -> Option<String> {
         let (name, ty) = (identifier(&column.name), &column.ty);
-        let object = format!("column `{}`", column.name);
+        let object = Object::Column(&column.name).to_string();
         let is_stored = column.generated.is_none();
         let Some(stored) = old.column(&column.name) else {
             self.changes.push(change(Sign::Add, object, ty.to_string(), Risk::Rebuild));

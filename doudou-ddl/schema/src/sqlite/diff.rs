@@ -11,7 +11,7 @@ use super::renames::Paired;
 use super::tokens::identifier;
 use super::write;
 use crate::mysql::model::{IndexKind, Schema, Table};
-use crate::plan::{Change, Kept, Options, Plan, Risk, Sign, Statement};
+use crate::plan::{Change, Kept, Object, Options, Plan, Risk, Sign, Statement};
 
 /// Plans everything but renames, which must have been applied.
 pub(super) fn diff(
@@ -52,7 +52,7 @@ pub(super) fn diff(
         let name = &catalog[&paired.keys[at]].name;
         let drop = Change {
             at_stake: rows_where(name, "1", "rows"),
-            ..removal("table", "no struct declares it")
+            ..removal(Object::Table, "no struct declares it")
         };
         dropped.insert(&paired.keys[at]);
         let sql = format!("DROP TABLE {}", identifier(name));
@@ -70,5 +70,5 @@ fn create(table: &Table) -> Result<Statement, Error> {
     }
     let count = table.columns.len();
     let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
-    Ok(statement(&table.name, &steps, vec![change(Sign::Add, "table", reason, Risk::Safe)]))
+    Ok(statement(&table.name, &steps, vec![change(Sign::Add, Object::Table, reason, Risk::Safe)]))
 }

@@ -9,7 +9,7 @@ use super::tokens::{code, column_at, has, identifier, is, key, list, tokens};
 use super::undeclared::{Comparison, Fate, note};
 use super::write;
 use crate::mysql::model::{Index, IndexKind};
-use crate::plan::{AtStake, Change, Kept, Risk, Sign};
+use crate::plan::{AtStake, Change, Kept, Object, Risk, Sign};
 
 /// Records the changes of the indexes, and returns the statements for them.
 ///
@@ -33,7 +33,7 @@ pub(super) fn compare(
         if declared.iter().any(|(new, ..)| tokens(new) == tokens(old)) {
             continue;
         }
-        let (object, content) = (format!("index `{name}`"), content(old));
+        let (object, content) = (Object::Index(name).to_string(), content(old));
         // This crate names an index `table.index`, and writes no partial ones.
         let is_own = comparison.old.is_own() && name.contains('.') && !has(&content.1, &["WHERE"]);
         // A redefined index has the same name; a renamed one has the same content.
@@ -92,8 +92,12 @@ fn split<'a>(content: &[&'a str]) -> (Vec<String>, Vec<&'a str>) {
 fn added(actual: &Actual, index: &Index) -> Change {
     let columns = index.columns().map(identifier).collect::<Vec<_>>();
     let list = columns.join(", ");
-    let added =
-        change(Sign::Add, format!("index `{}`", index.name), format!("({list})"), Risk::Rebuild);
+    let added = change(
+        Sign::Add,
+        Object::Index(&index.name).to_string(),
+        format!("({list})"),
+        Risk::Rebuild,
+    );
     let existing = index.columns().filter_map(|name| actual.position(name)).count();
     if index.kind != IndexKind::Unique || existing < index.parts.len() {
         return added;

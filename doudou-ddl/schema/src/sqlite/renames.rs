@@ -9,7 +9,7 @@ use super::tokens::identifier;
 use super::write;
 use crate::matching::{Case, Columns, Name, Rename, Tables};
 use crate::mysql::model::{Schema, Table};
-use crate::plan::{Change, Kept, Risk, Sign, Statement};
+use crate::plan::{Change, Kept, Object, Risk, Sign, Statement};
 
 /// Name of a column while it trades names with others.
 const SPARE: &str = "doudou_swap";
@@ -85,13 +85,13 @@ impl Step {
             Self::Table(Rename { from, to }) => {
                 dependents.check_rename(from, None)?;
                 let sql = format!("ALTER TABLE {} RENAME TO {}", identifier(from), identifier(to));
-                statement(to, &[sql], renamed("table".to_owned(), from))
+                statement(to, &[sql], renamed(Object::Table.into(), from))
             }
             Self::Column(table, Rename { from, to }) => {
                 dependents.check_rename(table, Some(from))?;
                 let [name, old, new] = [table, from, to].map(|name| identifier(name));
                 let sql = format!("ALTER TABLE {name} RENAME COLUMN {old} TO {new}");
-                statement(table, &[sql], renamed(format!("column `{to}`"), from))
+                statement(table, &[sql], renamed(Object::Column(to).to_string(), from))
             }
         })
     }

@@ -1,5 +1,7 @@
 //! Plans and applies changes, each run in one transaction.
 
+use std::time::{Duration, Instant};
+
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqliteConnection};
 
 use super::definition::Definition;
@@ -7,7 +9,7 @@ use super::error::{Error, conflict, first};
 use super::verify::Baseline;
 use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
-use crate::plan::{Allow, Options, Plan, Risk, Sign, Statement};
+use crate::plan::{Allow, Done, Options, Plan, Progress, Report, Risk, Sign, Statement, refused};
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
 /// including their indexes and triggers.
@@ -78,44 +80,63 @@ pub async fn apply(
     allow: &[Allow],
     confirmed: Option<&Plan>,
 ) -> Result<Plan, Error> {
+    let admit = |plan: &Plan| {
+        if !refused(plan, allow).is_empty() {
+            return Err(Error::Refused(plan.clone()));
+        }
+        let is_outdated = !plan.is_empty() && confirmed.is_some_and(|confirmed| confirmed != plan);
+        if is_outdated { Err(Error::Outdated) } else { Ok(()) }
+    };
+    Ok(execute(connection, desired, options, admit, &mut ()).await??.0)
+}
+
+/// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
+/// After an interruption all statements are rolled back, and count as not tried.
+pub(super) async fn execute<E>(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+    admit: impl FnOnce(&Plan) -> Result<(), E>,
+    progress: &mut dyn Progress,
+) -> Result<Result<(Plan, Report), E>, Error> {
     // With foreign keys on, dropping the old copy of a table would run `ON DELETE` actions.
     connection.execute("PRAGMA foreign_keys = OFF").await?;
     let result = async {
         let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
         let (plan, renames) = rename_and_plan(&mut transaction, desired, options).await?;
-        if plan.changes().any(|change| change.is_refused(allow)) {
-            return Err(Error::Refused(plan));
+        if let Err(refusal) = admit(&plan) {
+            return Ok(Err(refusal));
         }
-        if !plan.is_empty() && confirmed.is_some_and(|confirmed| *confirmed != plan) {
-            return Err(Error::Outdated);
+        progress.planned(&plan);
+        let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
+        match report.interrupted {
+            true => transaction.rollback().await?,
+            false => transaction.commit().await?,
         }
-        run_checked(&mut transaction, &plan.statements[renames..]).await?;
-        transaction.commit().await?;
-        Ok(plan)
+        Ok(Ok((plan, report)))
     }
     .await;
     connection.execute("PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF").await?;
     result
 }
 
-/// Runs the pending renames and plans the rest. Returns the whole plan and the number of renames.
+/// Runs the pending renames and plans the rest. Returns the whole plan and each rename's duration.
 ///
 /// SQLite rewrites views, triggers and foreign keys in a rename, and a rebuild needs the new text.
 async fn rename_and_plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
-) -> Result<(Plan, usize), Error> {
-    let mut statements = Vec::new();
+) -> Result<(Plan, Vec<Duration>), Error> {
+    let (mut statements, mut renames) = (Vec::new(), Vec::new());
     let mut catalog = catalog::read(connection).await?;
     let paired = renames::pair(desired, &catalog)?;
     for step in &paired.steps {
         let rename = step.statement(&catalog)?;
-        run(connection, &rename).await?;
+        renames.push(run(connection, &rename).await?);
         statements.push(rename);
         catalog = catalog::read(connection).await?;
     }
-    let renames = statements.len();
     let plan = diff::diff(desired, &paired, &catalog, options)?;
     for mut statement in plan.statements {
         for change in &mut statement.changes {
@@ -136,24 +157,40 @@ async fn rename_and_plan(
     Ok((plan, renames))
 }
 
-/// Runs statements, and fails if they break a view, a trigger or a foreign key.
+/// Runs the statements after the `renames`, and fails if they break a view, a trigger or a foreign key.
 async fn run_checked(
     connection: &mut SqliteConnection,
     statements: &[Statement],
-) -> Result<(), Error> {
-    if statements.is_empty() {
-        return Ok(());
+    renames: &[Duration],
+    progress: &mut dyn Progress,
+) -> Result<Report, Error> {
+    let rest = &statements[renames.len()..];
+    let baseline = if rest.is_empty() { None } else { Some(Baseline::read(connection).await?) };
+    let mut report = Report::default();
+    for (number, statement) in statements.iter().enumerate() {
+        if progress.interrupted() {
+            let not_tried = statements.to_vec();
+            return Ok(Report { interrupted: true, not_tried, ..Report::default() });
+        }
+        progress.started(number, statement);
+        let took = match renames.get(number) {
+            Some(took) => *took,
+            None => run(connection, statement).await?,
+        };
+        progress.done(number, statement, took);
+        report.done.push(Done { statement: statement.clone(), took });
     }
-    let baseline = Baseline::read(connection).await?;
-    for statement in statements {
-        run(connection, statement).await?;
+    if let Some(baseline) = baseline {
+        baseline.verify(connection, rest).await?;
     }
-    baseline.verify(connection, statements).await
+    Ok(report)
 }
 
-async fn run(connection: &mut SqliteConnection, statement: &Statement) -> Result<(), Error> {
+/// Runs a statement, and returns its duration.
+async fn run(connection: &mut SqliteConnection, statement: &Statement) -> Result<Duration, Error> {
+    let start = Instant::now();
     let result = connection.execute(AssertSqlSafe(statement.sql.clone())).await;
-    result.map(drop).map_err(|error| rejected(&statement.table, error))
+    result.map(|_| start.elapsed()).map_err(|error| rejected(&statement.table, error))
 }
 
 fn rejected(table: &str, error: sqlx::Error) -> Error {

@@ -8,7 +8,8 @@ use crate::mysql::diff::{complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::sql;
-use crate::plan::{Estimate, Kept, Options, Plan, UNSTORABLE};
+use crate::plan::wording::Cause;
+use crate::plan::{AtStake, Effect, Estimate, Kept, Options, Plan};
 
 /// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -105,6 +106,13 @@ fn is_invalid_value(warning: &Row) -> bool {
         && matches!(warning.number(1), Some(1292 | 1411 | 3156 | 4037 | 4038))
 }
 
+/// Whether a warning of the count would be an error when the value is stored. Counts that use new
+/// columns are exempt: the stand-ins for those columns can cause warnings themselves.
+fn heeds_warnings(stake: &AtStake) -> bool {
+    let cause = Cause::of(stake);
+    cause.is_computed && !cause.is_new_column
+}
+
 /// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
 /// and its cause is appended to the description of the rows.
 async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), Error> {
@@ -114,15 +122,13 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
     let mut queries = Vec::new();
     for stake in plan.changes().filter_map(|change| change.at_stake.as_ref()) {
         queries.push(stake.query.clone());
-        // A warning in a query is an error when the value is stored. Counts that use new columns
-        // are exempt: the stand-ins for those columns can cause warnings themselves.
-        queries.extend((stake.what == UNSTORABLE).then(|| "SHOW WARNINGS".to_owned()));
+        queries.extend(heeds_warnings(stake).then(|| "SHOW WARNINGS".to_owned()));
     }
     let counted = queries.len();
     let existing: BTreeSet<String> = plan
         .statements
         .iter()
-        .filter(|statement| !statement.sql.starts_with("CREATE TABLE"))
+        .filter(|statement| Effect::of(statement) != Effect::Create)
         .map(|statement| sql::string(&statement.table))
         .collect();
     if !existing.is_empty() {
@@ -154,12 +160,13 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
     for statement in &mut plan.statements {
         statement.estimate = sizes.get(&statement.table).copied();
         for stake in statement.changes.iter_mut().filter_map(|change| change.at_stake.as_mut()) {
+            let has_warnings = heeds_warnings(stake);
             match counts.next() {
                 Some(Ok(rows)) => stake.rows = rows.first().and_then(|row| row.number(0)),
                 Some(Err(error)) => stake.what += &format!(" ({})", error::describe(error)),
                 None => {}
             }
-            if stake.what == UNSTORABLE
+            if has_warnings
                 && let Some(Ok(warnings)) = counts.next()
                 && stake.rows == Some(0)
                 && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))

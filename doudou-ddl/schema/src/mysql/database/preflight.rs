@@ -11,8 +11,7 @@ use super::inspect::Inspected;
 use super::session::Policy;
 use crate::mysql::model::{Column, DefaultValue, IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::{canonical, partitioning_problems};
-use crate::plan::Conflict;
-use crate::plan::{Plan, Sign};
+use crate::plan::{Conflict, Effect, Object, Plan, Sign};
 
 /// Returns the reasons why the server would reject a statement of the plan.
 pub(super) fn check(
@@ -24,16 +23,16 @@ pub(super) fn check(
 ) -> Vec<Conflict> {
     let tables = resulting_tables(plan, declared, &inspected.schema, server);
     // The tables that the plan changes, with the objects that it adds or modifies in each.
-    let mut changed: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    let mut changed: BTreeMap<String, BTreeSet<Object<'_>>> = BTreeMap::new();
     for statement in &plan.statements {
         let objects = changed.entry(server.table_key(&statement.table)).or_default();
-        let renames = statement.sql.starts_with("RENAME");
+        let renames = Effect::of(statement) == Effect::Rename;
         let changes = statement.changes.iter().filter(|it| it.sign != Sign::Remove && !renames);
-        objects.extend(changes.map(|change| &*change.object));
+        objects.extend(changes.map(Object::of));
     }
-    let changes =
-        |table: &str, object: &str| changed.get(table).is_some_and(|it| it.contains(object));
-    let changes_storage = |table: &str| changes(table, "engine") || changes(table, "partitions");
+    let changes = |table: &str, object| changed.get(table).is_some_and(|it| it.contains(&object));
+    let changes_storage =
+        |table: &str| changes(table, Object::Engine) || changes(table, Object::Partitions);
     let unreadable: BTreeSet<_> =
         inspected.inexpressible.iter().map(|it| server.table_key(&it.table)).collect();
 
@@ -49,7 +48,7 @@ pub(super) fn check(
     let mut conflicts = Vec::new();
     for (name, table) in &tables {
         let mut report = |message| conflicts.push(Conflict { table: name.clone(), message });
-        let is_new = changes(name, "table");
+        let is_new = changes(name, Object::Table);
         if let Some(variable) = policy.primary_key
             && is_new
             && lacks_primary_key(table, server)
@@ -74,8 +73,8 @@ pub(super) fn check(
             }
         }
         for key in &table.foreign_keys {
-            let object = format!("foreign key `{}`", key.name);
-            let is_added = is_new || changes(name, &object);
+            let object = Object::ForeignKey(&key.name);
+            let is_added = is_new || changes(name, object);
             let problem = match tables.get(&key.table) {
                 _ if !is_added && !changes_storage(&key.table) => None,
                 _ if key.database.is_some() || unreadable.contains(&key.table) => {
@@ -130,7 +129,7 @@ fn resulting_tables(
 ) -> BTreeMap<String, Table> {
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, server));
     let mut tables: BTreeMap<_, _> = actual.tables.iter().map(by_name).collect();
-    for statement in plan.statements.iter().filter(|it| it.sql.starts_with("DROP TABLE")) {
+    for statement in plan.statements.iter().filter(|it| Effect::of(it) == Effect::Drop) {
         tables.remove(&statement.table);
     }
     let mut declared: Vec<_> = declared.tables.iter().map(by_name).collect();

@@ -1,14 +1,14 @@
 //! Validates partitions, table options and special indexes, which temporary tables don't support,
 //! on an empty ordinary table. This writes to the database, so planning alone never does it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::trial;
 use super::{Connection, Error, Refusal, error};
-use crate::mysql::model::{Schema, Server, Table};
+use crate::mysql::model::{IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql;
-use crate::plan::{Change, Plan};
+use crate::plan::{Change, Object, Plan};
 
 /// The name of the empty table. Inspection ignores it.
 pub(super) const SCRATCH: &str = "_doudou_ddl_scratch";
@@ -22,10 +22,13 @@ pub(super) async fn validate(
 ) -> Result<(), Error> {
     let server = connection.server().clone();
     // If the first statement fails, nothing has changed.
-    let later = plan.statements.iter().skip(1).filter(|it| it.changes.iter().any(is_relevant));
-    let names: BTreeSet<_> = later.map(|it| server.table_key(&it.table)).collect();
+    let mut later = BTreeMap::<_, Vec<_>>::new();
+    for statement in plan.statements.iter().skip(1) {
+        later.entry(server.table_key(&statement.table)).or_default().extend(&statement.changes);
+    }
     let needs_trial = |table: &&Table| {
-        names.contains(&server.table_key(&table.name))
+        let mut changes = later.get(&server.table_key(&table.name)).into_iter().flatten();
+        changes.any(|change| is_relevant(change, table))
             && trial::has_omitted_parts(table)
             && is_local(table, &server)
     };
@@ -55,9 +58,17 @@ pub(super) async fn validate(
     if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
 }
 
-fn is_relevant(change: &Change) -> bool {
-    ["table", "partitions", "engine", "row format", "option"].contains(&&*change.object)
-        || ["fulltext (", "spatial ("].iter().any(|kind| change.reason.contains(kind))
+fn is_relevant(change: &Change, table: &Table) -> bool {
+    match Object::of(change) {
+        Object::Table
+        | Object::Partitions
+        | Object::Engine
+        | Object::RowFormat
+        | Object::Option => true,
+        Object::Index(name) => (table.index(name))
+            .is_some_and(|index| matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)),
+        Object::Column(_) | Object::ForeignKey(_) | Object::Rows | Object::Other(_) => false,
+    }
 }
 
 /// Whether the engine owns its data. Other engines may touch files or servers that options name.

@@ -7,7 +7,7 @@ use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
 };
 use crate::mysql::sql::{identifier, string};
-use crate::plan::{Allow, AtStake, Change, Risk, Sign};
+use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
 
 /// The differences of a column that exists on both sides.
 pub(super) struct Difference {
@@ -68,7 +68,7 @@ pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check>
 /// Compares the desired and the actual definition of a column.
 pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> Difference {
     let mut collected =
-        Changes { pair, object: format!("column `{}`", desired.name), changes: Vec::new() };
+        Changes { pair, object: Object::Column(&desired.name).to_string(), changes: Vec::new() };
     let c = identifier(pair.old_name(&actual.name));
     let (stored, was_stored) = (kind(desired), kind(actual));
     let computed = was_stored.is_some() && stored.is_some();
@@ -263,7 +263,7 @@ impl Changes<'_> {
 
 /// Describes dropping a column.
 pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
-    let object = format!("column `{}`", actual.name);
+    let object = Object::Column(&actual.name).to_string();
     let (sign, reason) = (Sign::Remove, actual.ty.to_string());
     if actual.generated.is_some() {
         let reason = format!("{reason}, generated");

@@ -4,7 +4,8 @@ use super::counts::{self, rounded};
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
 use crate::mysql::sql::identifier;
-use crate::plan::{AtStake, Change, Risk, Sign, UNSTORABLE};
+use crate::plan::wording::COMPUTED;
+use crate::plan::{AtStake, Change, Object, Risk, Sign};
 
 /// Returns the change that fills a column from its expression or counter, if rows can block it.
 /// `actual` is `None` for a new column.
@@ -17,10 +18,10 @@ pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>)
             if !desired.nullable {
                 condition = format!("{value} IS NULL OR {condition}");
             }
-            pair.count(&counts::matching(pair, &condition, UNSTORABLE)?)
+            pair.count(&counts::matching(pair, &condition, COMPUTED)?)
         }
     };
-    let object = format!("column `{}`", desired.name);
+    let object = Object::Column(&desired.name).to_string();
     let change = Change::safe(Sign::Change, object, "computed for every row".to_owned());
     Some(Change { risk: Risk::MayFail, at_stake: Some(rows), ..change })
 }
@@ -73,7 +74,7 @@ fn beyond_counter(pair: &Pair<'_>, ty: &ColumnType) -> Option<AtStake> {
     let table = identifier(&pair.original.name);
     (max <= u32::MAX.into()).then(|| AtStake {
         query: format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}"),
-        what: UNSTORABLE.to_owned(),
+        what: COMPUTED.to_owned(),
         rows: None,
     })
 }

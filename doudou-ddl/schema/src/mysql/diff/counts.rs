@@ -9,7 +9,8 @@ use crate::mysql::model::{
     Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
 };
 use crate::mysql::sql::{self, identifier, string};
-use crate::plan::{AtStake, NEW_COLUMN};
+use crate::plan::AtStake;
+use crate::plan::wording::after_adding;
 
 /// Predicts the values of a table's columns after the plan has run.
 struct Projection<'a> {
@@ -150,7 +151,7 @@ impl<'a> Projection<'a> {
 
     fn describe(&self, rows: &str) -> String {
         match self.new_column {
-            Some(name) => format!("{rows}{NEW_COLUMN}`{name}`"),
+            Some(name) => after_adding(rows, name),
             None => rows.to_owned(),
         }
     }

@@ -4,7 +4,7 @@ use super::counts::{self, duplicates};
 use super::table::{Clause, Group, Pair};
 use crate::mysql::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, same_name};
 use crate::mysql::sql::{self, identifier};
-use crate::plan::{Change, Kept, Risk, Sign};
+use crate::plan::{Change, Kept, Object, Risk, Sign};
 
 /// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
 ///
@@ -53,7 +53,7 @@ pub(super) fn indexes(
     let mut gone: Vec<&Index> = pair.actual.indexes.iter().collect();
     gone.retain(|index| pair.desired.index(&index.name).is_none());
     for new in &pair.desired.indexes {
-        let object = format!("index `{}`", new.name);
+        let object = Object::Index(&new.name).to_string();
         match pair.actual.index(&new.name) {
             Some(old) if same_index(new, old) => {
                 clauses.extend(revalidated(pair, new, &object));
@@ -101,13 +101,13 @@ pub(super) fn indexes(
             && old.columns().all(|name| pair.desired.column(name).is_some())
         {
             kept.push(Kept::undeclared("index", &old.name));
-            clauses.extend(revalidated(pair, old, &format!("index `{}`", old.name)));
+            clauses.extend(revalidated(pair, old, &Object::Index(&old.name).to_string()));
             if remade(old) {
                 clauses.extend([drop(old), add(pair, old)]);
             }
             continue;
         }
-        let change = Change::safe(Sign::Remove, format!("index `{}`", old.name), parts(old));
+        let change = Change::safe(Sign::Remove, Object::Index(&old.name).to_string(), parts(old));
         clauses.push(drop(old).with(change));
     }
     clauses

@@ -4,7 +4,7 @@ use super::loss::Rows;
 use super::table::{Clause, Group, Pair};
 use crate::mysql::model::TableOptions;
 use crate::mysql::sql::{self, string};
-use crate::plan::{Allow, Change, Risk, Sign};
+use crate::plan::{Allow, Change, Object, Risk, Sign};
 
 /// Engines that keep all rows on disk, so that converting a table to them loses nothing.
 const DURABLE_ENGINES: [&str; 5] = ["InnoDB", "MyISAM", "Aria", "ROCKSDB", "TokuDB"];
@@ -28,11 +28,12 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
         let clause = Clause::new(Group::Option, sql).with(change);
         clauses.push(if quick { clause.quick() } else { clause });
     };
-    let object = |name: &str| name.to_owned();
     if let Some(engine) = new.engine.as_ref().filter(|_| new.engine != old.engine) {
         let reason = format!("{} → {engine}", old.engine.as_deref().unwrap_or("none"));
-        let mut change =
-            Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object("engine"), reason) };
+        let mut change = Change {
+            risk: Risk::Rebuild,
+            ..Change::safe(Sign::Change, Object::Engine.into(), reason)
+        };
         if !DURABLE_ENGINES.contains(&&**engine) {
             let what = format!("rows that {engine} may not keep");
             change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
@@ -45,20 +46,20 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
     {
         let reason = format!("{} → {collation}", old.collation.as_deref().unwrap_or("none"));
         let sql = format!("DEFAULT CHARACTER SET {charset} COLLATE {collation}");
-        push(sql, true, Change::safe(Sign::Change, object("default charset"), reason));
+        push(sql, true, Change::safe(Sign::Change, "default charset".to_owned(), reason));
     }
     if new.row_format != old.row_format {
         let format = new.row_format.as_deref().unwrap_or("DEFAULT");
-        let change = Change::safe(Sign::Change, object("row format"), format.to_lowercase());
+        let change = Change::safe(Sign::Change, Object::RowFormat.into(), format.to_lowercase());
         push(format!("ROW_FORMAT={format}"), false, Change { risk: Risk::Rebuild, ..change });
     }
     for sql in assignments(pair, kept) {
-        let change = Change::safe(Sign::Change, object("option"), sql.clone());
+        let change = Change::safe(Sign::Change, Object::Option.into(), sql.clone());
         push(sql, false, Change { risk: Risk::Rebuild, ..change });
     }
     if new.comment != old.comment {
         let comment = string(&pair.declared.options.comment);
-        let change = Change::safe(Sign::Change, object("comment"), comment.clone());
+        let change = Change::safe(Sign::Change, "comment".to_owned(), comment.clone());
         push(format!("COMMENT={comment}"), true, change);
     }
     clauses

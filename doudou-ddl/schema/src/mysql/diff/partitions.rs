@@ -6,7 +6,7 @@ use super::table::Pair;
 use crate::mysql::model::Table;
 use crate::mysql::normalise::partitioning_problems;
 use crate::mysql::sql::{first_group, identifier};
-use crate::plan::{Change, Risk, Sign, Statement};
+use crate::plan::{Change, Object, Risk, Sign, Statement};
 
 /// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
 /// are kept.
@@ -30,12 +30,12 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     }
     if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
-        let change = Change::safe(Sign::Add, "partitions".to_owned(), appended);
+        let change = Change::safe(Sign::Add, Object::Partitions.into(), appended);
         return Ok(Some(statement(pair, sql, change)));
     }
     // No data is lost: the server redistributes the rows or rejects the statement.
     let sign = if actual.is_some() { Sign::Change } else { Sign::Add };
-    let change = Change::safe(sign, "partitions".to_owned(), declared.to_owned());
+    let change = Change::safe(sign, Object::Partitions.into(), declared.to_owned());
     let sql = format!("ALTER TABLE {table} {declared}");
     let at_stake = without_partition(pair, new).map(|rows| pair.count(&rows));
     let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
@@ -44,7 +44,7 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
 
 fn remove(pair: &Pair<'_>) -> Statement {
     let change =
-        Change::safe(Sign::Remove, "partitions".to_owned(), "all rows are kept".to_owned());
+        Change::safe(Sign::Remove, Object::Partitions.into(), "all rows are kept".to_owned());
     let sql = format!("ALTER TABLE {} REMOVE PARTITIONING", identifier(&pair.desired.name));
     statement(pair, sql, Change { risk: Risk::Rebuild, ..change })
 }

@@ -5,7 +5,7 @@ use super::table::{self, Clause, Group};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Server, Table};
 use crate::mysql::sql::{self, identifier};
-use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
+use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, Statement};
 
 /// Drops the foreign keys of `table` that reference `other`.
 pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
@@ -26,7 +26,7 @@ pub(super) fn drop_table(table: &Table) -> Statement {
     };
     let change = Change {
         sign: Sign::Remove,
-        object: "table".to_owned(),
+        object: Object::Table.into(),
         reason,
         risk: Risk::LosesData,
         allow: Some(Allow::Drop),
@@ -45,7 +45,7 @@ pub(super) fn drop_table(table: &Table) -> Statement {
 pub(super) fn rename_table(rename: &Rename) -> Statement {
     let sql = format!("RENAME TABLE {} TO {}", identifier(&rename.from), identifier(&rename.to));
     let reason = format!("renamed from `{}`", rename.from);
-    let change = Change::safe(Sign::Change, "table".to_owned(), reason);
+    let change = Change::safe(Sign::Change, Object::Table.into(), reason);
     Statement {
         table: rename.to.clone(),
         sql,
@@ -65,7 +65,7 @@ pub(super) fn create(declared: &Table, keys: Vec<ForeignKey>, server: &Server) -
         count(table.columns.len(), "column"),
         count(table.indexes.len(), "index")
     );
-    let change = Change::safe(Sign::Add, "table".to_owned(), reason);
+    let change = Change::safe(Sign::Add, Object::Table.into(), reason);
     Statement {
         table: table.name,
         sql,
@@ -86,7 +86,7 @@ fn count(number: usize, noun: &str) -> String {
 
 /// Names a foreign key in a [`Change`].
 pub(super) fn object(key: &ForeignKey) -> String {
-    format!("foreign key `{}`", key.name)
+    Object::ForeignKey(&key.name).to_string()
 }
 
 pub(super) fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {

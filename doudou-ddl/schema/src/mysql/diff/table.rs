@@ -8,7 +8,8 @@ use super::{Options, computed, keys, options, partitions};
 use crate::matching::Rename;
 use crate::mysql::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
 use crate::mysql::sql::{self, identifier};
-use crate::plan::{AtStake, Change, NEW_COLUMN, Risk, Sign, Statement};
+use crate::plan::wording::after_adding;
+use crate::plan::{AtStake, Change, Object, Risk, Sign, Statement};
 
 /// A table that is both declared and present in the database.
 pub(super) struct Pair<'a> {
@@ -196,7 +197,7 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     let in_order = sequence(&pair.desired, &pair.actual) == sequence(&pair.actual, &pair.desired);
     let place = if last && in_order { "" } else { place };
     let sql = format!("ADD COLUMN {}{place}", pair.definition(desired));
-    let object = format!("column `{}`", desired.name);
+    let object = Object::Column(&desired.name).to_string();
     let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
     let needs_one = match desired.ty {
         ColumnType::Geometry(_) => {
@@ -209,7 +210,7 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
         _ => false,
     };
     if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
-        let what = format!("rows without a valid value{NEW_COLUMN}`{}`", desired.name);
+        let what = after_adding("rows without a valid value", &desired.name);
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
     }
@@ -232,7 +233,7 @@ fn existing(
     recreated: &mut Vec<String>,
 ) {
     let difference = columns::difference(pair, desired, actual);
-    let object = || format!("column `{}`", desired.name);
+    let object = || Object::Column(&desired.name).to_string();
     let old_name = pair.old_name(&actual.name);
     let renamed = old_name != desired.name;
     let mut changes = difference.changes;
@@ -241,6 +242,8 @@ fn existing(
         let reason = format!("renamed from `{old_name}`");
         changes.insert(0, Change::safe(Sign::Change, object(), reason));
     }
+    // A move alone may be metadata-only too.
+    let instant = changes.iter().all(|change| change.risk == Risk::Safe);
     if let Some((_, previous)) = place {
         let reason = previous.map_or_else(
             || "moved to the front".to_owned(),
@@ -262,9 +265,6 @@ fn existing(
     let definition = pair.definition(desired);
     let position = place.map_or("", |(place, _)| place);
     let was_virtual = actual.generated.as_ref().is_some_and(|made| !made.stored);
-    let instant = changes
-        .iter()
-        .all(|change| change.risk == Risk::Safe || change.reason.starts_with("moved "));
     if desired.generated.is_none() && was_virtual {
         materialise(pair, desired, position, changes, delta);
         recreated.push(actual.name.clone());

@@ -1,0 +1,167 @@
+//! Writes and reads the texts of a change that code depends on.
+//!
+//! [`Change`] and [`AtStake`] are released as exhaustive structs of strings, so they can't carry
+//! these types. No other file may match on their wording.
+
+use std::fmt;
+
+use super::{AtStake, Change, Sign, Statement};
+
+/// The object of a change. Its text is [`Change::object`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Object<'a> {
+    /// The whole table. A [`Sign::Change`] renames it.
+    Table,
+    /// A column.
+    Column(&'a str),
+    /// An index other than the primary key.
+    Index(&'a str),
+    /// A foreign key.
+    ForeignKey(&'a str),
+    /// The storage engine.
+    Engine,
+    /// The row format.
+    RowFormat,
+    /// Another option of the table.
+    Option,
+    /// The partitioning.
+    Partitions,
+    /// All rows, which are copied because the database can't alter the table.
+    Rows,
+    /// An object that no code looks for, with its text.
+    Other(&'a str),
+}
+
+impl<'a> Object<'a> {
+    /// Returns the object of a change.
+    #[must_use]
+    pub fn of(change: &'a Change) -> Self {
+        let text = &*change.object;
+        let named = text.strip_suffix('`').and_then(|text| text.split_once(" `"));
+        let found = match named {
+            Some((kind, name)) => [Self::Column(name), Self::Index(name), Self::ForeignKey(name)]
+                .into_iter()
+                .find(|object| object.kind() == kind),
+            None => [
+                Self::Table,
+                Self::Engine,
+                Self::RowFormat,
+                Self::Option,
+                Self::Partitions,
+                Self::Rows,
+            ]
+            .into_iter()
+            .find(|object| object.kind() == text),
+        };
+        found.unwrap_or(Self::Other(text))
+    }
+
+    fn kind(self) -> &'a str {
+        match self {
+            Self::Table => "table",
+            Self::Column(_) => "column",
+            Self::Index(_) => "index",
+            Self::ForeignKey(_) => "foreign key",
+            Self::Engine => "engine",
+            Self::RowFormat => "row format",
+            Self::Option => "option",
+            Self::Partitions => "partitions",
+            Self::Rows => "rows",
+            Self::Other(text) => text,
+        }
+    }
+}
+
+impl fmt::Display for Object<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Column(name) | Self::Index(name) | Self::ForeignKey(name) => {
+                write!(f, "{} `{name}`", self.kind())
+            }
+            _ => f.write_str(self.kind()),
+        }
+    }
+}
+
+impl From<Object<'_>> for String {
+    fn from(object: Object<'_>) -> Self {
+        object.to_string()
+    }
+}
+
+/// The effect of a statement on its table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// The table is created.
+    Create,
+    /// The table is renamed.
+    Rename,
+    /// Parts of the table are changed.
+    Alter,
+    /// The table is replaced by a changed copy.
+    Rebuild,
+    /// The table is dropped.
+    Drop,
+}
+
+impl Effect {
+    /// Returns the effect of a statement.
+    #[must_use]
+    pub fn of(statement: &Statement) -> Self {
+        let find = |object| statement.changes.iter().find(|change| Object::of(change) == object);
+        match find(Object::Table).map(|change| change.sign) {
+            Some(Sign::Add) => Self::Create,
+            Some(Sign::Change) => Self::Rename,
+            Some(Sign::Remove) => Self::Drop,
+            None if find(Object::Rows).is_some() => Self::Rebuild,
+            None => Self::Alter,
+        }
+    }
+}
+
+/// Starts [`AtStake::what`] when the database computes the column's values.
+pub(crate) const COMPUTED: &str = "rows whose computed value doesn't fit";
+
+const AFTER_ADDING: &str = " after adding column ";
+
+/// Returns [`AtStake::what`] for `rows` that are at stake because of a column that doesn't exist yet.
+pub(crate) fn after_adding(rows: &str, column: &str) -> String {
+    format!("{rows}{AFTER_ADDING}`{column}`")
+}
+
+/// The reason why rows are at stake.
+#[derive(Clone, Copy)]
+pub(crate) struct Cause {
+    /// Whether the database computes the values.
+    pub(crate) is_computed: bool,
+    /// Whether the values come from a column that doesn't exist yet.
+    pub(crate) is_new_column: bool,
+}
+
+impl Cause {
+    pub(crate) fn of(stake: &AtStake) -> Self {
+        Self {
+            is_computed: stake.what.starts_with(COMPUTED),
+            is_new_column: stake.what.contains(AFTER_ADDING),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Risk;
+
+    #[test]
+    fn an_object_is_read_as_it_was_written() {
+        use Object::*;
+        let named = ["a", "table", "a `b`", "`"].map(|it| [Column(it), Index(it), ForeignKey(it)]);
+        let others = [Table, Engine, RowFormat, Option, Partitions, Rows, Other("check `a`")];
+        for object in named.into_iter().flatten().chain(others) {
+            let (sign, reason, risk) = (Sign::Add, String::new(), Risk::Safe);
+            let change =
+                Change { sign, object: object.into(), reason, risk, allow: None, at_stake: None };
+            assert_eq!(Object::of(&change), object);
+        }
+    }
+}

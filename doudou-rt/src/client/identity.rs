@@ -98,7 +98,7 @@ impl Identity {
         // Only the current request's context knows whether its span is recorded.
         #[cfg(feature = "otel")]
         if let (Some(trace), Some(current)) = (&mut self.trace, Current::get().trace)
-            && trace.is_at(&current)
+            && trace.is_same_span(&current)
         {
             *trace = *current;
         }

@@ -250,7 +250,8 @@ fn host(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::request_id::random;
+    use doudou_context::random;
+
     use super::*;
 
     const PROXY: &str = "10.0.0.1:5000";

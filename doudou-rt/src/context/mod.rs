@@ -1,23 +1,17 @@
-//! Request metadata: the id, trace, deadline and client address, and the secrets to keep out of
-//! logs.
+//! Request metadata: new ids, the client address, and the secrets to keep out of logs. The id, trace
+//! and deadline of the current request are in `doudou-context`.
 
-mod current;
-pub(crate) mod deadline;
 pub(crate) mod forwarded;
 pub(crate) mod input;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
-pub(crate) mod trace;
 
-pub(crate) use current::Current;
 #[cfg(feature = "client")]
-pub(crate) use deadline::X_REQUEST_TIMEOUT;
+pub(crate) use doudou_context::{TRACEPARENT, deadline::X_REQUEST_TIMEOUT};
+pub(crate) use doudou_context::{Current, X_REQUEST_ID, deadline};
+pub use doudou_context::{SpanId, TraceContext, TraceId};
 pub use forwarded::Forwarded;
-pub(crate) use request_id::X_REQUEST_ID;
-#[cfg(feature = "client")]
-pub(crate) use trace::TRACEPARENT;
-pub use trace::{SpanId, TraceContext, TraceId};
 
 use crate::Route;
 use crate::service::auth;

@@ -1,14 +1,11 @@
 //! Accepting and generating request ids.
 
 use std::cell::RefCell;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{BufMut, BytesMut};
-use http::header::{HeaderMap, HeaderName, HeaderValue};
-
-/// The request id header.
-pub(crate) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+use doudou_context::{X_REQUEST_ID, random};
+use http::header::{HeaderMap, HeaderValue};
 
 /// The longest id that is taken from a client, in bytes.
 const LONGEST: usize = 128;
@@ -117,11 +114,6 @@ fn hex(number: u32) -> [u8; 8] {
     bytes = (bytes | (bytes << 4)) & 0x0f0f_0f0f_0f0f_0f0f;
     let letters = ((bytes + 0x0606_0606_0606_0606) >> 4) & 0x0101_0101_0101_0101;
     (bytes + 0x3030_3030_3030_3030 + letters * u64::from(b'a' - b'0' - 10)).to_be_bytes()
-}
-
-/// Returns a random number that is not suitable for cryptography.
-pub(crate) fn random() -> u64 {
-    RandomState::new().hash_one(())
 }
 
 #[cfg(test)]

@@ -223,7 +223,7 @@ fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
         return None;
     }
     let state = HeaderValue::try_from(span.trace_state().header()).ok();
-    TraceContext::of_a_span(
+    TraceContext::of_recorded_span(
         span.trace_id().to_bytes(),
         span.span_id().to_bytes(),
         span.trace_flags().to_u8(),

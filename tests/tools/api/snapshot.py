@@ -291,6 +291,7 @@ def use_item(crate, path, item, *outer):
 def exported(line):
     """Replaces the names of nested crates with the paths that users write."""
     line = line.replace("doudou_db::", "doudou_rt::db::")
+    line = re.sub(r"doudou_context::(\w+::)?", "doudou_rt::layer::", line)
     return line.replace("doudou_cluster::", "doudou_rt::registry::")
 
 

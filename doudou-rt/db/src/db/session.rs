@@ -37,7 +37,13 @@ impl Session<'_> {
             METRICS.errors.with_label_values(&[table, operation]).inc();
         }
         if elapsed >= self.shared.options.slow {
-            doudou_text::log!(WARN, table, operation, ?elapsed, "slow statement: {sql:.2000}");
+            let message = format!("slow statement: {sql:.2000}");
+            match doudou_context::Current::get().request_id() {
+                Some(request_id) => {
+                    doudou_text::log!(WARN, table, operation, request_id, ?elapsed, "{message}");
+                }
+                None => doudou_text::log!(WARN, table, operation, ?elapsed, "{message}"),
+            }
         }
     }
 

@@ -360,7 +360,7 @@ impl Request {
         if let Some(trace) = trace
             && !self.inner.headers.contains_key(TRACEPARENT)
         {
-            trace.call().write(&mut self.inner.headers);
+            trace.for_call().write(&mut self.inner.headers);
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Instant;
 use http::{HeaderValue, Method, StatusCode};
 
 use crate::Route;
-use crate::context::trace::TraceId;
+use crate::context::TraceId;
 use crate::path::RootPath;
 
 /// The target of the access log.

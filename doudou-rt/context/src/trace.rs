@@ -4,11 +4,11 @@ use std::fmt;
 
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
-use super::request_id::random;
+use crate::random::random;
 
 /// The trace context header.
-pub(crate) const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
-pub(crate) const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
+pub const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
+const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 
 /// The propagated flags: sampled and random trace id.
 const KNOWN_FLAGS: u8 = 0b11;
@@ -20,8 +20,8 @@ const MAX_MEMBERS: usize = 32;
 /// and `tracestate` headers.
 ///
 /// ```
-/// use doudou_rt::TraceContext;
-/// use doudou_rt::http::HeaderMap;
+/// # use doudou_context::TraceContext;
+/// use http::HeaderMap;
 ///
 /// let mut headers = HeaderMap::new();
 /// let traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
@@ -38,7 +38,6 @@ pub struct TraceContext {
     flags: u8,
     state: Option<HeaderValue>,
     /// Whether the parent span is recorded by this process. Outgoing calls then use it directly.
-    #[cfg(feature = "otel")]
     recorded: bool,
 }
 
@@ -54,14 +53,13 @@ impl TraceContext {
             parent,
             flags,
             state: tracestate(headers),
-            #[cfg(feature = "otel")]
             recorded: false,
         })
     }
 
     /// Creates the context of a locally recorded span; `None` if an id is zero.
-    #[cfg(feature = "otel")]
-    pub(crate) fn of_a_span(
+    #[doc(hidden)]
+    pub fn of_recorded_span(
         trace: [u8; 16],
         span: [u8; 8],
         flags: u8,
@@ -79,22 +77,26 @@ impl TraceContext {
     }
 
     /// Returns the supported trace flags.
-    #[cfg(feature = "otel")]
-    pub(crate) fn flags(&self) -> u8 {
+    #[doc(hidden)]
+    #[inline]
+    pub fn flags(&self) -> u8 {
         self.flags
     }
 
     /// Returns the trace id.
+    #[inline]
     pub fn trace_id(&self) -> TraceId {
         self.trace
     }
 
     /// Returns the id of the caller's span.
+    #[inline]
     pub fn parent_id(&self) -> SpanId {
         self.parent
     }
 
     /// Whether the caller may have recorded the trace.
+    #[inline]
     pub fn is_sampled(&self) -> bool {
         self.flags & 1 != 0
     }
@@ -113,9 +115,8 @@ impl TraceContext {
 
     /// Returns the context for an outgoing call: the current span if it is recorded here, otherwise
     /// a new child.
-    #[cfg(feature = "client")]
-    pub(crate) fn call(&self) -> Self {
-        #[cfg(feature = "otel")]
+    #[doc(hidden)]
+    pub fn for_call(&self) -> Self {
         if self.recorded {
             return self.clone();
         }
@@ -123,8 +124,8 @@ impl TraceContext {
     }
 
     /// Whether both have the same trace id and span id.
-    #[cfg(all(feature = "client", feature = "otel"))]
-    pub(crate) fn is_at(&self, other: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn is_same_span(&self, other: &Self) -> bool {
         (self.trace, self.parent) == (other.trace, other.parent)
     }
 

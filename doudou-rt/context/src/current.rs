@@ -1,19 +1,22 @@
-//! The thread-local context of the running handler, for logs and outgoing calls.
+//! The thread-local context of the running handler, for logs, statements and outgoing calls.
 
 use std::cell::RefCell;
 use std::time::Instant;
 
 use http::{HeaderMap, HeaderValue};
 
-use super::{TraceContext, deadline};
+use crate::deadline;
+use crate::trace::{TraceContext, TraceId};
 
 /// The id, trace and deadline of a request.
-#[derive(Clone)]
-pub(crate) struct Current {
-    pub(crate) id: Option<HeaderValue>,
-    pub(crate) trace: Option<Box<TraceContext>>,
+#[derive(Debug, Clone)]
+pub struct Current {
+    /// The value of `x-request-id`.
+    pub id: Option<HeaderValue>,
+    /// The trace of the caller, or the span that this process records.
+    pub trace: Option<Box<TraceContext>>,
     /// The time at which the caller stops waiting.
-    pub(crate) deadline: Option<Instant>,
+    pub deadline: Option<Instant>,
 }
 
 thread_local! {
@@ -22,23 +25,25 @@ thread_local! {
 
 impl Current {
     /// The empty context, outside of handlers.
-    pub(crate) const NOTHING: Self = Self { id: None, trace: None, deadline: None };
+    pub const NOTHING: Self = Self { id: None, trace: None, deadline: None };
 
     /// Returns the context of the request whose handler runs on this thread.
-    pub(crate) fn get() -> Self {
+    #[inline]
+    pub fn get() -> Self {
         let current = CURRENT.try_with(|current| Some(current.try_borrow().ok()?.clone()));
         current.ok().flatten().unwrap_or(Self::NOTHING)
     }
 
     /// Whether the context has an id, a trace or a deadline.
     #[inline]
-    pub(crate) fn is_known(&self) -> bool {
+    pub fn is_known(&self) -> bool {
         self.id.is_some() || self.trace.is_some() || self.deadline.is_some()
     }
 
     /// Returns the deadline of the current request. Without a current request, parses it from
     /// `headers`.
-    pub(crate) fn deadline(headers: &HeaderMap) -> Option<Instant> {
+    #[inline]
+    pub fn deadline(headers: &HeaderMap) -> Option<Instant> {
         let of_current = CURRENT.try_with(|current| {
             let current = current.try_borrow().ok()?;
             current.is_known().then_some(current.deadline)
@@ -49,7 +54,7 @@ impl Current {
     /// Exchanges this context with the thread's. Call it before and after each poll of a handler,
     /// even after a panic.
     #[inline]
-    pub(crate) fn swap(&mut self) {
+    pub fn swap(&mut self) {
         // The thread-local is unavailable while the thread exits.
         let _ = CURRENT.try_with(|current| {
             if let Ok(mut current) = current.try_borrow_mut() {
@@ -59,8 +64,7 @@ impl Current {
     }
 
     /// Runs `work` with this context, and restores the previous one even on panic.
-    #[cfg(any(feature = "client", feature = "otel"))]
-    pub(crate) fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
+    pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
         struct Swapped<'a>(&'a mut Current);
         impl Drop for Swapped<'_> {
             fn drop(&mut self) {
@@ -73,27 +77,27 @@ impl Current {
     }
 
     /// Returns the current context with the deadline from `headers`, if they have one.
-    #[cfg(feature = "client")]
-    pub(crate) fn with_deadline(headers: &HeaderMap) -> Option<Self> {
+    pub fn with_deadline(headers: &HeaderMap) -> Option<Self> {
         let deadline = Some(deadline::of(headers)?);
         Some(Self { deadline, ..Self::get() })
     }
 
     /// Replaces the trace context of the current request.
-    #[cfg(feature = "otel")]
-    pub(crate) fn join(trace: TraceContext) {
+    pub fn join(trace: TraceContext) {
         let mut current = Self::get();
         current.trace = Some(Box::new(trace));
         current.swap();
     }
 
     /// Returns the request id as a log field.
-    pub(crate) fn request_id(&self) -> Option<&str> {
+    #[inline]
+    pub fn request_id(&self) -> Option<&str> {
         self.id.as_ref()?.to_str().ok()
     }
 
     /// The id of the trace, for the log.
-    pub(crate) fn trace_id(&self) -> Option<tracing::field::DisplayValue<super::TraceId>> {
+    #[inline]
+    pub fn trace_id(&self) -> Option<tracing::field::DisplayValue<TraceId>> {
         Some(tracing::field::display(self.trace.as_ref()?.trace_id()))
     }
 }

@@ -6,7 +6,7 @@ use http::header::{HeaderMap, HeaderName};
 
 /// The caller's remaining time, in whole milliseconds. A duration needs no synchronized clocks, but
 /// ignores the network delay.
-pub(crate) const X_REQUEST_TIMEOUT: HeaderName = HeaderName::from_static("x-request-timeout");
+pub const X_REQUEST_TIMEOUT: HeaderName = HeaderName::from_static("x-request-timeout");
 
 /// Upper limit for the header's value.
 const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
@@ -14,7 +14,7 @@ const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
 /// Returns the deadline of a request that has just arrived, at most one day ahead. `None` unless
 /// there is exactly one header, consisting of digits.
 #[cold]
-pub(crate) fn of(headers: &HeaderMap) -> Option<Instant> {
+pub fn of(headers: &HeaderMap) -> Option<Instant> {
     let mut lines = headers.get_all(X_REQUEST_TIMEOUT).iter();
     let (line, None) = (lines.next()?, lines.next()) else { return None };
     let digits = line.as_bytes();

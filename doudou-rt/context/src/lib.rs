@@ -1,0 +1,20 @@
+//! The current request of a service: its id, trace and deadline.
+//!
+//! The server sets it around each poll of a handler. Logs, the client and the data layer read it.
+//!
+//! This crate is an implementation detail of doudou-rt and doudou-db. Use their interfaces: this
+//! one changes without notice.
+
+mod current;
+pub mod deadline;
+mod random;
+mod trace;
+
+use http::HeaderName;
+
+pub use current::Current;
+pub use random::random;
+pub use trace::{SpanId, TRACEPARENT, TraceContext, TraceId};
+
+/// The request id header.
+pub const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");

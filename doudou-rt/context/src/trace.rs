@@ -48,13 +48,7 @@ impl TraceContext {
         let mut lines = headers.get_all(TRACEPARENT).iter();
         let (line, None) = (lines.next()?, lines.next()) else { return None };
         let (trace, parent, flags) = traceparent(line.as_bytes())?;
-        Some(Self {
-            trace,
-            parent,
-            flags,
-            state: tracestate(headers),
-            recorded: false,
-        })
+        Some(Self { trace, parent, flags, state: tracestate(headers), recorded: false })
     }
 
     /// Creates the context of a locally recorded span; `None` if an id is zero.

@@ -6,6 +6,7 @@ mod host;
 mod network;
 mod notice;
 pub(crate) mod origin;
+mod overrides;
 mod parse;
 pub(crate) mod process;
 mod secret;
@@ -26,6 +27,7 @@ pub use error::{ConfigError, WrongValue};
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
 pub(crate) use notice::{NOTICE, json_line, notice};
+pub(crate) use overrides::Overrides;
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
 pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};
@@ -49,8 +51,8 @@ use doudou_cluster::OnConflict;
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
 ///
-/// `GDD_CORS_*`, `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are always read with
-/// [`var`].
+/// `GDD_CORS_*`, `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are read with
+/// [`var`], unless a method of [`Server`](crate::Server) or of the etcd provider replaces them.
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.

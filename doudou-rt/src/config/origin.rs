@@ -2,7 +2,7 @@
 
 use http::{HeaderValue, Uri};
 
-use super::{ConfigError, WrongValue, parse, process};
+use super::{ConfigError, Overrides, WrongValue, parse};
 
 /// The value of `GDD_CORS_ORIGINS`.
 #[derive(Debug, PartialEq)]
@@ -12,9 +12,9 @@ pub(crate) enum Origins {
 }
 
 /// Reads `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`; `None` if no origin is set.
-pub(crate) fn settings() -> Result<Option<(Origins, bool)>, ConfigError> {
-    let origins = process::parsed("GDD_CORS_ORIGINS", origins)?;
-    let credentials = process::parsed("GDD_CORS_CREDENTIALS", parse::switch)?.unwrap_or(false);
+pub(crate) fn settings(overrides: &Overrides) -> Result<Option<(Origins, bool)>, ConfigError> {
+    let origins = overrides.parsed("GDD_CORS_ORIGINS", origins)?;
+    let credentials = overrides.parsed("GDD_CORS_CREDENTIALS", parse::switch)?.unwrap_or(false);
     if credentials && !matches!(origins, Some(Origins::Listed(_))) {
         return Err(ConfigError::Values(vec![WrongValue {
             name: "GDD_CORS_CREDENTIALS",

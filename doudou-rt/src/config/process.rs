@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tracing::Level;
 
-use super::{Config, ConfigError, WrongValue, parse, var};
+use super::{Config, parse, var};
 
 /// Whether the program has called `Registry::join`, which uses the cluster settings in any mode.
 pub(crate) static USES_CLUSTER: AtomicBool = AtomicBool::new(false);
@@ -20,20 +20,6 @@ static OUTPUT: Mutex<PathBuf> = Mutex::new(PathBuf::new());
 /// Returns the trimmed value of a variable, unless it is empty.
 pub(crate) fn non_empty(name: &str) -> Option<String> {
     var(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
-}
-
-/// Parses a variable; `None` if it is unset or empty.
-pub(super) fn parsed<T>(
-    name: &'static str,
-    parse: fn(&str) -> Option<T>,
-) -> Result<Option<T>, ConfigError> {
-    let Some(value) = non_empty(name) else { return Ok(None) };
-    parse(&value).map(Some).ok_or_else(|| ConfigError::Values(vec![WrongValue::of(name, &value)]))
-}
-
-/// Reads `GDD_HEALTH_ENABLE`.
-pub(crate) fn health_enabled() -> Result<bool, ConfigError> {
-    Ok(parsed("GDD_HEALTH_ENABLE", parse::switch)?.unwrap_or(true))
 }
 
 /// Returns the directory for downloads.

@@ -8,7 +8,10 @@ use std::time::Duration;
 use tracing::Level;
 
 use super::secret::may_hold_a_secret;
-use super::{Config, LogFormat, MemProfile, Mode, Network, Secret, VARIABLES, Variable, dotenv};
+use super::{
+    Config, LogFormat, MemProfile, Mode, Network, Overrides, Secret, VARIABLES, Variable, dotenv,
+    parse,
+};
 use crate::path::RootPath;
 use doudou_cluster::OnConflict;
 
@@ -46,9 +49,15 @@ impl Origin {
 }
 
 /// Every variable with its value, in the order of the documentation.
-pub(crate) fn settings(config: &Config) -> Vec<Setting> {
+pub(crate) fn settings(config: &Config, overrides: &Overrides) -> Vec<Setting> {
     let process = |name: &str| env::var(name).ok();
-    settings_from(config, process, dotenv::var)
+    let mut settings = settings_from(config, process, dotenv::var);
+    for setting in &mut settings {
+        if let Some(value) = overrides.get(setting.variable.name) {
+            (setting.value, setting.origin) = (Some(value.to_owned()), Origin::Program);
+        }
+    }
+    settings
 }
 
 /// Returns the names of the variables whose fields differ from their defaults.
@@ -57,8 +66,28 @@ pub(crate) fn changed_variables(config: &Config) -> impl Iterator<Item = &'stati
 }
 
 /// Returns warnings about variables that the program overrides or that have surrounding spaces.
-pub(crate) fn value_warnings(config: &Config) -> impl Iterator<Item = String> {
-    VARIABLES.iter().filter_map(|it| value_warning(it, &dotenv::var(it.name)?, config))
+pub(crate) fn value_warnings(
+    config: &Config,
+    overrides: &Overrides,
+) -> impl Iterator<Item = String> {
+    VARIABLES.iter().filter_map(|it| {
+        let text = dotenv::var(it.name)?;
+        match overrides.get(it.name) {
+            Some(own) => override_warning(it.name, text.trim(), own),
+            None => value_warning(it, &text, config),
+        }
+    })
+}
+
+/// Warns if the program's value for a variable without a field differs from the variable's `text`.
+fn override_warning(name: &str, text: &str, own: &str) -> Option<String> {
+    let is_same =
+        text == own || parse::switch(text).is_some_and(|it| Some(it) == parse::switch(own));
+    (!text.is_empty() && !is_same).then(|| overridden(name))
+}
+
+fn overridden(name: &str) -> String {
+    format!("{name} has no effect: the program sets another value")
 }
 
 fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
@@ -75,7 +104,7 @@ fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<Str
     } else if name == "GDD_OUTPUT" {
         (!shown.is_empty()).then(|| format!("`Config::output` has no effect: {name} overrides it"))
     } else {
-        (!is_extended).then(|| format!("{name} has no effect: the program sets another value"))
+        (!is_extended).then(|| overridden(name))
     }
 }
 
@@ -243,7 +272,6 @@ fn list(items: &[impl Display]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::parse;
     use super::*;
 
     fn of<'a>(settings: &'a [Setting], name: &str) -> (Option<&'a str>, Origin) {
@@ -299,6 +327,11 @@ mod tests {
             let warning = value_warning(variable, text, &config).unwrap_or_default();
             assert_eq!(warning.split(": ").next(), Some(expected));
         }
+        for (text, own, warns) in
+            [("on", "off", true), ("true", "on", false), ("*", "", true), ("", "*", false)]
+        {
+            assert_eq!(override_warning("GDD_X", text, own).is_some(), warns, "{text}");
+        }
     }
 
     #[test]
@@ -309,7 +342,7 @@ mod tests {
             tls_key: "-----BEGIN PRIVATE KEY-----\nhunter2".into(),
             ..Config::default()
         };
-        let settings = settings(&config);
+        let settings = settings(&config, &Overrides::default());
         assert!(!format!("{settings:?}").contains("hunter2"));
         for name in ["GDD_MANAGE_PASS", "GDD_MEM_SEED", "GDD_TLS_KEY"] {
             assert_eq!(of(&settings, name), (None, Origin::Program), "{name}");

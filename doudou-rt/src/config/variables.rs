@@ -84,8 +84,9 @@ macro_rules! variable {
     };
 }
 
-/// A variable that is validated here and read with [`process::non_empty`]. A new field would break
-/// the programs that list all fields of [`Config`].
+/// A variable that is validated here and read where it is used, for a server through
+/// [`Overrides`](super::Overrides). A new field would break the programs that list all fields of
+/// [`Config`].
 macro_rules! fieldless {
     ($name:literal, $accepts:expr, $default:literal, $parse:expr, $doc:literal) => {
         Variable {

@@ -7,10 +7,10 @@ pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
 
-#[cfg(feature = "client")]
-pub(crate) use doudou_context::{TRACEPARENT, deadline::X_REQUEST_TIMEOUT};
 pub(crate) use doudou_context::{Current, X_REQUEST_ID, deadline};
 pub use doudou_context::{SpanId, TraceContext, TraceId};
+#[cfg(feature = "client")]
+pub(crate) use doudou_context::{TRACEPARENT, deadline::X_REQUEST_TIMEOUT};
 pub use forwarded::Forwarded;
 
 use crate::Route;

@@ -117,6 +117,7 @@ impl Manage {
     /// Creates the pages for the services at `address`. `registry` is set in a cluster.
     pub(crate) fn new(
         config: &Config,
+        overrides: &config::Overrides,
         services: &[Description],
         address: SocketAddr,
         metrics: Arc<Metrics>,
@@ -134,12 +135,12 @@ impl Manage {
                 config.manage_port.is_some(),
             ),
             try_out: TryOut::new(services, config.manage_port.is_some()),
-            settings: config::settings(config),
+            settings: config::settings(config, overrides),
             node: Node::new(config, services, address),
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
             metrics,
             health,
-            serves_health: config::process::health_enabled().unwrap_or(true),
+            serves_health: overrides.health_enabled().unwrap_or(true),
         }
     }
 

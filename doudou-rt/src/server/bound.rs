@@ -14,23 +14,23 @@ use tokio::sync::watch;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
-use super::announce::Announcement;
 use super::cluster::{self, Cluster};
-use super::connection::{PortOptions, Shared};
-use super::cores::Workers;
-use super::cors::Cors;
+use super::connection::port::{PortOptions, Shared};
+use super::connection::tls::Tls;
 use super::handle::{Command, EndGuard, Handle, Stage};
-use super::handler::Layers;
 use super::listen::{self, Inherited, Listeners, Sockets};
 use super::panic::catch_panic;
-use super::pipeline::Front;
+use super::pipeline::Pipeline;
+use super::pipeline::cors::Cors;
+use super::process::announce::Announcement;
+use super::process::unused::Usage;
 use super::services::Services;
-use super::ticks::Ticks;
-use super::tls::Tls;
-use super::unused::Usage;
+use super::stack::Layers;
+use super::worker::cores::Workers;
+use super::worker::ticks::Ticks;
 use super::{Options, ServeError, Stack, worker};
 use crate::Config;
-use crate::config::process::health_enabled;
+use crate::config::Overrides;
 use crate::manage::{self, Endpoints, Health, Manage};
 use crate::metrics::Metrics;
 use crate::service::BoxFuture;
@@ -104,6 +104,7 @@ pub(super) struct Listening {
     hooks: Vec<Hook>,
     cluster: Option<Cluster>,
     usage: Usage,
+    overrides: Overrides,
 }
 
 impl Listening {
@@ -120,7 +121,8 @@ impl Listening {
         let timeouts = services.timeouts()?;
         let Options { end_guard, defaults, layered, hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
-        let (cors, fallback) = (Cors::from_env()?, options.fallback);
+        let overrides = options.overrides;
+        let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -128,7 +130,7 @@ impl Listening {
             defaults,
             has_registry: options.metadata.registry.is_some(),
             has_checks: !checks.is_empty(),
-            serves_health: health_enabled()? && (config.manage_enable || !has_own_health),
+            serves_health: overrides.health_enabled()? && (config.manage_enable || !has_own_health),
         };
         config.publish_output();
         // Report certificate errors before any port is opened.
@@ -159,13 +161,21 @@ impl Listening {
         let health = Arc::new(Health::new(checks, config.ready_timeout));
         let manage = metrics.clone().map(|metrics| {
             let registry = cluster.as_ref().map(Cluster::registry);
-            Manage::new(&config, descriptions, address, metrics, health.clone(), registry)
+            Manage::new(
+                &config,
+                &overrides,
+                descriptions,
+                address,
+                metrics,
+                health.clone(),
+                registry,
+            )
         });
         let manage =
             Some(Endpoints { pages: manage, health: usage.serves_health.then(|| health.clone()) });
-        let front = || {
+        let pipeline = || {
             let (metrics, routes) = (metrics.clone(), services.routes().collect());
-            let mut front = Front::new(
+            let mut pipeline = Pipeline::new(
                 &config,
                 defaults,
                 metrics,
@@ -175,9 +185,9 @@ impl Listening {
                 timeouts.clone(),
             );
             if !reads_ids {
-                front.keep_ids_from_requests();
+                pipeline.keep_ids_from_requests();
             }
-            front
+            pipeline
         };
         let options =
             PortOptions { cancel_on_disconnect, per_core, only_manage: false, cors, fallback };
@@ -187,13 +197,13 @@ impl Listening {
                 let config = Config { max_connections: 0, ..config.clone() };
                 let options = PortOptions { only_manage: true, ..PortOptions::default() };
                 let (health, tls) = (health.clone(), tls.clone());
-                let shared = Shared::new(config, front(), manage, health, false, options, tls);
+                let shared = Shared::new(config, pipeline(), manage, health, false, options, tls);
                 (None, Some((listener, Arc::new(shared))))
             }
             None => (manage, None),
         };
-        let (front, peer) = (front(), services.need_peer());
-        let shared = Arc::new(Shared::new(config, front, here, health, peer, options, tls));
+        let (pipeline, peer) = (pipeline(), services.need_peer());
+        let shared = Arc::new(Shared::new(config, pipeline, here, health, peer, options, tls));
         let manage = elsewhere;
         Ok(Self {
             end_guard,
@@ -206,6 +216,7 @@ impl Listening {
             hooks,
             cluster,
             usage,
+            overrides,
         })
     }
 
@@ -227,6 +238,7 @@ impl Listening {
             config: &self.shared.config,
             services: &self.services,
             endpoints: management.manage.as_deref(),
+            overrides: &self.overrides,
             usage: self.usage,
             scheme: self.shared.scheme(),
             addresses: self.listeners.distinct().iter().flat_map(TcpListener::local_addr).collect(),

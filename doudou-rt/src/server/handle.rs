@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
 
 use super::TlsError;
-use super::tls::Tls;
+use super::connection::tls::Tls;
 
 /// The lifecycle stage of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

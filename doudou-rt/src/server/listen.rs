@@ -6,7 +6,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as StdListene
 use socket2::{Domain, Socket, Type};
 use tokio::net::lookup_host;
 
-use super::{ServeError, cores};
+use super::ServeError;
+use super::worker::cores;
 use crate::Config;
 use crate::config::unless_secret;
 

@@ -1,48 +1,20 @@
 //! The HTTP server: connections, limits, startup and shutdown.
 
-mod accept;
-mod activity;
-mod announce;
-mod banner;
 mod bound;
 mod cluster;
 mod connection;
-mod cores;
-mod cors;
-mod dispatch;
 mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
-mod event_streams;
-mod exchange;
-mod exit;
-mod fallback;
-mod framing;
 mod handle;
-mod handler;
-mod head;
-mod headers;
-mod intercept;
 mod listen;
-mod logging;
-mod on_wake;
-mod outgoing;
 mod panic;
-mod pieces;
 mod pipeline;
-mod refusal;
-mod root_path;
+mod process;
+mod request;
 mod services;
-mod signals;
-mod socket;
+mod stack;
 mod start;
-#[cfg(unix)]
-mod systemd;
-mod ticks;
-#[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
-mod tls;
-mod unused;
-mod upgrade;
 mod worker;
 
 use std::convert::Infallible;
@@ -57,15 +29,17 @@ pub use bound::Bound;
 use bound::Hook;
 use cluster::NodeMetadata;
 pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
-pub use exit::exit_code;
-use fallback::Fallback;
 use handle::EndGuard;
 pub use handle::Handle;
-pub use handler::Stack;
-use handler::{Handler, Layers};
+pub use process::exit::exit_code;
 use services::Services;
+use stack::Layers;
+pub use stack::Stack;
+use stack::fallback::Fallback;
+use stack::handler::Handler;
 
 pub use crate::body::Incoming;
+use crate::config::Overrides;
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;
@@ -168,6 +142,7 @@ struct Options {
     address: Option<String>,
     cancel_on_disconnect: bool,
     metadata: NodeMetadata,
+    overrides: Overrides,
 }
 
 impl Options {
@@ -183,6 +158,7 @@ impl Options {
             address: None,
             cancel_on_disconnect: false,
             metadata: NodeMetadata::default(),
+            overrides: Overrides::default(),
         }
     }
 }
@@ -268,7 +244,9 @@ impl<S> Server<S> {
     }
 
     /// Uses these settings instead of those from the environment. Variables without a field in
-    /// [`Config`] still apply.
+    /// [`Config`] still apply, unless [`cors_origins`](Self::cors_origins),
+    /// [`cors_credentials`](Self::cors_credentials) or [`health_checks`](Self::health_checks)
+    /// replaces them.
     #[must_use]
     pub fn config(mut self, config: Config) -> Self {
         self.config = Some(config);
@@ -285,6 +263,34 @@ impl<S> Server<S> {
     #[must_use]
     pub fn listen(mut self, address: impl fmt::Display) -> Self {
         self.options.address = Some(address.to_string());
+        self
+    }
+
+    /// Allows calls from the pages of these origins, instead of those in `GDD_CORS_ORIGINS`.
+    ///
+    /// An origin looks like `https://app.example.org`. `["*"]` allows all, and an empty list none.
+    /// An invalid origin fails the start with [`ServeError::Config`].
+    #[must_use]
+    pub fn cors_origins(mut self, origins: impl IntoIterator<Item: Into<String>>) -> Self {
+        let origins: Vec<String> = origins.into_iter().map(Into::into).collect();
+        self.options.overrides.set("GDD_CORS_ORIGINS", origins.join(","));
+        self
+    }
+
+    /// Sets whether the allowed origins may send cookies, instead of `GDD_CORS_CREDENTIALS`.
+    ///
+    /// With `true`, the start fails with [`ServeError::Config`] unless the origins are listed by
+    /// name.
+    #[must_use]
+    pub fn cors_credentials(mut self, allow: bool) -> Self {
+        self.options.overrides.set_switch("GDD_CORS_CREDENTIALS", allow);
+        self
+    }
+
+    /// Sets whether the server answers under `/go-doudou/health/`, instead of `GDD_HEALTH_ENABLE`.
+    #[must_use]
+    pub fn health_checks(mut self, serve: bool) -> Self {
+        self.options.overrides.set_switch("GDD_HEALTH_ENABLE", serve);
         self
     }
 

@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::bound::Listening;
-use super::handler::Layers;
 use super::listen::{self, Inherited};
-use super::{ServeError, Server, exit, logging, panic, signals};
+use super::process::{exit, logging, signals};
+use super::stack::Layers;
+use super::{ServeError, Server, panic};
 use crate::context::secrets::SecretNames;
 use crate::service::BoxFuture;
 use crate::{Config, config};
@@ -105,7 +106,7 @@ impl Server<Layers> {
 }
 
 #[cfg(unix)]
-use super::systemd::{report, sockets as inherited_sockets};
+use super::process::systemd::{report, sockets as inherited_sockets};
 
 /// Returns no sockets, because this platform has no systemd.
 #[cfg(not(unix))]

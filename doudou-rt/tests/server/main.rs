@@ -13,6 +13,7 @@ mod listen;
 mod log;
 mod management;
 mod manual;
+mod overrides;
 mod panics;
 mod peer;
 mod per_core;

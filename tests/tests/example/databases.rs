@@ -25,3 +25,15 @@ async fn database_url_selects_the_database_and_the_responses_are_equal() {
     assert_eq!(sqlite, mariadb);
     assert_eq!(schema.column("SELECT name FROM users WHERE id = 2").await, ["ada"]);
 }
+
+#[test]
+fn a_slow_statement_is_logged_with_its_request() {
+    let mut example = Example::start_with(&[("DB_SLOW_MS", "0")]);
+    let response = Wire::connect(&example.address).get("/user?id=99");
+    let id = response.header("x-request-id").unwrap().to_owned();
+    example.wait_for_log(&id);
+    let log = example.log();
+    let slow = |line: &&str| line.contains("slow statement: SELECT");
+    let field = format!("request_id=\"{id}\"");
+    assert_eq!(log.lines().filter(slow).filter(|line| line.contains(&field)).count(), 1, "{log}");
+}

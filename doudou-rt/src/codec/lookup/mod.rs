@@ -127,9 +127,9 @@ impl Index {
             &mut many[..]
         };
         let segments = split(path, segments);
-        for shape in self.shapes(segments.len()) {
-            if let Some(resource) = self.shaped(shape, segments) {
-                for (value, &at) in values.iter_mut().zip(&shape.params) {
+        for layout in self.layouts(segments.len()) {
+            if let Some(resource) = self.layoutd(layout, segments) {
+                for (value, &at) in values.iter_mut().zip(&layout.params) {
                     *value = segments[at];
                 }
                 return resource.choose(method);
@@ -157,8 +157,8 @@ struct Index {
     /// Indexes of resources, by the hash of the whole path or of its literal segments.
     table: Table,
     resources: Vec<Resource>,
-    /// Shapes with parameters, indexed by segment count and sorted by precedence.
-    shapes: Vec<Vec<Shape>>,
+    /// Layouts with parameters, indexed by segment count and sorted by precedence.
+    layouts: Vec<Vec<Layout>>,
     /// The number of segments of the longest path with parameters.
     longest: usize,
     /// The routes that the table can't hold, and those that they may take precedence over.
@@ -167,12 +167,12 @@ struct Index {
 
 /// The positions of literals and parameters in a path.
 #[derive(Debug)]
-struct Shape {
+struct Layout {
     /// For each segment, whether it is a parameter.
     is_param: Vec<bool>,
     literals: Vec<usize>,
     params: Vec<usize>,
-    /// Hash seed that distinguishes this shape from others.
+    /// Hash seed that distinguishes this layout from others.
     seed: u64,
 }
 
@@ -180,8 +180,8 @@ struct Shape {
 #[derive(Debug, Default)]
 struct Resource {
     path: &'static str,
-    /// Hash seed of the path's [`Shape`]; `None` for a path without parameters.
-    shape: Option<u64>,
+    /// Hash seed of the path's [`Layout`]; `None` for a path without parameters.
+    layout: Option<u64>,
     /// The fixed segments of a path with parameters.
     literals: Vec<&'static str>,
     operations: [Option<usize>; VERBS.len()],
@@ -197,7 +197,7 @@ impl Index {
         let mut index = Self {
             table: Table::new(routes.len()),
             resources: Vec::new(),
-            shapes: std::iter::repeat_with(Vec::new).take(longest + 1).collect(),
+            layouts: std::iter::repeat_with(Vec::new).take(longest + 1).collect(),
             longest,
             tree: None,
         };
@@ -211,8 +211,8 @@ impl Index {
             }
         }
         index.resources.iter_mut().for_each(Resource::finish);
-        for shapes in &mut index.shapes {
-            shapes.sort_by(|a, b| a.is_param.cmp(&b.is_param));
+        for layouts in &mut index.layouts {
+            layouts.sort_by(|a, b| a.is_param.cmp(&b.is_param));
         }
         index
     }
@@ -226,42 +226,44 @@ impl Index {
     }
 
     fn add(&mut self, number: usize, route: &'static Route) {
-        let (hash, shape, literals) = match segments(route) {
+        let (hash, layout, literals) = match segments(route) {
             None => (hash(route.path), None, Vec::new()),
             Some(segments) => {
-                let shape = self.shape(&segments);
-                let literals: Vec<_> = shape.literals.iter().map(|&at| segments[at]).collect();
-                (shape.hash(&segments), Some(shape.seed), literals)
+                let layout = self.layout(&segments);
+                let literals: Vec<_> = layout.literals.iter().map(|&at| segments[at]).collect();
+                (layout.hash(&segments), Some(layout.seed), literals)
             }
         };
         let same = self.table.find(hash, |at| {
             let other = &self.resources[at];
-            other.shape == shape
+            other.layout == layout
                 && other.literals == literals
-                && (shape.is_some() || other.path == route.path)
+                && (layout.is_some() || other.path == route.path)
         });
         let at = same.unwrap_or_else(|| {
             let path = route.path;
             let (operations, allow) = ([None; VERBS.len()], String::new());
-            self.resources.push(Resource { path, shape, literals, operations, allow });
+            self.resources.push(Resource { path, layout, literals, operations, allow });
             self.table.insert(hash, self.resources.len() - 1);
             self.resources.len() - 1
         });
         self.resources[at].add(number, route.method);
     }
 
-    /// The shape of a path with parameters.
-    fn shape(&mut self, segments: &[&str]) -> &Shape {
+    /// The layout of a path with parameters.
+    fn layout(&mut self, segments: &[&str]) -> &Layout {
         let is_param: Vec<bool> = segments.iter().map(|segment| is_param(segment)).collect();
-        let shapes = &mut self.shapes[segments.len()];
-        let at = shapes.iter().position(|shape| shape.is_param == is_param).unwrap_or_else(|| {
-            let place = |wanted| (0..segments.len()).filter(|&at| is_param[at] == wanted).collect();
-            let seed = is_param.iter().fold(1, |seed, &bit| mix(seed << 1 | u64::from(bit)));
-            let (literals, params) = (place(false), place(true));
-            shapes.push(Shape { literals, params, seed, is_param: is_param.clone() });
-            shapes.len() - 1
-        });
-        &shapes[at]
+        let layouts = &mut self.layouts[segments.len()];
+        let at =
+            layouts.iter().position(|layout| layout.is_param == is_param).unwrap_or_else(|| {
+                let place =
+                    |wanted| (0..segments.len()).filter(|&at| is_param[at] == wanted).collect();
+                let seed = is_param.iter().fold(1, |seed, &bit| mix(seed << 1 | u64::from(bit)));
+                let (literals, params) = (place(false), place(true));
+                layouts.push(Layout { literals, params, seed, is_param: is_param.clone() });
+                layouts.len() - 1
+            });
+        &layouts[at]
     }
 
     /// Finds the resource for a path without parameters.
@@ -269,31 +271,31 @@ impl Index {
     fn fixed(&self, path: &str) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];
-            is_same(resource.path, path) && resource.shape.is_none()
+            is_same(resource.path, path) && resource.layout.is_none()
         };
         self.table.find(hash(path), is).map(|at| &self.resources[at])
     }
 
-    fn shapes(&self, segments: usize) -> &[Shape] {
-        self.shapes.get(segments).map_or(&[], |shapes| shapes)
+    fn layouts(&self, segments: usize) -> &[Layout] {
+        self.layouts.get(segments).map_or(&[], |layouts| layouts)
     }
 
-    /// Finds the resource of `shape` whose literal segments match those in `segments`.
-    fn shaped(&self, shape: &Shape, segments: &[&str]) -> Option<&Resource> {
+    /// Finds the resource of `layout` whose literal segments match those in `segments`.
+    fn layoutd(&self, layout: &Layout, segments: &[&str]) -> Option<&Resource> {
         let is = |at: usize| {
             let resource = &self.resources[at];
-            resource.shape == Some(shape.seed)
+            resource.layout == Some(layout.seed)
                 && resource
                     .literals
                     .iter()
-                    .zip(&shape.literals)
+                    .zip(&layout.literals)
                     .all(|(text, &at)| *text == segments[at])
         };
-        self.table.find(shape.hash(segments), is).map(|at| &self.resources[at])
+        self.table.find(layout.hash(segments), is).map(|at| &self.resources[at])
     }
 }
 
-impl Shape {
+impl Layout {
     fn hash(&self, segments: &[&str]) -> u64 {
         self.literals.iter().fold(self.seed, |sum, &at| mix(sum ^ hash(segments[at])))
     }

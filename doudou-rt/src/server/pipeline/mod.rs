@@ -1,6 +1,8 @@
 //! The built-in steps before all layers: request id, client address, metrics and logs.
 
 mod access;
+pub(super) mod cors;
+pub(super) mod headers;
 
 use std::net::{IpAddr, SocketAddr};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,29 +15,29 @@ use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
-pub(super) use self::access::{ACCESS, Record};
-use super::headers::{PUBLIC, Present};
 use crate::body::tee::{BODIES, Direction, Tee};
 use crate::config::Network;
 use crate::context::Current;
+use crate::context::TraceContext;
 use crate::context::deadline;
 use crate::context::forwarded::{Forwarded, Origin};
 use crate::context::input::Input;
 use crate::context::redact::Redactor;
 use crate::context::request_id::RequestIds;
 use crate::context::secrets::SecretNames;
-use crate::context::TraceContext;
 use crate::layer::Defaults;
 use crate::manage::{self, Manage};
 use crate::metrics::{Metrics, OpenConnection};
 use crate::path::RootPath;
 use crate::service::{Match, Router};
 use crate::{Config, Problem, Route};
+pub(super) use access::{ACCESS, Record};
+use headers::{PUBLIC, Present};
 
 /// Runs the built-in steps for each request.
 ///
 /// A disabled step costs one comparison. Ids and timing need no allocation per request.
-pub(super) struct Front {
+pub(super) struct Pipeline {
     metrics: Option<Arc<Metrics>>,
     ids: Option<RequestIds>,
     /// Whether a generated id is added to the request headers.
@@ -113,7 +115,7 @@ pub(super) struct Watch {
     tee: Option<Tee>,
 }
 
-impl Front {
+impl Pipeline {
     pub(super) fn new(
         config: &Config,
         defaults: Defaults,

@@ -8,7 +8,7 @@ use super::{Cluster, Duration, Measured, SECOND, check, size};
 
 /// The shape of a partition.
 #[derive(Debug, Clone, Copy)]
-enum Shape {
+enum Split {
     Halves,
     OneAlone,
     EachAlone,
@@ -24,21 +24,21 @@ enum Shape {
 
 pub(super) const BOUND: Duration = Duration::from_secs(30);
 
-fn part(cluster: &mut Cluster, shape: Shape) {
+fn part(cluster: &mut Cluster, shape: Split) {
     let nodes = cluster.world.machines.len();
     let one = cluster.world.rng().random_range(0..nodes);
     let all = 0..nodes;
     match shape {
-        Shape::Halves => cluster.world.network.part(all.map(|machine| machine % 2).collect()),
-        Shape::OneAlone => {
+        Split::Halves => cluster.world.network.part(all.map(|machine| machine % 2).collect()),
+        Split::OneAlone => {
             cluster.world.network.part(all.map(|machine| usize::from(machine == one)).collect());
         }
-        Shape::EachAlone => cluster.world.network.part(all.collect()),
-        Shape::Sides(sides) => {
+        Split::EachAlone => cluster.world.network.part(all.collect()),
+        Split::Sides(sides) => {
             let sides = all.map(|_| cluster.world.rng().random_range(0..sides)).collect();
             cluster.world.network.part(sides);
         }
-        Shape::Links(chance) => {
+        Split::Links(chance) => {
             for from in all.clone() {
                 for to in all.clone() {
                     if cluster.world.rng().random_bool(chance) {
@@ -47,13 +47,13 @@ fn part(cluster: &mut Cluster, shape: Shape) {
                 }
             }
         }
-        Shape::Deaf => all.for_each(|from| cluster.world.network.set_link(from, one, 1.0)),
-        Shape::Mute => all.for_each(|to| cluster.world.network.set_link(one, to, 1.0)),
+        Split::Deaf => all.for_each(|from| cluster.world.network.set_link(from, one, 1.0)),
+        Split::Mute => all.for_each(|to| cluster.world.network.set_link(one, to, 1.0)),
     }
 }
 
 /// Partitions and repairs the network, and returns the time from repair to convergence.
-fn heal(cluster: &mut Cluster, shape: Shape, lasting: Duration) -> Measured {
+fn heal(cluster: &mut Cluster, shape: Split, lasting: Duration) -> Measured {
     part(cluster, shape);
     cluster.world.run(lasting);
     cluster.world.network.heal();
@@ -71,13 +71,13 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
     let nodes = rng.random_range(2..=most);
     let mut cluster = Cluster::quiet(seed, nodes);
     let shape = match rng.random_range(0..7) {
-        0 => Shape::Halves,
-        1 => Shape::OneAlone,
-        2 => Shape::EachAlone,
-        3 => Shape::Sides(rng.random_range(2..=nodes)),
-        4 => Shape::Links(rng.random_range(0.1..1.0)),
-        5 => Shape::Deaf,
-        _ => Shape::Mute,
+        0 => Split::Halves,
+        1 => Split::OneAlone,
+        2 => Split::EachAlone,
+        3 => Split::Sides(rng.random_range(2..=nodes)),
+        4 => Split::Links(rng.random_range(0.1..1.0)),
+        5 => Split::Deaf,
+        _ => Split::Mute,
     };
     let lasting = Duration::from_secs(rng.random_range(1..300));
     let forgets_seeds = rng.random_bool(0.3);
@@ -102,7 +102,7 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
 #[ignore = "needs an optimised build"]
 fn small_cluster_partitions_heal_within_30_seconds() {
     for nodes in [2, 3, 5] {
-        for shape in [Shape::Halves, Shape::OneAlone, Shape::EachAlone] {
+        for shape in [Split::Halves, Split::OneAlone, Split::EachAlone] {
             let promise = format!("{nodes} nodes, {shape:?} for 2 min");
             check(&promise, BOUND, 3, |seed| {
                 heal(&mut Cluster::quiet(seed, nodes), shape, 120 * SECOND)
@@ -121,7 +121,7 @@ fn parts_of_any_shape_find_each_other_again_within_30_seconds() {
 #[ignore = "needs an optimised build"]
 fn larger_parts_of_any_shape_find_each_other_again_within_30_seconds() {
     check("random partition of 2 to 60", BOUND, size(4, 60), |seed| anything(seed, 60));
-    for shape in [Shape::Halves, Shape::OneAlone, Shape::EachAlone] {
+    for shape in [Split::Halves, Split::OneAlone, Split::EachAlone] {
         let nodes = size(100, 200);
         let promise = format!("{nodes} nodes, {shape:?} for 2 min");
         check(&promise, BOUND, 1, |seed| {

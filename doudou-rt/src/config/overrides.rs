@@ -1,0 +1,44 @@
+//! The settings of a server that have no field in [`Config`](super::Config).
+
+use std::collections::BTreeMap;
+
+use super::process::non_empty;
+use super::{ConfigError, WrongValue, parse};
+
+/// Values that a program has set for one server, in the syntax of the variables that they replace.
+#[derive(Debug, Default)]
+pub(crate) struct Overrides(BTreeMap<&'static str, String>);
+
+impl Overrides {
+    /// Replaces the variable `name`. An empty value selects the default.
+    pub(crate) fn set(&mut self, name: &'static str, value: String) {
+        self.0.insert(name, value);
+    }
+
+    /// Replaces the variable `name` with `on` or `off`.
+    pub(crate) fn set_switch(&mut self, name: &'static str, is_on: bool) {
+        self.set(name, if is_on { "on" } else { "off" }.to_owned());
+    }
+
+    /// Returns the value that the program has set for a variable.
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    /// Parses the program's value, or else the variable; `None` if that is unset or empty.
+    pub(super) fn parsed<T>(
+        &self,
+        name: &'static str,
+        parse: fn(&str) -> Option<T>,
+    ) -> Result<Option<T>, ConfigError> {
+        let value = self.0.get(name).cloned().or_else(|| non_empty(name));
+        let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(None) };
+        let wrong = || ConfigError::Values(vec![WrongValue::of(name, &value)]);
+        parse(&value).map(Some).ok_or_else(wrong)
+    }
+
+    /// Reads `GDD_HEALTH_ENABLE`.
+    pub(crate) fn health_enabled(&self) -> Result<bool, ConfigError> {
+        Ok(self.parsed("GDD_HEALTH_ENABLE", parse::switch)?.unwrap_or(true))
+    }
+}

@@ -1,0 +1,130 @@
+//! The state that the connections of one port share.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use hyper::server::conn::{http1, http2};
+use hyper_util::rt::TokioExecutor;
+use tokio::sync::watch;
+
+use super::head::HeadLimit;
+use super::limit::ConnectionLimit;
+use super::tls::Tls;
+use crate::Config;
+use crate::manage::{Endpoints, Health};
+use crate::server::pipeline::Pipeline;
+use crate::server::pipeline::cors::Cors;
+use crate::server::stack::fallback::Fallback;
+
+/// State shared by all connections of a server.
+pub(crate) struct Shared {
+    pub(crate) config: Config,
+    pub(crate) http1: http1::Builder,
+    pub(crate) http2: http2::Builder<TokioExecutor>,
+    pub(crate) pipeline: Pipeline,
+    pub(crate) manage: Option<Arc<Endpoints>>,
+    pub(crate) health: Arc<Health>,
+    /// Whether requests get the [`Peer`](crate::Peer) extension.
+    pub(crate) peer: bool,
+    /// Whether this port serves only the management pages.
+    pub(crate) only_manage: bool,
+    /// Whether connections may copy responses; see [`pieces`](super::pieces).
+    pub(crate) may_copy: bool,
+    /// Whether the services are generated, and no setting adds a step before them.
+    pub(crate) is_direct: bool,
+    pub(crate) cors: Option<Cors>,
+    pub(crate) fallback: Option<Fallback>,
+    /// Set during shutdown. Each HTTP/1 response then closes its connection.
+    pub(crate) draining: AtomicBool,
+    /// Becomes true when the server stops listening, which ends the event streams.
+    pub(crate) stop_streams: watch::Sender<bool>,
+    pub(crate) connection_limit: ConnectionLimit,
+    pub(crate) tls: Option<Arc<Tls>>,
+}
+
+/// Options for the connections of one port.
+#[derive(Default)]
+pub(crate) struct PortOptions {
+    pub(crate) cancel_on_disconnect: bool,
+    pub(crate) per_core: bool,
+    /// Whether this port serves only the management pages.
+    pub(crate) only_manage: bool,
+    pub(crate) cors: Option<Cors>,
+    pub(crate) fallback: Option<Fallback>,
+}
+
+impl Shared {
+    pub(crate) fn new(
+        config: Config,
+        pipeline: Pipeline,
+        manage: Option<Endpoints>,
+        health: Arc<Health>,
+        peer: bool,
+        options: PortOptions,
+        tls: Option<Arc<Tls>>,
+    ) -> Self {
+        let (http1, http2) = protocols(&config, &options);
+        let (draining, connection_limit) =
+            (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
+        let PortOptions { only_manage, cors, fallback, per_core, .. } = options;
+        // A copy slows down files, and the access log would count copied bytes as sent.
+        let has_files = !pipeline.router.sends_only_json || fallback.is_some();
+        let may_copy = (per_core || !has_files) && !config.access_log;
+        let is_direct = pipeline.router.is_generated()
+            && !pipeline.has_optional_steps()
+            && config.route_root_path.is_empty()
+            && cors.is_none()
+            && !only_manage;
+        Self {
+            config,
+            http1,
+            http2,
+            pipeline,
+            manage: manage.map(Arc::new),
+            health,
+            peer,
+            only_manage,
+            may_copy,
+            is_direct,
+            cors,
+            fallback,
+            draining,
+            stop_streams: watch::Sender::new(false),
+            connection_limit,
+            tls,
+        }
+    }
+
+    /// Returns `http` or `https`.
+    pub(crate) fn scheme(&self) -> &'static str {
+        if self.tls.is_some() { "https" } else { "http" }
+    }
+}
+
+/// Configures hyper for HTTP/1 and HTTP/2.
+fn protocols(
+    config: &Config,
+    options: &PortOptions,
+) -> (http1::Builder, http2::Builder<TokioExecutor>) {
+    /// hyper's default maximum buffer size for HTTP/1, in bytes.
+    const BUFFER: usize = 8192 + 4096 * 100;
+    let head @ HeadLimit(header_limit) = HeadLimit::of(config);
+    let mut http1 = http1::Builder::new();
+    // With `half_close` hyper doesn't read ahead to notice a client that leaves, which would
+    // take an 8 KiB buffer and a system call for every request. The timeout for the head is
+    // kept by `Activity`; hyper's allocates a timer for every request.
+    http1.half_close(!options.cancel_on_disconnect).header_read_timeout(None);
+    http1.max_header_size(header_limit);
+    if header_limit > BUFFER {
+        http1.max_buf_size(header_limit);
+    }
+    if let Some(count) = head.max_headers() {
+        http1.max_headers(count);
+    }
+    let mut http2 = http2::Builder::new(TokioExecutor::new());
+    // hyper allows 200 concurrent streams, and a client may cancel them all at once. With h2's
+    // default of 20, that would close the connection under the client's other requests.
+    http2.max_pending_accept_reset_streams(400);
+    http2.max_header_list_size(head.for_h2());
+    (http1, http2)
+}

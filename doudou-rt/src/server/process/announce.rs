@@ -1,0 +1,126 @@
+//! The startup output: banner, routes, addresses and warnings about settings.
+
+use std::io::{self, IsTerminal, Write};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Instant;
+
+use tracing::Level;
+
+use super::banner;
+use super::unused::{self, Usage};
+use crate::Config;
+use crate::config::{self, LogFormat, Overrides, notice};
+use crate::manage::{self, Endpoints, PREFIX};
+use crate::server::services::{self, Services};
+
+/// The log target, which users' filters may name.
+const TARGET: &str = "doudou_rt::server::bound";
+
+/// A server that is about to serve.
+pub(crate) struct Announcement<'a> {
+    pub(crate) config: &'a Config,
+    pub(crate) services: &'a Services,
+    pub(crate) endpoints: Option<&'a Endpoints>,
+    pub(crate) overrides: &'a Overrides,
+    pub(crate) usage: Usage,
+    pub(crate) scheme: &'static str,
+    pub(crate) addresses: Vec<SocketAddr>,
+    pub(crate) manage_address: Option<SocketAddr>,
+    pub(crate) gossip_address: Option<SocketAddr>,
+}
+
+impl Announcement<'_> {
+    /// Writes the startup output. The startup began at `start`.
+    pub(crate) fn write(&self, start: Instant) {
+        let (config, root) = (self.config, &self.config.route_root_path);
+        if config.banner {
+            self.banner();
+        }
+        self.addresses();
+        let overridden = config::value_warnings(config, self.overrides);
+        for warning in overridden.chain(unused::warnings(config, self.usage)) {
+            tracing::warn!(target: TARGET, "{warning}");
+        }
+        self.warn_of_passed_sockets();
+        match self.endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
+            None => tracing::info!(
+                target: TARGET,
+                "set GDD_MANAGE_ENABLE=on for the documentation page {root}{PREFIX}doc and metrics"
+            ),
+            Some(pages) if pages.is_open() => tracing::warn!(
+                target: TARGET,
+                "{root}{PREFIX} answers this machine only, but a proxy on this machine can open it \
+                 to everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS"
+            ),
+            Some(_) => {}
+        }
+        let names = self.services.names();
+        tracing::info!(target: TARGET, "{names} started in {:.1?}", start.elapsed());
+    }
+
+    fn banner(&self) {
+        let Config { route_root_path: root, banner_text, log_format, .. } = self.config;
+        let mut rows = self.services.rows(root);
+        let pages = manage::routes(&self.services.descriptions).iter();
+        let served = pages.filter(|page| self.endpoints.is_some_and(|it| it.serves(page.path)));
+        rows.extend(served.map(|page| services::row(page, root)));
+        if *log_format == LogFormat::Json {
+            tracing::info!(target: TARGET, "{banner_text}");
+            for [name, method, path] in rows {
+                tracing::info!(target: TARGET, %name, %method, %path, "route");
+            }
+        } else {
+            let mut out = io::stdout();
+            let text = banner::banner(banner_text, out.is_terminal()) + &banner::table(&rows);
+            // A closed standard output is no reason not to serve.
+            let _ = out.write_all(text.as_bytes());
+        }
+    }
+
+    /// Logs the addresses. A port that the system picked is reported at every log level.
+    fn addresses(&self) {
+        let config = self.config;
+        for address in &self.addresses {
+            self.address("listening on", *address, config.port == 0);
+        }
+        if let Some(address) = self.manage_address {
+            self.address(&format!("{PREFIX} is on"), address, config.manage_port == Some(0));
+        }
+        let node_logs_it = !config.mem_log_disable
+            && tracing::enabled!(target: doudou_cluster::node::TARGET, Level::INFO);
+        if let Some(address) = self.gossip_address.filter(|_| config.mem_port == 0 && !node_logs_it)
+        {
+            notice(format_args!("gossip address is {address}"));
+        }
+    }
+
+    fn address(&self, what: &str, address: SocketAddr, is_picked: bool) {
+        let (scheme, root) = (self.scheme, &self.config.route_root_path);
+        let url = if address.ip().is_unspecified() {
+            format!("{scheme}://localhost:{}{root} and all other addresses", address.port())
+        } else {
+            format!("{scheme}://{address}{root}")
+        };
+        if is_picked && !tracing::enabled!(target: TARGET, Level::INFO) {
+            notice(format_args!("{what} {url}"));
+        } else {
+            tracing::info!(target: TARGET, "{what} {url}");
+        }
+    }
+
+    /// Warns if the actual addresses differ from the settings.
+    fn warn_of_passed_sockets(&self) {
+        let Config { host, port, manage_port, .. } = self.config;
+        let differs = |(port, address): (u16, SocketAddr)| port != 0 && port != address.port();
+        let all = || self.addresses.iter();
+        for (name, is_replaced) in [
+            ("GDD_HOST", host.parse().is_ok_and(|ip: IpAddr| all().all(|it| ip != it.ip()))),
+            ("GDD_PORT", *port != Config::default().port && all().all(|it| differs((*port, *it)))),
+            ("GDD_MANAGE_PORT", manage_port.zip(self.manage_address).is_some_and(differs)),
+        ] {
+            if is_replaced {
+                tracing::warn!(target: TARGET, "{name} has no effect: LISTEN_FDS passes a socket");
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The default `tracing` subscriber.
+
+use std::env;
+use std::fmt::{self, Write};
+use std::io::{self, IsTerminal};
+use std::sync::Arc;
+
+use doudou_text::escape::Escaping;
+use doudou_text::{dotenv, log};
+use tracing::field::{Field, Visit};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::EnvFilter;
+use tracing_subscriber::field::{RecordFields, VisitOutput};
+use tracing_subscriber::filter::Directive;
+use tracing_subscriber::fmt::format::{DefaultVisitor, Writer};
+use tracing_subscriber::fmt::writer::{BoxMakeWriter, MakeWriterExt};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::registry::LookupSpan;
+
+use crate::Config;
+use crate::config::process::non_empty;
+use crate::config::{LogFormat, NOTICE, changed_variables, notice};
+use crate::context::redact::Redactor;
+use crate::context::secrets::SecretNames;
+use crate::error::Chain;
+use crate::server::ServeError;
+
+/// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up
+/// its own logging.
+pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), ServeError> {
+    let (filter, warnings) = filter(config);
+    let has_file = !config.log_path.as_os_str().is_empty();
+    let writer = if has_file {
+        let file = log::open(&config.log_path).map_err(|source| ServeError::LogFile {
+            file: config.log_path.join(log::FILE),
+            source,
+        })?;
+        BoxMakeWriter::new(io::stdout.and(Arc::new(file)))
+    } else {
+        BoxMakeWriter::new(io::stdout)
+    };
+    // Both outputs get the same bytes, and a file must not contain colours.
+    let colours = !has_file && io::stdout().is_terminal();
+    let builder =
+        tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(writer);
+    // This fails if the program has installed a subscriber, which then stays.
+    let installed = match config.log_format {
+        LogFormat::Text => builder.fmt_fields(SafeFields(names)).try_init(),
+        LogFormat::Json => {
+            builder.json().map_event_format(|format| SafeJson(format, names)).try_init()
+        }
+    };
+    if installed.is_ok() {
+        for warning in warnings {
+            notice(format_args!("{warning}"));
+        }
+    } else {
+        let of_subscriber = ["GDD_LOG_LEVEL", "GDD_LOG_FORMAT", "GDD_LOG_PATH"];
+        for name in changed_variables(config).filter(|name| of_subscriber.contains(name)) {
+            tracing::warn!(target: "doudou_rt::server::logging", "{name} has no effect: the program has set up its own logging");
+        }
+    }
+    Ok(())
+}
+
+/// Builds the filter from `RUST_LOG` or the level. Also returns warnings about what it ignored.
+fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
+    let is_exported = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
+    let rust_log = non_empty("RUST_LOG").unwrap_or_default();
+    let (mut directives, mut warnings) = (Vec::new(), Vec::new());
+    if !rust_log.is_empty() && log::overrides_rust_log(&dotenv::process) {
+        warnings
+            .push("RUST_LOG has no effect: GDD_LOG_LEVEL in the environment overrides it".into());
+    } else {
+        for directive in rust_log.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+            match directive.parse::<Directive>() {
+                Ok(_) => directives.push(directive),
+                Err(error) => warnings.push(format!("ignoring `{directive}` in RUST_LOG: {error}")),
+            }
+        }
+    }
+    if directives.is_empty() {
+        directives.push(if config.is_log_disabled() { "off" } else { config.log_level.as_str() });
+        // Never make the cluster's log more verbose than the rest.
+        if config.mem_log_disable && config.log_level > Level::WARN {
+            directives.push("doudou_rt::registry=warn");
+        }
+    } else if config.log_level != Level::INFO {
+        warnings.push("GDD_LOG_LEVEL has no effect: RUST_LOG overrides it".into());
+    } else if !is_exported("RUST_LOG") && directives.iter().all(|it| it.parse::<Level>().is_err()) {
+        warnings.push(
+            "RUST_LOG in a .env file applies (earlier versions ignored it) and hides even the \
+             errors of other targets; add a level for them, like `info,my_crate=debug`"
+                .into(),
+        );
+    }
+    (EnvFilter::new(format!("{},{NOTICE}=warn", directives.join(","))), warnings)
+}
+
+/// Formats the fields of events and spans as text, redacted and with control characters escaped.
+struct SafeFields(Arc<SecretNames>);
+
+impl<'w> FormatFields<'w> for SafeFields {
+    fn format_fields<R: RecordFields>(&self, writer: Writer<'w>, fields: R) -> fmt::Result {
+        let mut writer = Escaping::text(writer);
+        let mut visitor = Redacting {
+            inner: DefaultVisitor::new(Writer::new(&mut writer), true),
+            redactor: Redactor::new(self.0.clone()),
+            buffer: String::new(),
+        };
+        fields.record(&mut visitor);
+        visitor.inner.finish()
+    }
+}
+
+/// Redacts each field separately, so that a caller's text in one field cannot hide the next.
+struct Redacting<'w> {
+    inner: DefaultVisitor<'w>,
+    redactor: Redactor,
+    buffer: String,
+}
+
+impl Visit for Redacting<'_> {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.inner.record_str(field, &self.redactor.log_field(field.name(), value));
+    }
+
+    fn record_error(&mut self, field: &Field, error: &(dyn std::error::Error + 'static)) {
+        self.record_debug(field, &format_args!("{}", Chain(error)));
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        self.buffer.clear();
+        // If the value's `Debug` fails, the text so far is logged.
+        let _ = write!(self.buffer, "{value:?}");
+        let value = self.redactor.log_field(field.name(), &self.buffer);
+        self.inner.record_debug(field, &format_args!("{value}"));
+    }
+}
+
+/// Redacts and escapes the JSON format, which by itself escapes only characters below U+0020.
+struct SafeJson<F>(F, Arc<SecretNames>);
+
+impl<S, N, F> FormatEvent<S, N> for SafeJson<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+    F: FormatEvent<S, N>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let mut line = String::new();
+        self.0.format_event(context, Writer::new(&mut line), event)?;
+        Escaping::json_lines(writer).write_str(&Redactor::new(self.1.clone()).json_line(&line))
+    }
+}

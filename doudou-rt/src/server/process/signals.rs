@@ -1,0 +1,99 @@
+//! Signals for shutdown and certificate reload.
+
+use std::future::pending;
+use std::io;
+use std::sync::Arc;
+
+#[cfg(unix)]
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+#[cfg(unix)]
+use crate::server::ServeError;
+use crate::server::connection::tls::Tls;
+
+/// Receives SIGINT and SIGTERM once [`install`](Self::install) has been called.
+#[cfg(unix)]
+pub(crate) struct Signals {
+    interrupt: Signal,
+    terminate: Signal,
+}
+
+#[cfg(unix)]
+impl Signals {
+    pub(crate) fn install() -> io::Result<Self> {
+        Ok(Self {
+            interrupt: signal(SignalKind::interrupt())?,
+            terminate: signal(SignalKind::terminate())?,
+        })
+    }
+
+    /// Waits for a signal and gives its name.
+    pub(crate) async fn next(&mut self) -> &'static str {
+        tokio::select! {
+            _ = self.interrupt.recv() => "SIGINT",
+            _ = self.terminate.recv() => "SIGTERM",
+        }
+    }
+}
+
+/// Handles SIGHUP if TLS is on. Otherwise the signal keeps its default action and ends the process.
+#[cfg(unix)]
+pub(crate) struct Hangups(Option<(Signal, Arc<Tls>)>);
+
+#[cfg(unix)]
+impl Hangups {
+    pub(crate) fn install(tls: Option<Arc<Tls>>) -> io::Result<Self> {
+        tls.map(|tls| Ok((signal(SignalKind::hangup())?, tls))).transpose().map(Self)
+    }
+
+    /// Reloads the certificate on every signal. Never returns.
+    pub(crate) async fn follow<T>(self) -> T {
+        if let Some((mut signal, tls)) = self.0 {
+            while signal.recv().await.is_some() {
+                match tls.reload() {
+                    Ok(()) => {
+                        tracing::info!(target: "doudou_rt::server::signals", "SIGHUP received, certificate reloaded");
+                    }
+                    Err(error) => {
+                        let error = ServeError::from(error);
+                        tracing::error!(target: "doudou_rt::server::signals", "SIGHUP received, keeping the old certificate: {error:?}");
+                    }
+                }
+            }
+        }
+        pending().await
+    }
+}
+
+/// Stand-in for systems without SIGHUP.
+#[cfg(not(unix))]
+pub(crate) struct Hangups;
+
+#[cfg(not(unix))]
+impl Hangups {
+    pub(crate) fn install(_: Option<Arc<Tls>>) -> io::Result<Self> {
+        Ok(Self)
+    }
+
+    /// Waits forever, because this platform has no SIGHUP.
+    pub(crate) async fn follow<T>(self) -> T {
+        pending().await
+    }
+}
+
+/// Receives Ctrl-C once [`install`](Self::install) has been called.
+#[cfg(windows)]
+pub(crate) struct Signals(tokio::signal::windows::CtrlC);
+
+#[cfg(windows)]
+impl Signals {
+    pub(crate) fn install() -> io::Result<Self> {
+        tokio::signal::windows::ctrl_c().map(Self)
+    }
+
+    /// Waits for a signal and gives its name.
+    pub(crate) async fn next(&mut self) -> &'static str {
+        self.0.recv().await;
+        "ctrl-c"
+    }
+}

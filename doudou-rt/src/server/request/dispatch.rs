@@ -1,0 +1,204 @@
+//! Passes a request from hyper to the service.
+//!
+//! Requests are large, so this code avoids moving them. It isn't generic, so hyper and tokio are
+//! compiled once in this crate and not again for each program.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::sync::Arc;
+
+use http::request::Parts;
+use http_body::Body as _;
+
+use super::exchange::{Exchange, Special, State};
+use super::outgoing::{InFlight, Outgoing};
+use crate::body::Incoming;
+use crate::context::input::Input;
+use crate::manage::Manage;
+use crate::server::connection::Connection;
+use crate::server::connection::port::Shared;
+use crate::server::pipeline::Arrival;
+use crate::server::pipeline::headers::Present;
+use crate::server::stack::fallback::Unrouted;
+use crate::server::stack::handler::Handler;
+use crate::server::stack::refusal;
+use crate::server::stack::{DynStack, Layers};
+use crate::service::{BoxFuture, Match, RouteError};
+use crate::{Body, Peer, Problem, Response};
+
+type Request = http::Request<hyper::body::Incoming>;
+
+/// The hyper service of a connection.
+pub(crate) struct Dispatcher {
+    pub(crate) connection: Arc<Connection>,
+    pub(crate) layers: Layers,
+}
+
+impl Drop for Dispatcher {
+    /// hyper next hands the socket to any handler that awaits an upgrade, even after a 403.
+    fn drop(&mut self) {
+        // Fails if a response has switched protocols.
+        let _ = self.connection.upgrade.set(None);
+    }
+}
+
+impl hyper::service::Service<Request> for Dispatcher {
+    type Response = http::Response<Outgoing>;
+    type Error = Infallible;
+    type Future = Exchange;
+
+    #[inline]
+    fn call(&self, mut request: Request) -> Exchange {
+        let connection = &*self.connection;
+        let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
+        let (input, present) = pipeline.input(&request);
+        let Some(found) = self.direct_route(&request, present) else {
+            return self.call_in_steps(request, input, present);
+        };
+        if *needs_peer {
+            request.extensions_mut().insert(Peer(connection.peer));
+        }
+        let arrival = pipeline.arrive(request.headers_mut(), present, Some(found));
+        let method = request.method().clone();
+        // Splitting the request before the branch, or in a function, would copy it once more.
+        let work = if request.body().is_end_stream() {
+            let (parts, _empty) = request.into_parts();
+            pipeline.router.call(Some(found), parts, Body::empty())
+        } else {
+            let (parts, body) = request.into_parts();
+            let body = Incoming::new(body, self.connection.clone(), None, None);
+            pipeline.router.call(Some(found), parts, Body::new(body))
+        };
+        let state = State { method, input, arrival, special: None };
+        Exchange::new(work, InFlight::begin(self.connection.clone()), state)
+    }
+}
+
+impl Dispatcher {
+    /// Returns the route of a request that needs none of the optional steps.
+    #[inline(always)]
+    fn direct_route(&self, request: &Request, present: Present) -> Option<Match> {
+        let (shared, path) = (&*self.connection.shared, request.uri().path());
+        let is_direct = shared.is_direct
+            && self.layers.is_empty()
+            && self.connection.is_plain_head(request, present)
+            && !Manage::owns(path);
+        if is_direct { shared.pipeline.router.find(request.method(), path) } else { None }
+    }
+
+    /// Runs all steps of the server, then calls the management, the layers or the service.
+    #[inline(never)]
+    fn call_in_steps(&self, mut request: Request, mut input: Input, present: Present) -> Exchange {
+        let connection = &*self.connection;
+        let shared = &*connection.shared;
+        let in_flight = InFlight::begin(self.connection.clone());
+        let mut arrival = shared.pipeline.arrive(request.headers_mut(), present, None);
+        arrival.notes = shared.pipeline.note_origin(&mut request, connection.peer);
+
+        let root = &shared.config.route_root_path;
+        let mut refusal = connection.check_head(&request, present);
+        let is_bad_head = refusal.is_some();
+        if let Some(problem) = &refusal {
+            connection.activity.leave_unread();
+            arrival.log_refusal(connection.peer, problem);
+        } else if !root.is_empty() && !connection.root_path.strip(root, request.uri_mut()) {
+            refusal = Some(Box::new(RouteError::not_found()));
+        }
+
+        let (method, path) = (request.method().clone(), request.uri().path());
+        let manage = shared.manage.as_ref().filter(|it| refusal.is_none() && it.owns(path));
+        let is_management = manage.is_some() || shared.only_manage;
+        let mut found = None;
+        if is_management || refusal.is_some() {
+            arrival.route = shared.pipeline.index(&method, input.path());
+        } else if shared.pipeline.needs_route {
+            found = shared.pipeline.find(&method, path);
+            arrival.route = found.map(|found| shared.pipeline.router.index(found));
+        }
+        shared.pipeline.routed(&mut arrival, &mut input, &request, connection.peer);
+        if shared.peer {
+            request.extensions_mut().insert(Peer(arrival.peer().unwrap_or(connection.peer)));
+        }
+
+        let cors = shared.cors.as_ref().filter(|_| !is_management);
+        let cors = cors.map(|cors| cors.grant(request.headers()));
+        let fallback = shared.fallback.as_ref().filter(|_| found.is_none() && !is_bad_head);
+        let fallback = fallback.filter(|_| Unrouted::may_have(request.uri().path()));
+        if let Some(fallback) = fallback {
+            // The only other refusal is the 404 outside the root path.
+            let is_outside_root = refusal.take().is_some();
+            let full_path = if root.is_empty() { None } else { input.target().parse().ok() };
+            let fallback = fallback.clone();
+            request.extensions_mut().insert(Unrouted { fallback, full_path, is_outside_root });
+        }
+
+        let work = if is_management {
+            self.manage(request, manage.is_some(), &arrival)
+        } else if let Some(cors) = &cors
+            && let Some(response) = cors.preflight(&method, request.headers())
+        {
+            Box::pin(ready(response))
+        } else if self.layers.is_empty() && refusal.is_none() && fallback.is_none() {
+            let router = &shared.pipeline.router;
+            if request.body().is_end_stream() && arrival.notes.is_none() && router.is_generated() {
+                let (parts, _empty) = request.into_parts();
+                router.call(found, parts, Body::empty())
+            } else {
+                let (parts, body) = self.split(request, &arrival);
+                router.call(found, parts, Body::new(body))
+            }
+        } else {
+            self.call_layers(request, found, refusal.as_deref(), &arrival)
+        };
+        let special = (refusal.is_some() || cors.is_some() || is_management)
+            .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
+        Exchange::new(work, in_flight, State { method, input, arrival, special })
+    }
+
+    /// Returns the head of a request, and its body with the server's limits.
+    #[inline]
+    fn split(&self, request: Request, arrival: &Arrival) -> (Parts, Incoming) {
+        let tee = arrival.tee(request.headers());
+        let (parts, body) = request.into_parts();
+        (parts, Incoming::new(body, self.connection.clone(), arrival.peer(), tee))
+    }
+
+    /// Answers a request for a management path, or else with 404.
+    #[cold]
+    fn manage(&self, request: Request, has_path: bool, arrival: &Arrival) -> BoxFuture<Response> {
+        let Some(manage) = self.connection.shared.manage.clone().filter(|_| has_path) else {
+            return Box::pin(ready(RouteError::NotFound.into_response()));
+        };
+        let peer = arrival.address().unwrap_or(self.connection.peer.ip());
+        let head = request.into_parts().0;
+        Box::pin(async move { manage.answer(head, peer).await })
+    }
+
+    #[inline(never)]
+    fn call_layers(
+        &self,
+        request: Request,
+        found: Option<Match>,
+        refusal: Option<&Problem>,
+        arrival: &Arrival,
+    ) -> BoxFuture<Response> {
+        let router = &self.connection.shared.pipeline.router;
+        let (parts, mut body) = self.split(request, arrival);
+        // Finding a route without parameters again is cheaper than storing it.
+        if let Some(found) = found
+            && router.route(found).is_some_and(|route| route.path != parts.uri.path())
+        {
+            body.store_match(&parts, found);
+        }
+        let mut request = http::Request::from_parts(parts, body);
+        if let Some(problem) = refusal {
+            refusal::mark(&mut request, problem);
+        } else if found.is_none() {
+            Unrouted::mark_body(&mut request);
+        }
+        match &self.layers.0 {
+            Some(layers) => layers.answer(request),
+            None => Handler(router.clone()).answer(request),
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! Runs the work of a request, and completes its response for hyper.
+
+use std::convert::Infallible;
+use std::mem;
+use std::pin::Pin;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll};
+
+use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
+use http::{Method, StatusCode};
+use http_body::Body as _;
+
+use super::event_streams::{StreamStop, is_event_stream};
+use super::outgoing::{InFlight, LogContext, Observers, Outgoing};
+use crate::codec::disable_buffering;
+use crate::context::X_REQUEST_ID;
+use crate::context::input::Input;
+use crate::error::Envelope;
+use crate::server::connection::Connection;
+use crate::server::connection::port::Shared;
+use crate::server::panic::catch_panic_now;
+use crate::server::pipeline::cors::Grant;
+use crate::server::pipeline::{Arrival, Pipeline};
+use crate::server::stack::handler::after_panic;
+use crate::server::stack::refusal;
+use crate::service::BoxFuture;
+use crate::{Problem, Response};
+
+/// The `x-request-id` header name. It is a static so that comparisons need no temporary value.
+static ID_NAME: HeaderName = X_REQUEST_ID;
+
+/// The future of a response. Errors and panics become responses.
+pub(crate) struct Exchange {
+    work: BoxFuture<Response>,
+    /// `None` once the response has taken it.
+    in_flight: Option<InFlight>,
+    state: State,
+}
+
+/// The facts about a request that its response needs.
+pub(crate) struct State {
+    pub(crate) method: Method,
+    pub(crate) input: Input,
+    pub(crate) arrival: Arrival,
+    pub(crate) special: Option<Box<Special>>,
+}
+
+/// The facts about a request that is refused, subject to CORS, or meant for the management.
+pub(crate) struct Special {
+    /// The response that the request gets, whatever the layers do.
+    pub(crate) refusal: Option<Box<Problem>>,
+    pub(crate) cors: Option<Grant>,
+    pub(crate) is_bad_head: bool,
+    pub(crate) is_management: bool,
+}
+
+impl Exchange {
+    #[inline(always)]
+    pub(crate) fn new(work: BoxFuture<Response>, in_flight: InFlight, state: State) -> Self {
+        Self { work, in_flight: Some(in_flight), state }
+    }
+}
+
+impl Future for Exchange {
+    type Output = Result<http::Response<Outgoing>, Infallible>;
+
+    #[inline(always)] // Saves a copy of the response.
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let Self { work, in_flight: slot, state } = self.get_mut();
+        let in_flight = slot.as_mut().expect("a finished future isn't polled");
+        let pipeline = &in_flight.connection.shared.pipeline;
+
+        // A readiness check must not inherit the deadline of a probe, because its result is cached.
+        let has_context = state.arrival.current.is_known() && !state.is_management();
+        state.swap(has_context);
+        let mut poll = Poll::Pending;
+        // Returning the response through the guard would copy it twice. `Pending` owns nothing.
+        let run = || mem::forget(mem::replace(&mut poll, work.as_mut().poll(context)));
+        if let Err(panic) = catch_panic_now(run) {
+            poll = Poll::Ready(after_panic(&panic));
+        }
+        state.swap(has_context);
+        if state.input.has_failures() {
+            state.log_failures(pipeline);
+        }
+
+        let Poll::Ready(response) = &mut poll else {
+            return Poll::Pending;
+        };
+        let observers = state.finish(response, in_flight);
+        let in_flight = slot.take().expect("checked above");
+        poll.map(|response| Ok(response.map(|body| Outgoing { body, observers, in_flight })))
+    }
+}
+
+impl State {
+    fn is_management(&self) -> bool {
+        self.special.as_ref().is_some_and(|special| special.is_management)
+    }
+
+    /// Exchanges the request's input, and its context if it has one, with those of the thread.
+    #[inline(always)]
+    fn swap(&mut self, has_context: bool) {
+        self.input.swap();
+        if has_context {
+            self.arrival.current.swap();
+        }
+    }
+
+    #[cold]
+    fn log_failures(&mut self, pipeline: &Pipeline) {
+        for (message, error) in self.input.take_failures() {
+            pipeline.log_failure(&self.arrival.current, &self.method, &self.input, message, &error);
+        }
+    }
+
+    /// Counts the response and adds the server's headers. Returns the observers of its body.
+    #[inline(always)]
+    fn finish(
+        &mut self,
+        response: &mut Response,
+        in_flight: &mut InFlight,
+    ) -> Option<Box<Observers>> {
+        if let Some(problem) = self.special.as_mut().and_then(|special| special.refusal.take()) {
+            refusal::enforce(response, *problem);
+        }
+        let Connection { shared, activity, .. } = &*in_flight.connection;
+        if Envelope::applies_to(response) && !self.is_management() {
+            self.apply_envelope(response, shared);
+        }
+        shared.pipeline.observe(&self.arrival, response.status());
+        let mut is_last = shared.draining.load(Ordering::Relaxed);
+        if let Some(special) = &mut self.special {
+            is_last |= special.is_bad_head;
+            if let Some(cors) = special.cors.take() {
+                cors.apply(response.headers_mut());
+            }
+        }
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS
+            || self.method == Method::CONNECT && response.status().is_success()
+        {
+            in_flight.connection.begin_upgrade();
+        } else if is_last && !activity.is_multiplexed() {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        let is_multiplexed = activity.is_multiplexed();
+        let is_observed = self.arrival.notes.is_some() || !response.body().is_in_memory();
+        let observers = is_observed.then(|| self.observers(response, in_flight));
+        if is_multiplexed && !self.allows_body(response.status()) {
+            remove_body(response);
+        }
+        let headers = response.headers_mut();
+        if let Some(id) = self.arrival.current.id.take()
+            && !headers.keys().any(|name| *name == ID_NAME)
+        {
+            // Fails only if the header map is full.
+            let _ = headers.try_append(X_REQUEST_ID, id);
+        }
+        observers
+    }
+
+    fn allows_body(&self, status: StatusCode) -> bool {
+        self.method != Method::HEAD
+            && !matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
+    }
+
+    /// Puts the problem details of a layer or of the server into the service's envelope.
+    /// If the conversion panics, the response is a 500 without an envelope.
+    #[cold]
+    fn apply_envelope(&mut self, response: &mut Response, shared: &Shared) {
+        let (path, id) = (self.input.path().to_owned(), self.arrival.current.id.clone());
+        let path = shared.config.route_root_path.strip(&path).unwrap_or_default();
+        self.swap(true);
+        let converted = catch_panic_now(|| {
+            if let Some(envelope) = shared.pipeline.router.envelope(&self.method, &path) {
+                envelope.convert(response, id);
+            }
+        });
+        if let Err(panic) = converted {
+            *response = after_panic(&panic);
+        }
+        self.swap(true);
+        self.log_failures(&shared.pipeline);
+    }
+
+    /// Creates the observers of a response that is logged or streamed.
+    #[inline(never)]
+    fn observers(&mut self, response: &mut Response, in_flight: &mut InFlight) -> Box<Observers> {
+        let mut observers = Box::<Observers>::default();
+        let (status, length) = (response.status(), response.body().size_hint().exact());
+        if length.is_none() && is_event_stream(response.headers()) {
+            let signal = in_flight.connection.shared.stop_streams.subscribe();
+            observers.stop = Some(StreamStop::new(signal));
+            in_flight.mark_event_stream();
+            disable_buffering(response.headers_mut());
+        }
+        let has_body = self.allows_body(status) && !response.body().is_end_stream();
+        let length = if has_body { length } else { Some(0) };
+        observers.watch = self.arrival.watch(status, response.headers(), length);
+        if !response.body().is_in_memory() {
+            self.input.release_large_body();
+            observers.request = Some(LogContext {
+                current: self.arrival.current.clone(),
+                method: self.method.clone(),
+                input: mem::take(&mut self.input),
+            });
+        }
+        observers
+    }
+}
+
+/// Removes a body that must not be sent; hyper does this only for HTTP/1. HEAD keeps the length.
+#[cold]
+fn remove_body(response: &mut Response) {
+    let body = mem::take(response.body_mut());
+    if matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
+        response.headers_mut().remove(CONTENT_LENGTH);
+    } else if let Some(length @ 1..) = body.size_hint().exact() {
+        // Fails only if the header map is full.
+        let _ = response.headers_mut().try_insert(CONTENT_LENGTH, length.into());
+    }
+}

@@ -1,0 +1,6 @@
+//! The way of one request from hyper to the service, and of its response back.
+
+pub(super) mod dispatch;
+mod event_streams;
+mod exchange;
+mod outgoing;

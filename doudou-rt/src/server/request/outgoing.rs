@@ -1,0 +1,263 @@
+//! The body of a response on its way to the client.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use bytes::{Buf, Bytes};
+use http::Method;
+use http_body::{Body, Frame, SizeHint};
+
+use super::event_streams::StreamStop;
+use crate::BoxError;
+use crate::body::buffer::{Buffer, SMALL};
+use crate::context::Current;
+use crate::context::input::Input;
+use crate::server::connection::Connection;
+use crate::server::connection::pieces::Pieces;
+use crate::server::panic::catch_panic_now;
+use crate::server::pipeline::{Pipeline, Record, Watch};
+
+/// Size in bytes above which HTTP/2 data takes several frames.
+const H2_FRAME: usize = 16 * 1024;
+
+/// Counts a request as open, from the end of its head to the end of its response.
+pub(crate) struct InFlight {
+    pub(crate) connection: Arc<Connection>,
+    /// Whether a response frame is waiting for the client.
+    offers: bool,
+    is_event_stream: bool,
+}
+
+impl InFlight {
+    pub(crate) fn begin(connection: Arc<Connection>) -> Self {
+        connection.activity.begin();
+        Self { connection, offers: false, is_event_stream: false }
+    }
+
+    /// Marks the request as an event stream, which must not delay a shutdown.
+    pub(crate) fn mark_event_stream(&mut self) {
+        self.is_event_stream = true;
+        self.connection.activity.begin_event_stream();
+    }
+
+    /// Records whether a frame is waiting for HTTP/2 flow control. For HTTP/1 the socket tracks
+    /// this.
+    fn offer(&mut self, offers: bool) {
+        let activity = &self.connection.activity;
+        if offers != self.offers && activity.is_multiplexed() {
+            self.offers = offers;
+            if offers { activity.offer() } else { activity.take() }
+        }
+    }
+}
+
+impl Drop for InFlight {
+    fn drop(&mut self) {
+        self.offer(false);
+        if self.is_event_stream {
+            self.connection.activity.end_event_stream();
+        }
+        self.connection.activity.end();
+    }
+}
+
+/// The request of a response, kept for the log in case the body fails or panics.
+pub(crate) struct LogContext {
+    pub(crate) current: Current,
+    pub(crate) method: Method,
+    pub(crate) input: Input,
+}
+
+/// The state of a body that is logged, streamed or large.
+#[derive(Default)]
+pub(crate) struct Observers {
+    pub(crate) watch: Option<Watch>,
+    /// Set for an event stream.
+    pub(crate) stop: Option<StreamStop>,
+    /// Set unless the body is in memory.
+    pub(crate) request: Option<LogContext>,
+    pieces: Pieces,
+}
+
+/// The result of polling a body.
+type Polled<T> = Poll<Option<Result<Frame<T>, BoxError>>>;
+
+impl Observers {
+    /// Polls the body. A panic is logged and becomes the error that aborts the response.
+    fn poll(
+        &mut self,
+        body: &mut crate::Body,
+        pipeline: &Pipeline,
+        context: &mut Context<'_>,
+    ) -> Polled<Bytes> {
+        const MESSAGE: &str = "a response body panicked";
+        if let Some(rest) = self.pieces.rest.take() {
+            return Poll::Ready(Some(Ok(Frame::data(rest))));
+        }
+        self.swap_input();
+        let frame = catch_panic_now(|| self.poll_watched(Pin::new(body), context));
+        self.swap_input();
+        frame.unwrap_or_else(|panic| {
+            if let Some(LogContext { current, method, input }) = &self.request {
+                pipeline.log_failure(current, method, input, MESSAGE, panic.message());
+            }
+            Poll::Ready(Some(Err(MESSAGE.into())))
+        })
+    }
+
+    fn swap_input(&mut self) {
+        if let Some(request) = &mut self.request {
+            request.input.swap();
+        }
+    }
+
+    fn poll_watched(
+        &mut self,
+        mut body: Pin<&mut crate::Body>,
+        context: &mut Context<'_>,
+    ) -> Polled<Bytes> {
+        let poll = match &mut self.stop {
+            Some(stop) => stop.poll_until(context, |context| body.as_mut().poll_frame(context)),
+            None => body.as_mut().poll_frame(context),
+        };
+        let Some(watch) = &mut self.watch else { return poll };
+        match &poll {
+            Poll::Ready(Some(Ok(frame))) => {
+                if let Some(bytes) = frame.data_ref() {
+                    watch.pass(bytes);
+                }
+                // hyper does not poll a body again after its last frame.
+                if body.is_end_stream() {
+                    watch.end();
+                }
+            }
+            Poll::Ready(None) => watch.end(),
+            Poll::Ready(Some(Err(_))) | Poll::Pending => {}
+        }
+        poll
+    }
+}
+
+/// A response's body, which keeps its request in flight until it has been sent or dropped.
+pub(crate) struct Outgoing {
+    pub(crate) body: crate::Body,
+    /// Boxed, because hyper moves a response many times.
+    pub(crate) observers: Option<Box<Observers>>,
+    pub(crate) in_flight: InFlight,
+}
+
+impl Outgoing {
+    /// Polls a body with its observers and flow control.
+    #[inline(never)]
+    fn poll_tracked(&mut self, context: &mut Context<'_>) -> Polled<Chunk> {
+        let Self { body, observers, in_flight } = self;
+        // The flush wakes the task.
+        if in_flight.connection.activity.awaits_flush() {
+            return Poll::Pending;
+        }
+        // A frame counts as waiting until hyper polls for the next one.
+        in_flight.offer(false);
+        let mut frame = match observers {
+            Some(observers) => observers.poll(body, &in_flight.connection.shared.pipeline, context),
+            None => Pin::new(body).poll_frame(context),
+        };
+        in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
+        if let Poll::Ready(Some(Ok(frame))) = &mut frame
+            && let Some(data) = frame.data_mut()
+            && (observers.is_some() || data.len() > SMALL)
+        {
+            observers.get_or_insert_default().pieces.cut(data, &in_flight.connection.activity);
+        }
+        let watch = observers.as_ref().and_then(|observers| observers.watch.as_ref());
+        frame.map_ok(|frame| frame.map_data(|bytes| Chunk::new(bytes, watch, in_flight)))
+    }
+}
+
+impl Body for Outgoing {
+    type Data = Chunk;
+    type Error = BoxError;
+
+    #[inline]
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<Chunk> {
+        if self.observers.is_none()
+            && !self.in_flight.connection.activity.is_multiplexed()
+            && let Some(buffer) = self.body.take_buffer()
+        {
+            return Poll::Ready(Some(Ok(Frame::data(Chunk::Reused { buffer, sent: 0 }))));
+        }
+        self.poll_tracked(context)
+    }
+
+    #[inline]
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+            && self.observers.as_ref().is_none_or(|it| it.pieces.rest.is_none())
+    }
+
+    /// Valid before the first frame, which is when hyper calls it.
+    #[inline]
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+/// Response data. It can outlive its body, because hyper takes data before the client does.
+pub(crate) enum Chunk {
+    Reused {
+        buffer: Buffer,
+        sent: usize,
+    },
+    Shared {
+        bytes: Bytes,
+        /// Counts the written bytes, and delays the access log entry until the last one.
+        record: Option<Arc<Record>>,
+        /// Keeps the write timeout in force while the data waits for HTTP/2 flow control.
+        _in_flight: Option<Box<InFlight>>,
+    },
+}
+
+impl Chunk {
+    #[inline]
+    fn new(bytes: Bytes, watch: Option<&Watch>, request: &InFlight) -> Self {
+        let connection = &request.connection;
+        let in_flight =
+            (bytes.len() > H2_FRAME && connection.activity.is_multiplexed()).then(|| {
+                let mut in_flight = InFlight::begin(connection.clone());
+                in_flight.offer(true);
+                if request.is_event_stream {
+                    in_flight.mark_event_stream();
+                }
+                Box::new(in_flight)
+            });
+        Self::Shared { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }
+    }
+}
+
+impl Buf for Chunk {
+    #[inline]
+    fn remaining(&self) -> usize {
+        self.chunk().len()
+    }
+
+    #[inline]
+    fn chunk(&self) -> &[u8] {
+        match self {
+            Self::Reused { buffer, sent } => &buffer.0[*sent..],
+            Self::Shared { bytes, .. } => bytes,
+        }
+    }
+
+    #[inline]
+    fn advance(&mut self, count: usize) {
+        match self {
+            Self::Reused { sent, .. } => *sent += count,
+            Self::Shared { bytes, record, .. } => {
+                bytes.advance(count);
+                if let Some(record) = record {
+                    record.add_sent(count);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Adapts the services to tower.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use http::Request;
+
+use super::fallback::Unrouted;
+use super::refusal;
+use crate::body::Incoming;
+use crate::context::input;
+use crate::server::panic::{Panic, catch_panic_now};
+use crate::service::{BoxFuture, Panicked, Router};
+use crate::{Body, Problem, Response};
+
+/// The innermost tower service. It creates the responses to panics and refused requests, so that
+/// they pass the layers.
+#[derive(Clone)]
+pub(crate) struct Handler(pub(crate) Arc<Router>);
+
+impl tower_service::Service<Request<Incoming>> for Handler {
+    type Response = Response;
+    type Error = Infallible;
+    type Future = Answer;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, mut request: Request<Incoming>) -> Answer {
+        if let Some(problem) = refusal::of(&request) {
+            return Answer(Box::pin(ready(problem.clone().into_response())));
+        }
+        if let Some(unrouted) = Unrouted::take(&mut request, &self.0) {
+            return Answer(unrouted.answer(request));
+        }
+        let find = || request.body().find(&self.0, request.method(), request.uri().path());
+        let found = self.0.uses_matches().then(find).flatten();
+        let (parts, body) = request.into_parts();
+        Answer(self.0.call(found, parts, Body::new(body)))
+    }
+}
+
+/// The response future of [`Handler`].
+pub(crate) struct Answer(BoxFuture<Response>);
+
+impl Future for Answer {
+    type Output = Result<Response, Infallible>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        catch_panic_now(|| self.0.as_mut().poll(context).map(Ok))
+            .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic))))
+    }
+}
+
+/// Logs a panic and returns its 500.
+#[cold]
+pub(crate) fn after_panic(panic: &Panic) -> Response {
+    input::keep_failure("a handler panicked", panic.message());
+    let mut response = Problem::logged().into_response();
+    response.extensions_mut().insert(Panicked);
+    response
+}

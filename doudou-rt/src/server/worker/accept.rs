@@ -1,0 +1,119 @@
+//! Accepts connections from the listeners of one runtime.
+
+use std::future::poll_fn;
+use std::io;
+use std::net::{SocketAddr, TcpListener as StdListener};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::sleep;
+
+/// Pause after an accept error such as "too many open files".
+const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+
+/// A listener whose connections have `TCP_NODELAY` set.
+pub(crate) struct Listener {
+    socket: TcpListener,
+    /// Whether a connection has inherited the option, which saves a system call for all later ones.
+    passes_on_nodelay: bool,
+}
+
+impl Listener {
+    fn poll_accept(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
+        let (stream, peer) = ready!(self.socket.poll_accept(context))?;
+        if !self.passes_on_nodelay {
+            // Only an optimization, so a failure is ignored.
+            self.passes_on_nodelay = stream.nodelay().unwrap_or(false);
+            let _ = stream.set_nodelay(true);
+        }
+        Poll::Ready(Ok((stream, peer)))
+    }
+}
+
+/// Registers a listener with the current runtime.
+pub(crate) fn register(listener: StdListener) -> io::Result<Listener> {
+    // By default, Linux queues megabytes and reports no progress until a third has been sent. A
+    // slow reader would look stalled. Connections inherit this option; some sandboxes don't support
+    // it.
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    let _ = socket2::SockRef::from(&listener).set_tcp_notsent_lowat(32 * 1024);
+    let _ = socket2::SockRef::from(&listener).set_tcp_nodelay(true);
+    listener.set_nonblocking(true)?;
+    Ok(Listener { socket: TcpListener::from_std(listener)?, passes_on_nodelay: false })
+}
+
+/// Accepts a connection. Errors are logged, and accepting goes on.
+///
+/// # Cancel safety
+///
+/// Dropping the future loses no connection.
+pub(crate) async fn accept(listeners: &mut [Listener]) -> (TcpStream, SocketAddr) {
+    loop {
+        // A busy listener must not starve the others.
+        listeners.rotate_left(1);
+        let next = poll_fn(|context| {
+            let mut polls = listeners.iter_mut().map(|listener| listener.poll_accept(context));
+            polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
+        });
+        match next.await {
+            Ok(accepted) => return accepted,
+            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) => {
+                tracing::warn!(target: "doudou_rt::server::accept", "couldn't accept a connection: {error}");
+                sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+}
+
+/// Whether the error says only that a connection was gone before it was accepted.
+fn is_of_one_connection(error: &io::Error) -> bool {
+    use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
+    matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset)
+}
+
+/// Accepts the connections in the backlog, up to the connection limit, and closes the listener.
+pub(crate) fn accept_backlog(
+    listener: Listener,
+    has_capacity: impl Fn() -> bool,
+    mut open: impl FnMut(TcpStream, SocketAddr),
+) {
+    // Bypass tokio, which may not have seen the latest readiness event.
+    let Ok(listener) = listener.socket.into_std() else { return };
+    while has_capacity() {
+        match listener.accept() {
+            Ok((stream, peer)) => {
+                let stream =
+                    stream.set_nonblocking(true).and_then(|()| TcpStream::from_std(stream));
+                if let Ok(stream) = stream {
+                    open(stream, peer);
+                }
+            }
+            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(_) => return,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn connections_have_nodelay_even_if_they_arrived_before_the_start() {
+        let listener = StdListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let connect = || [(); 2].map(|()| std::net::TcpStream::connect(address).unwrap());
+        let _early = connect();
+        let mut listeners = [register(listener).unwrap()];
+        let _late = connect();
+        for _ in 0..4 {
+            assert!(accept(&mut listeners).await.0.nodelay().unwrap());
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Serves one connection with hyper.
+
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Poll, Waker};
+
+use bytes::Bytes;
+use http::Version;
+use hyper::server::conn::http1::{self, UpgradeableConnection};
+use hyper::server::conn::http2;
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::sync::OwnedSemaphorePermit;
+
+use crate::metrics::OpenConnection;
+use crate::server::connection::Connection;
+use crate::server::connection::activity::Activity;
+use crate::server::connection::head::HeadLimit;
+use crate::server::connection::intercept::Intercept;
+use crate::server::connection::socket::Socket;
+use crate::server::request::dispatch::Dispatcher;
+use crate::server::stack::Layers;
+use crate::service::{BoxFuture, allocate};
+
+/// Start of the HTTP/2 preface, up to the byte at which the HTTP/1 parser can first fail.
+const PREFACE: &[u8] = b"PRI * HTTP/2";
+
+/// Counts a connection as open, for the limit and the metrics.
+type Counted = (Option<OwnedSemaphorePermit>, Option<OpenConnection>);
+
+/// Returns the task that serves a connection until it closes, and then releases its permit. It is
+/// boxed, because spawning would copy the large future several times.
+pub(crate) fn serve(
+    stream: TcpStream,
+    connection: Arc<Connection>,
+    layers: Layers,
+    permit: Option<OwnedSemaphorePermit>,
+) -> BoxFuture<()> {
+    let counted = (permit, connection.shared.pipeline.connection());
+    let socket = Socket::new(stream, connection.clone());
+    let Some(tls) = connection.shared.tls.clone() else {
+        return allocate().pin(serve_http(socket, None, connection, layers, counted));
+    };
+    allocate().pin(async move {
+        connection.activity.watch(waker().await);
+        match tls.handshake(socket, &connection.activity).await {
+            Ok(Some((stream, version))) => {
+                serve_http(stream, Some(version), connection.clone(), layers, counted).await;
+            }
+            Ok(None) => {}
+            Err(error) => tracing::debug!(target: "doudou_rt::server::connection", peer = %connection.peer, %error, "a handshake failed"),
+        }
+    })
+}
+
+/// Returns the waker of the current task.
+fn waker() -> impl Future<Output = Waker> {
+    poll_fn(|context| Poll::Ready(context.waker().clone()))
+}
+
+/// A socket, with or without TLS.
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for T {}
+
+/// Runs the HTTP protocol until the connection closes.
+///
+/// Without a negotiated `version`, the connection starts as HTTP/1 and switches if that parser
+/// rejects the HTTP/2 preface. Peeking at the first bytes would cost a system call.
+async fn serve_http(
+    stream: impl Stream,
+    version: Option<Version>,
+    connection: Arc<Connection>,
+    layers: Layers,
+    _counted: Counted,
+) {
+    let Connection { shared, peer, activity, .. } = &*connection;
+    activity.watch(waker().await);
+    let service = Dispatcher { connection: connection.clone(), layers };
+    let stream = Intercept::new(stream, connection.clone());
+    // The rare cases are boxed to keep the task of an HTTP/1 connection small.
+    let end = if version == Some(Version::HTTP_2) {
+        Box::pin(serve_http2(stream, Bytes::new(), service)).await
+    } else {
+        let mut http = shared.http1.serve_connection(TokioIo::new(stream), service).with_upgrades();
+        match drive(Pin::new(&mut http), activity, UpgradeableConnection::graceful_shutdown).await {
+            Err(error) if error.is_parse() => {
+                Box::pin(after_parse_error(error, http.into_parts(), version.is_none())).await
+            }
+            end => end,
+        }
+    };
+    if let Err(error) = end {
+        tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a connection ended with an error");
+    }
+    if let Some(Some(upgrade)) = connection.upgrade.get() {
+        upgrade.supervise().await;
+    }
+}
+
+/// Continues with HTTP/2 after its preface, and otherwise answers the head that hyper refused.
+async fn after_parse_error(
+    error: hyper::Error,
+    parts: Option<http1::Parts<TokioIo<Intercept<impl Stream>>, Dispatcher>>,
+    may_switch: bool,
+) -> hyper::Result<()> {
+    let Some(http1::Parts { mut io, read_buf, service, .. }) = parts else { return Err(error) };
+    let connection = service.connection.clone();
+    let Connection { shared, activity, bad_head, .. } = &*connection;
+    if may_switch && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
+        return serve_http2(io.into_inner(), read_buf, service).await;
+    }
+    let (problem, head) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
+    if !io.inner_mut().substitute(head) {
+        return Err(error);
+    }
+    bad_head.get_or_init(|| Box::new(problem));
+    let http = shared.http1.serve_connection(io, service).with_upgrades();
+    drive(pin!(http), activity, UpgradeableConnection::graceful_shutdown).await
+}
+
+/// Runs HTTP/2 on a stream from which the bytes `received` were already read.
+async fn serve_http2(
+    mut stream: Intercept<impl Stream>,
+    received: Bytes,
+    service: Dispatcher,
+) -> hyper::Result<()> {
+    let connection = service.connection.clone();
+    connection.activity.multiplex();
+    stream.replay(received);
+    let http = connection.shared.http2.serve_connection(TokioIo::new(stream), service);
+    drive(pin!(http), &connection.activity, http2::Connection::graceful_shutdown).await
+}
+
+/// Polls a connection to completion, and shuts it down gracefully on request.
+fn drive<C: Future>(
+    mut http: Pin<&mut C>,
+    activity: &Activity,
+    shut_down: fn(Pin<&mut C>),
+) -> impl Future<Output = C::Output> {
+    let mut closing = false;
+    poll_fn(move |context| {
+        let poll = http.as_mut().poll(context);
+        // Checked after polling, because the poll may have read a new request.
+        if poll.is_pending()
+            && activity.is_close_requested()
+            && !closing
+            && !activity.is_within_head()
+        {
+            closing = true;
+            shut_down(http.as_mut());
+            return http.as_mut().poll(context);
+        }
+        poll
+    })
+}

@@ -2,6 +2,7 @@
 //! programs.
 #![deny(warnings)]
 
+pub mod cargo;
 // This crate has no unit tests, and the `cfg(test)` items of the cases must stay disabled.
 #[cfg(not(test))]
 #[path = "../cases/mod.rs"]

@@ -11,7 +11,7 @@ mod uncompilable;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 use std::time::SystemTime;
 
 use serde_json::Value;
@@ -31,21 +31,16 @@ fn root() -> &'static Path {
 }
 
 fn cargo(dir: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO"))
+    doudou_tests::cargo::command(env!("CARGO_TARGET_TMPDIR"))
         .arg(arguments[0])
         .args(["--offline", "--color", "never"])
         .args(&arguments[1..])
-        // `cargo test` sets it, and a package without a build script must not inherit it.
-        .env_remove("OUT_DIR")
-        .env_remove("DOUDOU_BUILD_INDEX")
-        .env("CARGO_PROFILE_DEV_DEBUG", "0")
         .current_dir(dir)
         .output()
         .unwrap()
 }
 
-/// A package with a service. All packages share one target directory, so dependencies are
-/// built once.
+/// A package with a service.
 struct Package {
     dir: PathBuf,
     /// Keeps a concurrent run of the same test out of the directory.
@@ -128,9 +123,7 @@ impl Package {
     }
 
     fn run(&self, command: &[&str]) -> Check {
-        let target = self.dir.parent().unwrap().join("target");
-        let target = target.to_str().unwrap();
-        let arguments = ["-v", "--message-format", "json", "--target-dir", target];
+        let arguments = ["-v", "--message-format", "json"];
         let output = cargo(&self.dir, &[&command[..1], &arguments, &command[1..]].concat());
         let lines = output.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         Check {

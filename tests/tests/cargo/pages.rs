@@ -49,8 +49,14 @@ fn a_debug_build_of_a_program_compiles_neither_hyper_nor_the_tasks_of_the_server
     let functions = code.split("\n\n; ").filter(|function| function.contains("\ndefine "));
     let names: Vec<&str> = functions.filter_map(|function| function.lines().next()).collect();
     assert!(names.iter().any(|name| name.starts_with("users::usersvc::serve_0")), "{names:#?}");
-    let shared =
-        ["hyper::", "h2::", "tokio::runtime::task::", "server::connection", "server::worker"];
+    let shared = [
+        "hyper::",
+        "h2::",
+        "tokio::runtime::task::",
+        "server::connection",
+        "server::request",
+        "server::worker",
+    ];
     let again: Vec<_> =
         names.iter().filter(|name| shared.iter().any(|it| name.contains(it))).collect();
     assert!(again.is_empty(), "{again:#?}");

@@ -245,8 +245,8 @@ impl Package {
             writeln!(root, "pub mod {module};").unwrap();
         }
         std::fs::write(src.join("lib.rs"), root).unwrap();
-        let output = Command::new(env!("CARGO"))
-            .args(["check", "--offline", "--color", "never", "--target-dir", "../target"])
+        let output = doudou_tests::cargo::command(env!("CARGO_TARGET_TMPDIR"))
+            .args(["check", "--offline", "--color", "never"])
             .current_dir(&self.dir)
             .output()
             .unwrap();

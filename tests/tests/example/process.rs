@@ -113,12 +113,10 @@ fn program(part: Part) -> &'static Path {
 }
 
 fn build(program: &[&str]) -> PathBuf {
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap();
-    let build = Command::new(env!("CARGO"))
+    let build = doudou_tests::cargo::command(env!("CARGO_TARGET_TMPDIR"))
         .args(["build", "--package", "example-svc", "--locked", "--offline"])
         .args(program)
-        .args(["--message-format", "json-render-diagnostics", "--target-dir"])
-        .arg(target)
+        .args(["--message-format", "json-render-diagnostics"])
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap())
         .stderr(Stdio::inherit())
         .output()

@@ -95,8 +95,16 @@ impl Folder {
         command.args(["-c", &format!("exec 2>&1; {line}")]).current_dir(&self.current);
         command.env("PATH", format!("{}/bin:{}", home.display(), env::var("PATH").unwrap()));
         command.env("BIN", home.join("bin")).env("CALLS", home.join("calls"));
+        // A user's shell lacks these. Build scripts such as ring's watch them, and would run again.
+        for (name, _) in env::vars_os() {
+            let own = ["CARGO_MANIFEST_", "CARGO_PKG_"];
+            if own.iter().any(|start| name.to_string_lossy().starts_with(start)) {
+                command.env_remove(name);
+            }
+        }
+        // Most dependencies are compiled already in the workspace's target folder.
+        command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap());
         command.env_remove("DATABASE_URL").stdin(Stdio::null()).envs([
-            ("CARGO_TARGET_DIR", concat!(env!("CARGO_TARGET_TMPDIR"), "/cargo/target")),
             ("CARGO_PROFILE_DEV_DEBUG", "0"),
             ("CARGO_NET_OFFLINE", "true"),
             ("CARGO_TERM_COLOR", "never"),

@@ -117,7 +117,7 @@ fn a_table_that_cannot_be_renamed_is_not_pruned_on_sqlite() {
 fn missing_settings_are_named() {
     let folder = Folder::new().with("domain/mod.rs", STRUCT);
     let none = folder.run("sync", &[]);
-    assert!(none.error().contains("DATABASE_URL=mysql://root:secret@127.0.0.1:3306/shop"));
+    assert!(none.error().contains("set DATABASE_URL to postgres://"));
     let some = folder.run("inspect", &[("DB_HOST", "h"), ("DB_USER", "u")]);
     assert!(some.error().starts_with("DB_SCHEMA is set neither in"), "{some:?}");
     let file = folder.run("--env nowhere sync", &[]);

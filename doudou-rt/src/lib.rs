@@ -30,7 +30,7 @@ pub use codec::unique::unique;
 pub use codec::valid::{Violation, Violations};
 pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
-#[cfg(feature = "db")]
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 pub use doudou_db::{self as db, include_tables};
 pub use doudou_macros::{Problem, Schema, Table, service};
 pub use error::{BoxError, Error, Problem, ProblemType, Result};

@@ -4,10 +4,19 @@
 //! one can change in any release.
 
 pub mod declared;
+mod kind;
 pub mod matching;
 pub mod mysql;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+mod network;
 pub mod parallel;
 pub mod plan;
 pub mod postgres;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+mod relay;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub mod target;
+
+pub use kind::Kind;

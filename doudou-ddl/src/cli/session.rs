@@ -1,9 +1,11 @@
 //! State shared by all commands.
 
+use std::cell::OnceCell;
 use std::time::Duration;
 
 use doudou_ddl::database::{ConnectOptions, Connection};
 use doudou_ddl::model::Flavor;
+use doudou_schema::target::Target;
 
 use super::arguments::Common;
 use super::outcome::Failure;
@@ -16,6 +18,7 @@ pub(crate) struct Session<'a> {
     pub(crate) common: &'a Common,
     pub(crate) prefix: String,
     variables: Variables,
+    target: OnceCell<Target>,
 }
 
 impl<'a> Session<'a> {
@@ -23,23 +26,34 @@ impl<'a> Session<'a> {
     pub(crate) fn begin(common: &'a Common) -> Result<Self, Failure> {
         let variables = Variables::read(common.env.as_deref())?;
         let (prefix, note) = settings::prefix(common.pre.as_ref(), &variables)?;
-        let session = Self { common, prefix, variables };
+        let session = Self { common, prefix, variables, target: OnceCell::new() };
         if let Some(note) = note {
             session.note(&note);
         }
         Ok(session)
     }
 
+    /// Resolves the database without connecting.
+    pub(crate) fn database(&self) -> Result<&Target, Failure> {
+        if let Some(target) = self.target.get() {
+            return Ok(target);
+        }
+        let (target, origin) = settings::target(self.common, &self.variables)?;
+        self.detail(&format!("connecting to {target}, from {origin}"));
+        Ok(self.target.get_or_init(|| target))
+    }
+
     /// Returns the URL if the database is SQLite.
     pub(crate) fn sqlite_url(&self) -> Result<Option<String>, Failure> {
-        settings::sqlite_url(self.common, &self.variables)
+        Ok(if let Ok(Target::Sqlite(url)) = self.database() { Some(url.clone()) } else { None })
     }
 
     /// Resolves the connection options without connecting.
     pub(crate) fn target(&self) -> Result<ConnectOptions, Failure> {
-        let (options, origin) = settings::connection(self.common, &self.variables)?;
-        self.detail(&format!("connecting to {options}, from {origin}"));
-        Ok(options)
+        match self.database()? {
+            Target::MySql(options) => Ok((**options).clone()),
+            other => Err(Failure::new(format!("this command can't use {other} yet"))),
+        }
     }
 
     /// Connects. `lock_wait_timeout`, in seconds, overrides the value in `target`.

@@ -6,6 +6,8 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use doudou_ddl::database::{ConnectOptions, Tls};
+use doudou_schema::plan::Error;
+use doudou_schema::target::{Target, Variable};
 use doudou_text::dotenv::{self, Files};
 
 use super::arguments::Common;
@@ -19,20 +21,12 @@ pub(crate) struct Variables {
     files: Files,
 }
 
-/// A non-empty variable.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Variable {
-    pub(crate) value: String,
-    /// The variable's name and source for messages: `DB_PREFIX` or `DB_PREFIX in .env`.
-    pub(crate) origin: String,
-}
-
 impl Variables {
-    /// Reads the environment and `file`, or else the `.env` files of the working directory.
+    /// Reads the environment and `file`, or else the `.env` files that a service would read.
     pub(crate) fn read(file: Option<&Path>) -> Result<Self, Failure> {
         let files = match file {
             Some(file) => Files::of_file(file, &dotenv::process),
-            None => Files::of_directory(Path::new(""), &dotenv::process),
+            None => Files::find(),
         };
         let files = files.checked().map_err(|error| Failure::new(error.to_string()))?;
         output::warn(files.warnings(&dotenv::process, dotenv::is_of_database));
@@ -62,27 +56,25 @@ impl Variables {
     }
 
     /// Returns a variable, preferring the environment to the file. Empty values count as unset.
-    pub(crate) fn get(&self, name: &str) -> Result<Option<Variable>, Failure> {
-        if let Some(value) = self.process.get(&OsString::from(name)).filter(|it| !it.is_empty()) {
-            let value = value.clone().into_string();
-            let value = value.map_err(|_| Failure::new(format!("{name} isn't UTF-8")))?;
-            return Ok(Some(Variable { value, origin: name.to_owned() }));
+    fn get(&self, name: &str) -> Result<Option<Variable>, Error> {
+        let exported = self.process.get(OsStr::new(name)).map(|value| value.to_str());
+        if exported == Some(None) {
+            return Err(Error::Options(format!("{name} isn't UTF-8")));
         }
-        let Some(entry) = self.files.entries.get(name) else { return Ok(None) };
-        if entry.is_truncated {
-            return Err(Failure::new(format!(
+        let environment = |_: &str| exported.flatten().map(str::to_owned);
+        if let Some(entry) = self.files.entry(name, &environment).filter(|it| it.is_truncated) {
+            return Err(Error::Options(format!(
                 "{}: a `$` in {name} starts the name of a variable that is not set; put the \
                  value in single quotes to keep the `$`, or write ${{NAME}} for a variable",
                 entry.location()
             )));
         }
-        let origin = format!("{name} in {}", entry.file.display());
-        Ok((!entry.value.is_empty()).then(|| Variable { value: entry.value.clone(), origin }))
+        Ok(Variable::find(name, &environment, &self.files))
     }
+}
 
-    fn value(&self, name: &str) -> Result<Option<String>, Failure> {
-        Ok(self.get(name)?.map(|variable| variable.value))
-    }
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::new(error.to_string())
 }
 
 /// Returns the table prefix and an optional note on its source.
@@ -90,11 +82,14 @@ pub(crate) fn prefix(
     pre: Option<&Option<String>>,
     variables: &Variables,
 ) -> Result<(String, Option<String>), Failure> {
-    let variable = || variables.get("DB_PREFIX");
+    let variable = || {
+        let found = variables.get("DB_PREFIX").map_err(failed)?;
+        Ok::<_, Failure>(found.map(|it| (it.origin("DB_PREFIX"), it.value)))
+    };
     match pre {
         Some(Some(prefix)) => Ok((prefix.clone(), None)),
         Some(None) => match variable()? {
-            Some(Variable { value, origin }) => {
+            Some((origin, value)) => {
                 let note = format!("the prefix is `{value}`, from {origin}");
                 Ok((value, Some(note)))
             }
@@ -104,7 +99,7 @@ pub(crate) fn prefix(
             )),
         },
         None => {
-            let note = variable()?.map(|Variable { value, origin }| {
+            let note = variable()?.map(|(origin, value)| {
                 format!("no prefix: {origin} is `{value}`, but it applies only with `--pre`")
             });
             Ok((String::new(), note))
@@ -112,15 +107,39 @@ pub(crate) fn prefix(
     }
 }
 
-/// Returns the connection options and a description of their source.
-pub(crate) fn connection(
-    common: &Common,
-    variables: &Variables,
-) -> Result<(ConnectOptions, String), Failure> {
-    let (mut options, origin) = match &common.url {
-        Some(url) => (read_url(url, "--url")?, "--url".to_owned()),
-        None => from_variables(variables)?,
+/// Returns the database and a description of its source.
+pub(crate) fn target(common: &Common, variables: &Variables) -> Result<(Target, String), Failure> {
+    let (mut target, origin) = match &common.url {
+        Some(url) => {
+            let others = |name: &str| Some(variables.get(name).ok()??.value);
+            let (target, warnings) = Target::parse_with(url, &others)
+                .map_err(|error| failed(format!("--url: {error}")))?;
+            output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
+            (target, "--url".to_owned())
+        }
+        None => {
+            let chosen = Target::from_variables(&|name| variables.get(name)).map_err(failed)?;
+            chosen.doubt.map_or(Ok(()), |doubt| Err(failed(doubt)))?;
+            output::warn(chosen.warnings);
+            (chosen.target, chosen.origin)
+        }
     };
+    let has_files =
+        [&common.tls_ca, &common.tls_cert, &common.tls_key].iter().any(|it| it.is_some());
+    match &mut target {
+        Target::MySql(options) => apply_tls_flags(common, options)?,
+        Target::Postgres(_) if has_files || common.tls.is_some() => {
+            return Err(Failure::new(
+                "the --tls flags are for MySQL; for PostgreSQL, add `sslmode`, `sslrootcert`, \
+                 `sslcert` and `sslkey` to the URL",
+            ));
+        }
+        Target::Postgres(_) | Target::Sqlite(_) => {}
+    }
+    Ok((target, origin))
+}
+
+fn apply_tls_flags(common: &Common, options: &mut ConnectOptions) -> Result<(), Failure> {
     if let Some(tls) = common.tls {
         options.tls = tls;
     }
@@ -141,113 +160,7 @@ pub(crate) fn connection(
             path.clone_from(given);
         }
     }
-    Ok((options, origin))
-}
-
-/// Chooses between `DATABASE_URL` and the `DB_*` variables. The URL wins, unless it comes from the
-/// file and they come from the environment.
-fn from_variables(variables: &Variables) -> Result<(ConnectOptions, String), Failure> {
-    let parts = || Ok((from_parts(variables)?, "the DB_* variables".to_owned()));
-    let overrides =
-        |name: &str| variables.in_environment(name) && !variables.in_environment("DATABASE_URL");
-    let read = |url: Variable| Ok((read_url(&url.value, &url.origin)?, url.origin));
-    let (mut options, origin) =
-        match variables.get("DATABASE_URL").and_then(|url| url.map(read).transpose()) {
-            Ok(Some(url)) => url,
-            Err(failure) if !REQUIRED.into_iter().all(overrides) => return Err(failure),
-            _ => return parts(),
-        };
-    let port = options.port.to_string();
-    for (name, in_url) in
-        [("DB_HOST", &options.host), ("DB_PORT", &port), ("DB_SCHEMA", &options.schema)]
-    {
-        if !overrides(name) || variables.value(name)?.as_ref() == Some(in_url) {
-            continue;
-        }
-        if REQUIRED.into_iter().all(overrides) {
-            return parts();
-        }
-        return Err(Failure::new(format!(
-            "two databases are configured: {origin} is {options}, but {name} in the environment \
-             differs; unset {name}, or set DATABASE_URL in the environment"
-        )));
-    }
-    if overrides("DB_USER") {
-        options.user = variables.value("DB_USER")?.unwrap_or_default();
-    }
-    if overrides("DB_PASSWD") {
-        options.password = variables.value("DB_PASSWD")?;
-    }
-    Ok((options, origin))
-}
-
-/// Returns the URL if the database is SQLite.
-pub(crate) fn sqlite_url(
-    common: &Common,
-    variables: &Variables,
-) -> Result<Option<String>, Failure> {
-    if let Some(url) = &common.url {
-        return Ok(url.starts_with("sqlite:").then(|| url.clone()));
-    }
-    let url = variables.get("DATABASE_URL")?.filter(|url| url.value.starts_with("sqlite:"));
-    let Some(Variable { value, origin }) = url else { return Ok(None) };
-    if variables.in_environment("DB_HOST") && !variables.in_environment("DATABASE_URL") {
-        return Err(Failure::new(format!(
-            "two databases are configured: {origin} is {value}, but DB_HOST is set in the \
-             environment; unset DB_HOST, or set DATABASE_URL in the environment"
-        )));
-    }
-    Ok(Some(value))
-}
-
-fn read_url(url: &str, origin: &str) -> Result<ConnectOptions, Failure> {
-    let (options, unknown) = ConnectOptions::parse_url(url)
-        .map_err(|error| Failure::new(format!("{origin}: {error}")))?;
-    output::warn(unknown.iter().map(|name| format!("{origin}: ignoring the parameter `{name}`")));
-    Ok(options)
-}
-
-/// The variables that are needed without a URL.
-const REQUIRED: [&str; 3] = ["DB_HOST", "DB_USER", "DB_SCHEMA"];
-
-fn from_parts(variables: &Variables) -> Result<ConnectOptions, Failure> {
-    let [host, user, schema] = REQUIRED.map(|name| variables.value(name));
-    let found = [host?, user?, schema?];
-    let [Some(host), Some(user), Some(schema)] = found else {
-        return Err(missing(&REQUIRED, &found));
-    };
-    let port = match variables.get("DB_PORT")? {
-        None => ConnectOptions::default().port,
-        Some(Variable { value, origin }) => value.parse().map_err(|_| {
-            Failure::new(format!("{origin} is `{value}`, which is not a port number"))
-        })?,
-    };
-    Ok(ConnectOptions {
-        host,
-        port,
-        user,
-        password: variables.value("DB_PASSWD")?,
-        schema,
-        charset: variables.value("DB_CHARSET")?,
-        ..ConnectOptions::default()
-    })
-}
-
-fn missing(names: &[&str], found: &[Option<String>]) -> Failure {
-    let missing = names.iter().zip(found).filter(|(_, value)| value.is_none());
-    let missing: Vec<&str> = missing.map(|(name, _)| *name).collect();
-    let example = "DATABASE_URL=mysql://root:secret@127.0.0.1:3306/shop";
-    if missing.len() == names.len() {
-        return Failure::new(format!(
-            "no database is named: set DATABASE_URL, or DB_HOST, DB_USER, DB_PASSWD and DB_SCHEMA, \
-             in the environment or in .env, or pass --url; example: {example}"
-        ));
-    }
-    let verb = if missing.len() == 1 { "is" } else { "are" };
-    Failure::new(format!(
-        "{} {verb} set neither in the environment nor in .env; alternatively, set {example}",
-        missing.join(" and ")
-    ))
+    Ok(())
 }
 
 #[cfg(test)]
@@ -265,41 +178,23 @@ mod tests {
     fn connect(arguments: &str, variables: &Variables) -> Result<ConnectOptions, String> {
         let words = std::iter::once("doudou-ddl").chain(arguments.split_whitespace());
         let common = Arguments::try_parse_from(words).unwrap().common;
-        match connection(&common, variables) {
-            Ok((options, _)) => Ok(options),
-            Err(failure) => Err(failure.to_string()),
+        match target(&common, variables).map_err(|failure| failure.to_string())? {
+            (Target::MySql(options), _) => Ok(*options),
+            (other, _) => panic!("{other}"),
         }
     }
 
     #[test]
-    fn precedence_is_url_flag_then_database_url_then_db_variables() {
-        let file = "DATABASE_URL=mysql://u:p@file/s\nDB_HOST=h\nDB_USER=u\nDB_SCHEMA=s\n";
-        let all = variables(&[("DATABASE_URL", "mysql://u:p@process/s")], file);
+    fn the_url_flag_wins_over_variables() {
+        let all = variables(&[("DATABASE_URL", "mysql://u:p@process/s")], "");
         assert_eq!(connect("--url mysql://u:p@argument/s", &all).unwrap().host, "argument");
         assert_eq!(connect("", &all).unwrap().host, "process");
-        assert_eq!(connect("", &variables(&[], file)).unwrap().host, "file");
-        let parts = variables(&[("DB_HOST", "other"), ("DATABASE_URL", "")], &file[32..]);
-        assert_eq!(connect("", &parts).unwrap().to_string(), "u@other:3306/s");
     }
 
     #[test]
-    fn the_environment_wins_over_a_url_in_the_file() {
-        let run = |process: &[_]| {
-            connect("", &variables(process, "DATABASE_URL=mysql://u:p@h/s?tls=required"))
-        };
-        let complete = [("DB_HOST", "x"), ("DB_USER", "y"), ("DB_SCHEMA", "z")];
-        let other = run(&complete).unwrap();
-        assert_eq!(connect("", &variables(&complete, "DATABASE_URL=unusable")).unwrap(), other);
-        assert_eq!((other.to_string(), other.password), ("y@x:3306/z".to_owned(), None));
-        for part in [("DB_HOST", "x"), ("DB_PORT", "1"), ("DB_SCHEMA", "z")] {
-            let error = run(&[part]).unwrap_err();
-            assert!(error.starts_with("two databases") && error.contains(part.0), "{error}");
-        }
-        let same = run(&[("DB_HOST", "h"), ("DB_USER", "y"), ("DB_PASSWD", "q")]).unwrap();
-        assert_eq!(
-            (&*same.user, same.password.as_deref(), same.tls),
-            ("y", Some("q"), Tls::Required)
-        );
+    fn a_doubtful_database_is_refused() {
+        let both = variables(&[("DB_PORT", "1")], "DATABASE_URL=mysql://u:p@h/s");
+        assert!(connect("", &both).unwrap_err().starts_with("two databases"));
     }
 
     #[test]
@@ -309,29 +204,9 @@ mod tests {
             assert!(error.contains(": a `$` in A") && !error.contains("word"), "{error}");
         }
         for file in ["A=a$b", "A='a$b'", "A=a\\$b # $c", "B='$b'\nA=a${B}", "B=$c\nA='a$b'"] {
-            assert_eq!(variables(&[], file).value("A").unwrap().unwrap(), "a$b", "{file}");
+            assert_eq!(variables(&[], file).get("A").unwrap().unwrap().value, "a$b", "{file}");
         }
         assert_eq!(variables(&[], "A=${DOUDOU_UNSET}").get("A").unwrap(), None);
-    }
-
-    #[test]
-    fn go_doudous_variables_are_read() {
-        let file = "DB_HOST=localhost\nDB_PORT=3307\nDB_USER=root\nDB_PASSWD='1 2#3$4'\n\
-                    DB_SCHEMA=test\nDB_CHARSET=utf8mb4\n";
-        let options = connect("", &variables(&[], file)).unwrap();
-        assert_eq!(options.to_string(), "root@localhost:3307/test");
-        assert_eq!(options.password.as_deref(), Some("1 2#3$4"));
-        assert_eq!(options.charset.as_deref(), Some("utf8mb4"));
-        let wrong = variables(&[("DB_PORT", "x")], file);
-        assert_eq!(connect("", &wrong).unwrap_err(), "DB_PORT is `x`, which is not a port number");
-    }
-
-    #[test]
-    fn errors_name_the_missing_variables() {
-        let none = connect("", &variables(&[], "")).unwrap_err();
-        assert!(none.starts_with("no database is named: set DATABASE_URL, or DB_HOST"), "{none}");
-        let some = connect("", &variables(&[("DB_HOST", "h")], "")).unwrap_err();
-        assert!(some.starts_with("DB_USER and DB_SCHEMA are set neither"), "{some}");
     }
 
     #[test]
@@ -340,6 +215,8 @@ mod tests {
         let options = connect("--tls verify_identity --tls-ca ca.pem", &url).unwrap();
         assert_eq!(options.tls, Tls::VerifyIdentity);
         assert_eq!(options.tls_ca, Some("ca.pem".into()));
+        let error = connect("--tls required --url postgres://h/s", &url).unwrap_err();
+        assert!(error.contains("add `sslmode`"), "{error}");
     }
 
     #[test]

@@ -1,14 +1,15 @@
 //! Looks up variables in the process environment, then in the `.env` files that the server reads.
 
+use doudou_schema::target::Variable;
 use doudou_text::dotenv::{Files, is_of_database, process};
 
 use crate::error::{Error, Result};
 
 /// Returns a lookup function. Empty variables count as unset.
-pub(crate) fn load() -> Result<impl Fn(&str) -> Option<String>> {
+pub(crate) fn load() -> Result<impl Fn(&str) -> Option<Variable>> {
     let files = Files::find().checked().map_err(|error| Error::Config(error.to_string()))?;
     for warning in files.warnings(&process, is_of_database) {
         doudou_text::log!(WARN, "{warning}");
     }
-    Ok(move |name: &str| files.var(name).filter(|value| !value.is_empty()))
+    Ok(move |name: &str| Variable::find(name, &process, &files))
 }

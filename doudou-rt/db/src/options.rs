@@ -5,11 +5,10 @@ use std::num::NonZeroU32;
 use std::str::FromStr;
 use std::time::Duration;
 
-use doudou_ddl::database::ConnectOptions;
+pub(crate) use doudou_schema::target::Target;
+use doudou_schema::target::Variable;
 
 use crate::error::{Error, Result};
-
-const EXAMPLES: &str = "sqlite://app.db?mode=rwc or mysql://user:password@host/database";
 
 /// The action of `Db::sync` when the tables differ from the structs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,43 +69,13 @@ pub struct Options {
     pub warn_unindexed: bool,
 }
 
-#[derive(Clone)]
-pub(crate) enum Target {
-    Sqlite(String),
-    MySql(Box<ConnectOptions>),
-}
-
-impl Target {
-    fn parse(url: &str) -> Result<Self, String> {
-        match url.split_once(':') {
-            Some(("sqlite", _)) => Ok(Self::Sqlite(url.to_owned())),
-            Some(("mysql" | "mariadb", _)) => {
-                let (options, ignored) =
-                    ConnectOptions::parse_url(url).map_err(|error| error.to_string())?;
-                for name in ignored {
-                    doudou_text::log!(WARN, "ignoring the parameter `{name}` of the database URL");
-                }
-                Ok(Self::MySql(Box::new(options)))
-            }
-            _ => Err(format!("unsupported database URL; use {EXAMPLES}")),
-        }
-    }
-}
-
-impl fmt::Debug for Target {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Sqlite(url) => f.write_str(url),
-            Self::MySql(options) => write!(f, "{options}"),
-        }
-    }
-}
-
 impl Options {
-    /// Returns the defaults for a `sqlite:`, `mysql:` or `mariadb:` URL. A debug build counts as
-    /// development. Fails with [`Error::Config`].
+    /// Returns the defaults for a `postgres:`, `mysql:`, `mariadb:` or `sqlite:` URL. A debug build
+    /// counts as development. Fails with [`Error::Config`].
     pub fn new(url: &str) -> Result<Self> {
-        Ok(Self::defaults(Target::parse(url).map_err(Error::Config)?, cfg!(debug_assertions)))
+        let (target, warnings) = Target::parse(url).map_err(invalid)?;
+        warn(warnings);
+        Ok(Self::defaults(target, cfg!(debug_assertions)))
     }
 
     pub(crate) fn defaults(target: Target, development: bool) -> Self {
@@ -124,21 +93,10 @@ impl Options {
 
     /// Reads the variables from the environment and the `.env` files; see [`Self::from_variables`].
     ///
-    /// A `DATABASE_URL` from a file never overrides `DB_HOST` or `DB_SCHEMA` of the environment.
+    /// A `DATABASE_URL` from a file never overrides `DB_HOST`, `DB_SCHEMA`, `DB_USER` or
+    /// `DB_PASSWD` of the environment. `doudou-ddl` chooses in the same way.
     pub fn from_env() -> Result<Self> {
-        let lookup = crate::env::load()?;
-        let is_exported = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-        if is_exported("DATABASE_URL") || !["DB_HOST", "DB_SCHEMA"].into_iter().any(is_exported) {
-            return Self::from_variables(lookup);
-        }
-        if lookup("DATABASE_URL").is_some()
-            && !["DB_HOST", "DB_USER", "DB_SCHEMA"].into_iter().all(is_exported)
-        {
-            let message = "two databases are configured: DATABASE_URL in .env, and DB_HOST or \
-                           DB_SCHEMA in the environment; set DATABASE_URL in the environment";
-            return Err(Error::Config(message.to_owned()));
-        }
-        Self::from_variables(|name| lookup(name).filter(|_| name != "DATABASE_URL"))
+        Self::read(crate::env::load()?)
     }
 
     /// Reads the variables through a lookup function. Fails with [`Error::Config`].
@@ -147,31 +105,18 @@ impl Options {
     /// `DB_SCHEMA` and `DB_CHARSET`. Development means that `GDD_ENV` is `dev`, `development`,
     /// `local` or `test`, or that it is unset in a debug build.
     pub fn from_variables(lookup: impl Fn(&str) -> Option<String>) -> Result<Self> {
-        let get = &|name: &str| lookup(name).filter(|value| !value.is_empty());
-        let required = |name| {
-            get(name).ok_or_else(|| {
-                Error::Config(format!(
-                    "neither DATABASE_URL nor {name} is set; set DATABASE_URL to {EXAMPLES}"
-                ))
-            })
-        };
-        let target = match get("DATABASE_URL") {
-            Some(url) => Target::parse(&url)
-                .map_err(|error| Error::Config(format!("DATABASE_URL: {error}")))?,
-            None => Target::MySql(Box::new(ConnectOptions {
-                host: required("DB_HOST")?,
-                port: number(get, "DB_PORT")?.unwrap_or(3306),
-                user: required("DB_USER")?,
-                password: get("DB_PASSWD"),
-                schema: required("DB_SCHEMA")?,
-                charset: get("DB_CHARSET"),
-                ..ConnectOptions::default()
-            })),
-        };
+        let variable = |value| Variable { value, file: None };
+        Self::read(|name| lookup(name).filter(|value| !value.is_empty()).map(variable))
+    }
+
+    fn read(lookup: impl Fn(&str) -> Option<Variable>) -> Result<Self> {
+        let chosen = Target::from_variables(&|name| Ok(lookup(name))).map_err(invalid)?;
+        warn(chosen.warnings.into_iter().chain(chosen.doubt));
+        let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = get("GDD_ENV").map_or(cfg!(debug_assertions), |profile| {
             ["dev", "development", "local", "test"].contains(&&*profile.trim().to_lowercase())
         });
-        let base = Self::defaults(target, development);
+        let base = Self::defaults(chosen.target, development);
         let millis = |millis: u32| Duration::from_millis(millis.into());
         Ok(Self {
             prefix: get("DB_PREFIX").unwrap_or_default(),
@@ -192,6 +137,16 @@ impl Options {
             },
             ..base
         })
+    }
+}
+
+fn invalid(error: impl fmt::Display) -> Error {
+    Error::Config(error.to_string())
+}
+
+fn warn(warnings: impl IntoIterator<Item = String>) {
+    for warning in warnings {
+        doudou_text::log!(WARN, "{warning}");
     }
 }
 

@@ -107,7 +107,7 @@ impl Metrics {
     pub(crate) fn text(&self) -> prometheus::Result<String> {
         let mut families = self.registry.gather();
         families.extend(shared().gather());
-        #[cfg(feature = "db")]
+        #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
         families.extend(doudou_db::gather());
         TextEncoder::new().encode_to_string(&families)
     }

@@ -36,13 +36,21 @@ pub(crate) struct TestServer {
 pub(crate) fn servers() -> &'static [TestServer] {
     static SERVERS: OnceLock<Vec<TestServer>> = OnceLock::new();
     SERVERS.get_or_init(|| {
-        let urls = std::env::var("DOUDOU_TEST_URLS").unwrap_or_default();
-        let others = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
-        let mut servers = vec![private("", &[], &[])];
-        servers.extend(others.map(|url| TestServer::at(format!("{}/", url.trim_end_matches('/')))));
-        servers
+        let others = other_urls().filter(|url| !url.starts_with("postgres"));
+        std::iter::once(private("", &[], &[])).chain(others.map(TestServer::at)).collect()
     })
 }
+
+/// Returns the URLs in `DOUDOU_TEST_URLS`, each without a database and with a final `/`.
+pub(crate) fn other_urls() -> impl Iterator<Item = String> {
+    let urls = std::env::var("DOUDOU_TEST_URLS").unwrap_or_default();
+    let server =
+        |url: &str| format!("{}/", url.trim().split('/').take(3).collect::<Vec<_>>().join("/"));
+    urls.split(',').filter(|url| !url.trim().is_empty()).map(server).collect::<Vec<_>>().into_iter()
+}
+
+/// A port appears free until its server listens, so servers start one at a time.
+pub(crate) static STARTING: Mutex<()> = Mutex::new(());
 
 /// Starts a server that a test may kill. It restarts while the returned directory contains a file
 /// `again`.
@@ -77,8 +85,6 @@ const GUARD: &str = r#"
 /// Starts a MariaDB in a temporary directory, with additional command-line options.
 /// `files` lists the options that name a file, each with that file's content.
 pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) -> TestServer {
-    // A port appears free until its server listens, so servers start one at a time.
-    static STARTING: Mutex<()> = Mutex::new(());
     let _starting = STARTING.lock();
     let home = home(suffix);
     std::fs::create_dir(&home).unwrap();
@@ -141,7 +147,7 @@ fn mariadbd() -> String {
 }
 
 /// Returns a free port below the ephemeral range, so that no outgoing connection takes it.
-fn free_port() -> u16 {
+pub(crate) fn free_port() -> u16 {
     let first = 20_000 + u16::try_from(std::process::id() % 10_000).unwrap();
     let free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     (first..32_000).find(free).expect("a free port below 32000")

@@ -19,6 +19,8 @@ pub enum Backend {
     Sqlite,
     /// MySQL or MariaDB.
     MySql,
+    /// PostgreSQL.
+    Postgres,
 }
 
 impl Backend {
@@ -26,6 +28,7 @@ impl Backend {
         match target {
             Target::Sqlite(_) => Self::Sqlite,
             Target::MySql(_) => Self::MySql,
+            Target::Postgres(_) => Self::Postgres,
         }
     }
 
@@ -34,6 +37,9 @@ impl Backend {
         Ok(match self {
             Self::Sqlite => sqlite::offline_builder(),
             Self::MySql => mysql::offline_builder(),
+            Self::Postgres => {
+                return Err(Error::Unsupported("PostgreSQL has no backend yet".into()));
+            }
         })
     }
 }
@@ -48,5 +54,6 @@ pub(crate) async fn open(options: &Options) -> Result<Arc<Pool>> {
     match &options.target {
         Target::Sqlite(url) => sqlite::open(url, options).await,
         Target::MySql(target) => mysql::open(target, options).await,
+        Target::Postgres(_) => Err(Error::Unsupported("PostgreSQL has no backend yet".into())),
     }
 }

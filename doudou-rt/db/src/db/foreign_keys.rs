@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use doudou_ddl::model::{Action, ForeignKey};
+use doudou_schema::mysql::model::{Action, ForeignKey};
 
 use super::session::Session;
 use crate::driver::Outcome;

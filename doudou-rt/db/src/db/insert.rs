@@ -2,7 +2,7 @@
 
 use std::mem::discriminant;
 
-use doudou_ddl::model::DefaultValue;
+use doudou_schema::mysql::model::DefaultValue;
 use futures_util::future::BoxFuture;
 
 use super::handle::Db;

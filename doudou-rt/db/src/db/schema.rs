@@ -3,8 +3,10 @@
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Instant;
 
-use doudou_ddl::database::{self, ApplyOptions, ConnectOptions};
-use doudou_ddl::{Change, Kept, Plan, Schema, Sign, Statement, sqlite};
+use doudou_schema::mysql::database::{self, ApplyOptions, ConnectOptions};
+use doudou_schema::mysql::model::Schema;
+use doudou_schema::plan::{Change, Kept, Plan, Sign, Statement};
+use doudou_schema::sqlite;
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::handle::Db;
@@ -61,7 +63,7 @@ impl Db {
     }
 
     async fn sync_schema(&self, tables: Tables, schema: &Schema) -> Result<()> {
-        let mut options = doudou_ddl::Options::default();
+        let mut options = doudou_schema::plan::Options::default();
         (options.prefix, options.ignore_order) = (self.shared.options.prefix.clone(), true);
         options.keep_undeclared = true;
         if let Target::MySql(target) = &self.shared.options.target {
@@ -163,7 +165,7 @@ impl Db {
     /// If the database cannot be created.
     pub async fn test(tables: Tables) -> Self {
         let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))("DB_TEST_URL");
-        Self::test_on(url.as_deref().unwrap_or("sqlite::memory:"), tables).await
+        Self::test_on(url.as_ref().map_or("sqlite::memory:", |url| &url.value), tables).await
     }
 
     /// Like [`test`](Self::test), in a new schema on the server at `url`.
@@ -175,6 +177,7 @@ impl Db {
             let mut scratch = None;
             match &mut options.target {
                 Target::Sqlite(url) => "sqlite::memory:".clone_into(url),
+                Target::Postgres(_) => {}
                 Target::MySql(target) => {
                     target.schema = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
                     administer(target, "CREATE DATABASE {} CHARACTER SET utf8mb4").await?;

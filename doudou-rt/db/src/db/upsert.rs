@@ -1,6 +1,6 @@
 //! Upserts: inserting a row, or updating it if it exists.
 
-use doudou_ddl::model::IndexKind;
+use doudou_schema::mysql::model::IndexKind;
 
 use super::handle::Db;
 use super::insert::values;

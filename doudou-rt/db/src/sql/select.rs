@@ -1,6 +1,6 @@
 //! Builds `SELECT` statements.
 
-use doudou_ddl::model::ForeignKey;
+use doudou_schema::mysql::model::ForeignKey;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, JoinType, Order, Query, QueryStatement, SelectStatement,
 };

@@ -2,7 +2,7 @@
 
 use std::mem::replace;
 
-use doudou_ddl::model::same_name;
+use doudou_schema::mysql::model::same_name;
 use sea_query::{Expr, Query, QueryStatement, Value};
 
 use super::builder::{Builder, Statement};

@@ -1,6 +1,6 @@
 //! A column as the data layer sees it: its type, and the type of its field.
 
-use doudou_ddl::model::{self, ColumnType, DefaultValue, same_name};
+use doudou_schema::mysql::model::{self, ColumnType, DefaultValue, same_name};
 
 use crate::value::{FieldKind, FieldType};
 

@@ -5,7 +5,7 @@ mod column;
 use std::fmt;
 use std::sync::OnceLock;
 
-use doudou_ddl::model::{self, Schema, same_name};
+use doudou_schema::mysql::model::{self, Schema, same_name};
 
 pub(crate) use column::{Column, Type};
 

@@ -40,6 +40,8 @@ mod journal;
 mod model;
 mod operations;
 mod pool;
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
 mod proxy;
 mod rebuild;
 #[path = "../../../tests/ddl/server.rs"]

@@ -1,10 +1,9 @@
 //! Database errors, each with its cause and a suggested fix.
 
-use std::io;
-
 use sqlx::mysql::MySqlDatabaseError;
 
 use super::relay;
+use crate::network;
 use crate::plan::Error;
 
 /// The driver's message, and the relay's, for a server without TLS.
@@ -48,9 +47,6 @@ pub(super) fn describe(error: &sqlx::Error) -> String {
         return describe_server_error(code, error.message());
     }
     match error {
-        sqlx::Error::Io(error) => describe_io_error(error),
-        sqlx::Error::Tls(error) => format!("the TLS handshake failed: {error}"),
-        sqlx::Error::Configuration(error) => error.to_string(),
         sqlx::Error::Protocol(message) if message.contains("authentication plugin") => {
             // Strip the driver's source location.
             let message = message.split(" (").next().unwrap_or(message);
@@ -59,7 +55,7 @@ pub(super) fn describe(error: &sqlx::Error) -> String {
                  sha256_password"
             )
         }
-        error => error.to_string(),
+        error => network::describe(error),
     }
 }
 
@@ -126,32 +122,6 @@ fn advice(code: u16) -> Option<&'static str> {
         1102 | 1103 | 1059 => "the name is too long or contains an invalid character",
         _ => return None,
     })
-}
-
-fn describe_io_error(error: &io::Error) -> String {
-    use io::ErrorKind as Kind;
-    match error.kind() {
-        Kind::ConnectionRefused => {
-            "nothing listens there; check the host, the port and the server".to_owned()
-        }
-        Kind::NotFound => "there is no such socket; check the path and the server".to_owned(),
-        Kind::PermissionDenied => "permission denied".to_owned(),
-        Kind::TimedOut => "no answer; check the host, the port and firewalls".to_owned(),
-        Kind::HostUnreachable | Kind::NetworkUnreachable => "the host can't be reached".to_owned(),
-        Kind::UnexpectedEof
-        | Kind::BrokenPipe
-        | Kind::ConnectionReset
-        | Kind::ConnectionAborted => "the connection was lost; run again".to_owned(),
-        Kind::InvalidData if error.to_string().contains("invalid peer certificate") => format!(
-            "the TLS handshake failed: {error}; the server needs a valid certificate issued by a \
-             trusted CA, and not the CA's own certificate"
-        ),
-        Kind::InvalidData => format!("the TLS handshake failed: {error}"),
-        _ if error.to_string().contains("lookup") => {
-            format!("the host's name can't be resolved: {error}")
-        }
-        _ => error.to_string(),
-    }
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! Connects and logs in, with or without TLS.
 
-use std::net::IpAddr;
-
 use sqlx::ConnectOptions as _;
 use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlSslMode};
 
 use super::{ConnectOptions, Error, Tls, error, relay};
 use crate::mysql::sql;
+use crate::network;
 
 /// A connection, and the driver's options for further ones like it.
 type Login = (MySqlConnection, MySqlConnectOptions);
@@ -35,10 +34,7 @@ pub(super) async fn open(
         .await
         .map_err(|_| Error::Connect {
             to: options.to_string(),
-            message: format!(
-                "no answer within {} s; check the host, the port and firewalls",
-                options.connect_timeout.as_secs()
-            ),
+            message: network::no_answer(options.connect_timeout),
         })?
         .map_err(|error| failed(&error))
 }
@@ -57,25 +53,8 @@ fn check(options: &ConnectOptions) -> Result<(), Error> {
              out or write utf8mb4; tables have their own charset"
         )));
     }
-    if options.tls_cert.is_some() != options.tls_key.is_some() {
-        return Err(Error::Options(
-            "the client certificate and its key must be given together".to_owned(),
-        ));
-    }
-    for (file, label) in [
-        (&options.tls_ca, "CERTIFICATE"),
-        (&options.tls_cert, "CERTIFICATE"),
-        (&options.tls_key, "PRIVATE KEY"),
-    ] {
-        let Some(file) = file else { continue };
-        let invalid = |problem| Error::Options(format!("{} {problem}", file.display()));
-        let pem =
-            std::fs::read(file).map_err(|error| invalid(format!("can't be read: {error}")))?;
-        if !String::from_utf8_lossy(&pem).contains(&format!("{label}-----")) {
-            return Err(invalid(format!("holds no {} in PEM format", label.to_lowercase())));
-        }
-    }
-    Ok(())
+    let ConnectOptions { tls_ca, tls_cert, tls_key, .. } = options;
+    network::check_tls_files(tls_ca.as_deref(), tls_cert.as_deref(), tls_key.as_deref())
 }
 
 /// Logs in. `Preferred` falls back to plain text, but never after a failed verification.
@@ -96,7 +75,7 @@ async fn log_in(
     }
     let driver = match options.tls {
         Tls::Disabled => direct(options, MySqlSslMode::Disabled),
-        _ if has_ca => relay::route(account(options), options)?,
+        _ if let Some(ca) = &options.tls_ca => relay::route(account(options), options, ca)?,
         Tls::Preferred if is_local(options) => direct(options, MySqlSslMode::Preferred),
         // The driver's own fall-back would be silent.
         Tls::Preferred | Tls::Required => direct(options, MySqlSslMode::Required),
@@ -112,7 +91,9 @@ async fn log_in(
             (MySqlSslMode::Disabled, "the server offers no TLS, so the CA file is not used".into())
         }
         (true, false) => (MySqlSslMode::Preferred, "the server offers no TLS".into()),
-        (false, false) if is_failed_handshake(&error) => (MySqlSslMode::Disabled, cause_of(&error)),
+        (false, false) if network::is_failed_handshake(&error) => {
+            (MySqlSslMode::Disabled, cause_of(&error))
+        }
         (false, _) => return Err(error),
     };
     let driver = direct(options, mode);
@@ -155,17 +136,7 @@ fn direct(options: &ConnectOptions, mode: MySqlSslMode) -> MySqlConnectOptions {
 
 /// Whether the connection never leaves this machine.
 fn is_local(options: &ConnectOptions) -> bool {
-    options.socket.is_some()
-        || options.host.eq_ignore_ascii_case("localhost")
-        || options.host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
-}
-
-fn is_failed_handshake(error: &sqlx::Error) -> bool {
-    match error {
-        sqlx::Error::Tls(_) => true,
-        sqlx::Error::Io(error) => error.kind() == std::io::ErrorKind::InvalidData,
-        _ => false,
-    }
+    options.socket.is_some() || network::is_loopback(&options.host)
 }
 
 fn cause_of(error: &sqlx::Error) -> String {

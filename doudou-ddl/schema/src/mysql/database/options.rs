@@ -1,12 +1,9 @@
 //! Connection options and their URL form.
 
-use std::{borrow::Cow, fmt, path::PathBuf, str::FromStr, time::Duration};
-
-use percent_encoding::percent_decode_str;
+use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
 use super::Error;
-
-const ESCAPING: &str = "in a password, `/ ? # @` are written `%2F %3F %23 %40`";
+use crate::network::{ESCAPING, decode, invalid};
 
 /// Connection options. Parse them from a URL, or start from [`Default`].
 ///
@@ -258,17 +255,6 @@ impl ConnectOptions {
         }
         Ok(true)
     }
-}
-
-fn decode<'a>(text: &'a str, what: &str) -> Result<Cow<'a, str>, Error> {
-    percent_decode_str(text)
-        .decode_utf8()
-        .map_err(|_| invalid(&format!("its {what} is not UTF-8 after percent-decoding")))
-}
-
-/// Creates a URL error. It omits the URL, which contains the password.
-fn invalid(why: &str) -> Error {
-    Error::Options(format!("invalid database URL: {why}"))
 }
 
 #[cfg(test)]

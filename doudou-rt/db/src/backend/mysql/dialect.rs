@@ -1,6 +1,6 @@
 //! The SQL of MySQL and MariaDB.
 
-use doudou_ddl::model::Server;
+use doudou_schema::mysql::model::Server;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, OnConflict,
     QueryStatement, SqlWriterValues, Value,

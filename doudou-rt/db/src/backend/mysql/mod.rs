@@ -11,7 +11,7 @@ mod stop;
 
 use std::sync::Arc;
 
-use doudou_ddl::database::{self, ConnectOptions};
+use doudou_schema::mysql::database::{self, ConnectOptions};
 use sqlx::Connection as _;
 
 use self::dialect::MySqlDialect;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use doudou_ddl::database::ConnectOptions;
+use doudou_schema::mysql::database::ConnectOptions;
 use futures_util::future::BoxFuture;
 use sqlx::ConnectOptions as _;
 use sqlx::mysql::MySqlConnectOptions;

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::OnceLock;
 
-use doudou_ddl::model::ColumnType;
+use doudou_schema::mysql::model::ColumnType;
 use sqlx::SqliteConnection;
 
 use super::handwritten::SYNTAX;

@@ -18,7 +18,6 @@ pub struct Completed<'a> {
     /// The tables, in the order of their declaration.
     pub tables: Vec<Cow<'a, Table>>,
     /// Warnings about new keys that can't tell all characters apart.
-    #[cfg_attr(not(feature = "mysql"), expect(dead_code))]
     pub warnings: Vec<String>,
 }
 

@@ -1,13 +1,15 @@
 //! The connection phase of MySQL's protocol, between a driver without TLS and a server with it.
 
 use std::io::{self, ErrorKind};
+use std::path::Path;
 
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode, utf8_percent_encode};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::super::{ConnectOptions, error};
-use super::trust;
+use super::{ConnectOptions, Tls, error};
+use crate::relay::{self, Handshake, Relay, Route, Stream};
 
 /// The first bytes of the packets that end or redirect a login.
 const OK: u8 = 0x00;
@@ -30,32 +32,46 @@ const LONGEST: usize = 1 << 16;
 const FAILURE_CODE: u16 = 1053;
 const FAILURE_STATE: &str = "08R01";
 
-pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+/// Returns `driver`, changed to connect through the relay for `options`.
+pub(super) fn route(
+    driver: MySqlConnectOptions,
+    options: &ConnectOptions,
+    ca: &Path,
+) -> io::Result<MySqlConnectOptions> {
+    let relay = Relay::of::<Login>(Route {
+        host: options.host.clone(),
+        address: None,
+        port: options.port,
+        socket: options.socket.clone(),
+        ca: ca.to_owned(),
+        identity: options.tls_cert.clone().zip(options.tls_key.clone()),
+        checks_name: options.tls == Tls::VerifyIdentity,
+        timeout: options.connect_timeout,
+    })?;
+    let driver = driver.host("127.0.0.1").port(relay.port).ssl_mode(MySqlSslMode::Disabled);
+    Ok(driver.username(&ticket(&relay.token, options)))
+}
 
 /// Returns the message of an error that the relay reported.
-pub(in super::super) fn failure(error: &sqlx::Error) -> Option<&str> {
+pub(super) fn failure(error: &sqlx::Error) -> Option<&str> {
     let error = error.as_database_error()?;
     (error.code()? == FAILURE_STATE).then(|| error.message())
 }
 
 /// Returns the user name for the driver: the token and the account. The relay needs the password,
 /// because a driver without TLS doesn't send it when the server asks for it.
-pub(super) fn ticket(token: &str, options: &ConnectOptions) -> String {
+fn ticket(token: &str, options: &ConnectOptions) -> String {
     let encode = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
     let password = options.password.as_deref().unwrap_or_default();
     format!("{token}:{}:{}", encode(&options.user), encode(password))
 }
 
 /// Returns the user and the password of a ticket, each with a final NUL.
-fn read_ticket(ticket: &[u8], token: &str) -> Option<[Vec<u8>; 2]> {
-    let [given, user, password] = Vec::from_iter(ticket.split(|byte| *byte == b':'))[..] else {
-        return None;
-    };
-    // The time of the comparison must not depend on the token.
-    let difference = given.iter().zip(token.bytes()).fold(0, |bits, (a, b)| bits | (a ^ b));
-    let is_valid = given.len() == token.len() && difference == 0;
-    is_valid.then(|| [user, password].map(|text| percent_decode(text).chain([0]).collect()))
+fn read_ticket(ticket: &[u8], relay: &Relay) -> io::Result<[Vec<u8>; 2]> {
+    let mut parts = ticket.split(|byte| *byte == b':');
+    let [token, user, password] = std::array::from_fn(|_| parts.next().unwrap_or_default());
+    relay.admit(token)?;
+    Ok([user, password].map(|text| percent_decode(text).chain([0]).collect()))
 }
 
 /// One side of the login, with the sequence number of its next packet.
@@ -88,21 +104,19 @@ fn malformed() -> io::Error {
     io::Error::other("the peer doesn't speak MySQL's protocol")
 }
 
-/// Logs the client in and returns the encrypted stream to the server. After a failure, the client
-/// has been told the cause.
-pub(super) async fn run(
-    client: &mut TcpStream,
-    target: &ConnectOptions,
-    token: &str,
-) -> Option<impl Stream + use<>> {
-    let mut client = Peer { stream: client, sequence: 0 };
-    let result = tokio::time::timeout(target.connect_timeout, log_in(&mut client, target, token));
-    match result.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
-        Ok(server) => server,
-        Err(cause) => {
-            let text = format!("#{FAILURE_STATE}{}", error::describe(&cause.into()));
-            let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
-            client.write(&packet).await.ok().and(None)
+struct Login;
+
+impl Handshake for Login {
+    async fn run(client: &mut TcpStream, relay: &Relay) -> Option<Box<dyn Stream>> {
+        let mut client = Peer { stream: client, sequence: 0 };
+        let result = tokio::time::timeout(relay.route.timeout, log_in(&mut client, relay));
+        match result.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
+            Ok(server) => server,
+            Err(cause) => {
+                let text = format!("#{FAILURE_STATE}{}", error::describe(&cause.into()));
+                let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
+                client.write(&packet).await.ok().and(None)
+            }
         }
     }
 }
@@ -110,10 +124,9 @@ pub(super) async fn run(
 /// Returns `None` if the server refused the client.
 async fn log_in(
     client: &mut Peer<&mut TcpStream>,
-    target: &ConnectOptions,
-    token: &str,
-) -> io::Result<Option<impl Stream + use<>>> {
-    let mut server = Peer { stream: connect(target).await?, sequence: 0 };
+    relay: &Relay,
+) -> io::Result<Option<Box<dyn Stream>>> {
+    let mut server = Peer { stream: relay.route.connect().await?, sequence: 0 };
     let mut greeting = server.read().await?;
     if greeting.first() == Some(&ERR) {
         return client.write(&greeting).await.map(|()| None);
@@ -132,11 +145,10 @@ async fn log_in(
     let mut response = client.read().await?;
     let (request, rest) = response.split_at_mut_checked(SSL_REQUEST).ok_or_else(malformed)?;
     let end = rest.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
-    let [user, password] = read_ticket(&rest[..end], token)
-        .ok_or_else(|| io::Error::other("this port serves only the process that opened it"))?;
+    let [user, password] = read_ticket(&rest[..end], relay)?;
     request[1] |= CLIENT_SSL;
     server.write(request).await?;
-    let stream = trust::encrypt(server.stream, target).await?;
+    let stream: Box<dyn Stream> = Box::new(relay::encrypt(server.stream, &relay.route).await?);
     let mut server = Peer { stream, sequence: server.sequence };
     server.write(&[request, &user[..], &rest[end + 1..]].concat()).await?;
 
@@ -154,20 +166,6 @@ async fn log_in(
                 client.write(&packet).await?;
                 server.write(&client.read().await?).await?;
             }
-        }
-    }
-}
-
-async fn connect(target: &ConnectOptions) -> io::Result<Box<dyn Stream>> {
-    match &target.socket {
-        #[cfg(unix)]
-        Some(path) => Ok(Box::new(tokio::net::UnixStream::connect(path).await?)),
-        #[cfg(not(unix))]
-        Some(_) => Err(io::Error::other("this system has no Unix sockets")),
-        None => {
-            let stream = TcpStream::connect((&*target.host, target.port)).await?;
-            stream.set_nodelay(true)?;
-            Ok(Box::new(stream))
         }
     }
 }

@@ -20,34 +20,28 @@ use tokio_rustls::rustls::{
     ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
 };
 
-use super::super::{ConnectOptions, Tls};
-use super::handshake::Stream;
+use super::{Route, Stream};
 
 /// Runs the TLS handshake. The files are read each time, so that they can be renewed.
-pub(super) async fn encrypt<S: Stream>(
-    stream: S,
-    target: &ConnectOptions,
-) -> io::Result<TlsStream<S>> {
-    let name = ServerName::try_from(target.host.clone()).map_err(io::Error::other)?;
-    TlsConnector::from(Arc::new(configuration(target)?)).connect(name, stream).await
+pub(crate) async fn encrypt<S: Stream>(stream: S, route: &Route) -> io::Result<TlsStream<S>> {
+    let name = ServerName::try_from(route.host.clone()).map_err(io::Error::other)?;
+    TlsConnector::from(Arc::new(configuration(route)?)).connect(name, stream).await
 }
 
-fn configuration(target: &ConnectOptions) -> io::Result<ClientConfig> {
+fn configuration(route: &Route) -> io::Result<ClientConfig> {
     let mut roots = RootCertStore::empty();
-    if let Some(file) = &target.tls_ca {
-        for certificate in certificates(file)? {
-            roots.add(certificate).map_err(|error| invalid(file, &error))?;
-        }
+    for certificate in certificates(&route.ca)? {
+        roots.add(certificate).map_err(|error| invalid(&route.ca, &error))?;
     }
     let provider = Arc::new(ring::default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = Verifier { roots, algorithms, checks_name: target.tls == Tls::VerifyIdentity };
+    let verifier = Verifier { roots, algorithms, checks_name: route.checks_name };
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    let (Some(chain), Some(file)) = (&target.tls_cert, &target.tls_key) else {
+    let Some((chain, file)) = &route.identity else {
         return Ok(builder.with_no_client_auth());
     };
     let key = PrivateKeyDer::from_pem_file(file).map_err(|error| invalid(file, &error))?;
@@ -63,7 +57,7 @@ fn invalid(file: &Path, error: &dyn std::error::Error) -> io::Error {
     io::Error::other(format!("{} can't be used: {error}", file.display()))
 }
 
-/// rustls' own verifier always checks the name, which the certificates that MySQL generates lack.
+/// rustls' own verifier always checks the name, which the certificates that servers generate lack.
 #[derive(Debug)]
 struct Verifier {
     roots: RootCertStore,

@@ -1,0 +1,92 @@
+//! The errors of connecting, each with its cause and a suggested fix.
+
+use sqlx::error::DatabaseError;
+
+use super::{Options, relay};
+use crate::network;
+
+/// The driver's message, and the relay's, for a server without TLS.
+pub(super) const NO_TLS: &str = "server does not support TLS";
+
+/// SQL states. A pooler reports all its refusals as protocol violations.
+pub(super) const PROTOCOL_VIOLATION: &str = "08P01";
+pub(super) const NOT_AUTHORIZED: &str = "28000";
+
+pub(super) fn has_state(error: &sqlx::Error, state: &str) -> bool {
+    error.as_database_error().and_then(DatabaseError::code).is_some_and(|code| code == state)
+}
+
+/// Describes an error of the network or the server, and suggests a fix for those of connections.
+pub fn describe(error: &sqlx::Error) -> String {
+    let Some(server) = error.as_database_error() else { return describe_driver_error(error) };
+    let (state, message) = (server.code().unwrap_or_default(), server.message());
+    let advice = match &*state {
+        relay::FAILURE_STATE => return message.to_owned(),
+        "28P01" => "the password is wrong, or there is no such role",
+        NOT_AUTHORIZED => {
+            "the role must exist and have LOGIN, and a line of the server's pg_hba.conf must \
+             admit it from this address, with or without TLS as `sslmode` says"
+        }
+        "53300" => "wait, lower DB_POOL_SIZE, or raise the server's limit",
+        "57P03" => "the server is starting, stopping or recovering; try again",
+        "25006" => "the server is read-only; use the primary",
+        _ => return format!("{message} (SQLSTATE {state})"),
+    };
+    format!("{message}: {advice}")
+}
+
+fn describe_driver_error(error: &sqlx::Error) -> String {
+    let text = network::describe(error);
+    let advice = match error {
+        sqlx::Error::Tls(_) if text.contains(NO_TLS) => {
+            "turn `ssl` on in the server, or connect unencrypted with `sslmode=disable`"
+        }
+        sqlx::Error::Io(_) if text.contains("not valid for name") => {
+            "connect by a name in the certificate's subjectAltName, or use `sslmode=verify-ca`"
+        }
+        sqlx::Error::Io(_) if text.contains("UnknownIssuer") => {
+            "name the CA's certificate with `sslrootcert=FILE`"
+        }
+        sqlx::Error::Protocol(_) if text.contains("authentication") => {
+            "pg_hba.conf must ask for a password or a client certificate"
+        }
+        sqlx::Error::Protocol(_) => "check that PostgreSQL listens on this port",
+        _ => return text,
+    };
+    format!("{text}; {advice}")
+}
+
+/// Describes a failed login.
+pub(super) fn of_login(error: &sqlx::Error, options: &Options) -> String {
+    let text = describe(error);
+    let (database, user) = (quoted(&options.database), quoted(&options.user));
+    match error.as_database_error().and_then(DatabaseError::code).as_deref() {
+        Some("3D000") => {
+            format!("there is no such database; create it: CREATE DATABASE {database} OWNER {user}")
+        }
+        Some("28P01") if options.password.is_none() => {
+            format!("{text}; none is in the URL or in PGPASSWORD, so ~/.pgpass must have it")
+        }
+        Some("42501") => format!("{text}; the role needs CONNECT on the database {database}"),
+        Some(PROTOCOL_VIOLATION) if text.contains("startup parameter") => {
+            format!("{text}: {}", set_on_role(options, "name", "value"))
+        }
+        Some(PROTOCOL_VIOLATION) => {
+            format!("{text}; check the password, and the pooler's lists of databases and users")
+        }
+        _ => text,
+    }
+}
+
+/// Returns the fix for a setting that a pooler doesn't pass on.
+pub(super) fn set_on_role(options: &Options, name: &str, value: &str) -> String {
+    format!(
+        "a pooler doesn't pass `options` and `schema` on; make the setting the role's default, \
+         and let the pooler reconnect: ALTER ROLE {} SET {name} = {value}",
+        quoted(&options.user)
+    )
+}
+
+pub(super) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}

@@ -1,0 +1,193 @@
+//! The keywords of a connection string: their aliases and variables, and the unsupported ones.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use doudou_text::dotenv::Environment;
+
+use super::syntax;
+use crate::network::invalid;
+use crate::plan::Error;
+
+/// The variables that fill in missing keywords.
+const VARIABLES: [(&str, &str); 24] = [
+    ("application_name", "PGAPPNAME"),
+    ("channel_binding", "PGCHANNELBINDING"),
+    ("connect_timeout", "PGCONNECT_TIMEOUT"),
+    ("dbname", "PGDATABASE"),
+    ("gssencmode", "PGGSSENCMODE"),
+    ("host", "PGHOST"),
+    ("hostaddr", "PGHOSTADDR"),
+    ("options", "PGOPTIONS"),
+    ("password", "PGPASSWORD"),
+    ("port", "PGPORT"),
+    ("require_auth", "PGREQUIREAUTH"),
+    ("requirepeer", "PGREQUIREPEER"),
+    ("requiressl", "PGREQUIRESSL"),
+    ("service", "PGSERVICE"),
+    ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
+    ("sslcert", "PGSSLCERT"),
+    ("sslcertmode", "PGSSLCERTMODE"),
+    ("sslcrl", "PGSSLCRL"),
+    ("sslcrldir", "PGSSLCRLDIR"),
+    ("sslkey", "PGSSLKEY"),
+    ("sslmode", "PGSSLMODE"),
+    ("sslrootcert", "PGSSLROOTCERT"),
+    ("target_session_attrs", "PGTARGETSESSIONATTRS"),
+    ("user", "PGUSER"),
+];
+
+/// The keywords that have not been used yet.
+pub(super) struct Keywords(BTreeMap<String, String>);
+
+impl Keywords {
+    /// Returns the keywords by libpq's names. The last value wins, and variables only fill gaps.
+    pub(super) fn read(text: &str, variables: Environment<'_>) -> Result<Self, Error> {
+        let mut all = BTreeMap::<String, String>::new();
+        let mut follows_password = false;
+        for (name, value) in syntax::split(text)? {
+            let name = match &*name {
+                "ssl-mode" => "sslmode",
+                "ssl-root-cert" | "ssl-ca" => "sslrootcert",
+                "ssl-cert" => "sslcert",
+                "ssl-key" => "sslkey",
+                "statement-cache-capacity" => "statement_cache_size",
+                "currentSchema" => "schema",
+                name => name,
+            };
+            // A name without a value may be the rest of a password with an `&`, so it is not shown.
+            if follows_password && value.is_empty() {
+                return Err(invalid(
+                    "a parameter has no value; in a password, `&` is written `%26`",
+                ));
+            }
+            follows_password |= name == "password" && text.contains("password=");
+            all.insert(name.to_owned(), value);
+        }
+        for (name, variable) in VARIABLES {
+            if let Some(value) = variables(variable).filter(|value| !value.is_empty()) {
+                all.entry(name.to_owned()).or_insert(value);
+            }
+        }
+        if all.values().any(|value| value.contains('\0')) {
+            return Err(invalid("it contains a NUL character"));
+        }
+        Ok(Self(all))
+    }
+
+    /// Removes a keyword. An empty value counts as missing.
+    pub(super) fn take(&mut self, name: &str) -> Option<String> {
+        self.0.remove(name).filter(|value| !value.is_empty())
+    }
+
+    /// Removes a keyword whose value is one of a list.
+    pub(super) fn choose<T: Copy>(
+        &mut self,
+        name: &str,
+        choices: &[(&str, T)],
+    ) -> Result<Option<T>, Error> {
+        let Some(value) = self.take(name) else { return Ok(None) };
+        let choice = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&value));
+        choice.map(|(_, choice)| Some(*choice)).ok_or_else(|| {
+            let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+            invalid(&format!("`{name}` must be one of {}", words.join(", ")))
+        })
+    }
+
+    pub(super) fn number<N: FromStr>(&mut self, name: &str) -> Result<Option<N>, Error> {
+        let number = self.take(name).map(|value| value.trim().parse()).transpose();
+        number.map_err(|_| invalid(&format!("`{name}` is not a whole number")))
+    }
+
+    pub(super) fn list(&mut self, name: &str) -> Vec<String> {
+        let split = |list: String| list.split(',').map(|item| item.trim().to_owned()).collect();
+        self.take(name).map(split).unwrap_or_default()
+    }
+
+    /// Refuses the remaining keywords, or warns of those that are harmless.
+    pub(super) fn finish(
+        self,
+        variables: Environment<'_>,
+        warnings: &mut Vec<String>,
+    ) -> Result<(), Error> {
+        for (name, value) in &self.0 {
+            match leftover(name, value) {
+                Leftover::Satisfied => {}
+                Leftover::Ignored => warnings.push(format!("ignoring the parameter `{name}`")),
+                Leftover::Refused(cure) => {
+                    let variable =
+                        VARIABLES.iter().find(|it| it.0 == name && variables(it.1).is_some());
+                    let variable = variable.map(|it| format!(" ({})", it.1)).unwrap_or_default();
+                    return Err(invalid(&format!("`{name}`{variable} is not supported: {cure}")));
+                }
+                Leftover::Unknown => {
+                    return Err(invalid(&format!(
+                        "`{name}` is not a parameter; correct or remove it"
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The treatment of a keyword that sets no option.
+enum Leftover {
+    /// Every connection behaves as the value asks.
+    Satisfied,
+    Ignored,
+    Refused(&'static str),
+    /// It is refused too, because it may be a misspelled `sslmode`.
+    Unknown,
+}
+
+fn leftover(name: &str, value: &str) -> Leftover {
+    match (name, &*value.to_ascii_lowercase()) {
+        ("client_encoding", "utf8" | "utf-8" | "auto")
+        | ("gssencmode", "disable" | "prefer")
+        | ("load_balance_hosts", "disable")
+        | ("ssl_min_protocol_version", "tlsv1" | "tlsv1.1" | "tlsv1.2")
+        | ("sslcertmode", "allow")
+        | ("sslcompression", "0")
+        | ("sslnegotiation", "postgres")
+        | ("sslsni", "1")
+        | ("supa", _)
+        | ("TimeZone" | "timezone", "utc") => Leftover::Satisfied,
+        (
+            "client_encoding"
+            | "connection_limit"
+            | "keepalives"
+            | "keepalives_count"
+            | "keepalives_idle"
+            | "keepalives_interval"
+            | "load_balance_hosts"
+            | "pool_timeout"
+            | "socket_timeout"
+            | "sslcompression"
+            | "sslnegotiation"
+            | "tcp_user_timeout"
+            | "TimeZone"
+            | "timezone"
+            | "uselibpqcompat",
+            _,
+        ) => Leftover::Ignored,
+        ("gssencmode" | "require_auth" | "requirepeer" | "sslcertmode" | "sslsni", _) => {
+            Leftover::Refused("remove it, and authenticate the server with `sslmode=verify-full`")
+        }
+        ("ssl_min_protocol_version" | "ssl_max_protocol_version", _) => {
+            Leftover::Refused("connections use TLS 1.2 or 1.3; set the limit on the server")
+        }
+        ("sslcrl" | "sslcrldir", _) => {
+            Leftover::Refused("revocation lists are not checked; remove it to connect without")
+        }
+        ("sslpassword" | "sslidentity", _) => {
+            Leftover::Refused("give `sslcert` and `sslkey` as unencrypted PEM files")
+        }
+        ("passfile", _) => Leftover::Refused("export PGPASSFILE instead"),
+        ("service", _) => Leftover::Refused("write the service's parameters in the URL"),
+        _ if name == "search_path" || name.starts_with("options[") => {
+            Leftover::Refused("write settings as `options=-c%20name%3Dvalue`")
+        }
+        _ => Leftover::Unknown,
+    }
+}

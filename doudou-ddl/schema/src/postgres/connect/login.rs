@@ -1,0 +1,124 @@
+//! Logs in to one server, with or without TLS.
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use sqlx::ConnectOptions as _;
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
+
+use super::options::{Host, Options};
+use super::tls::Mode;
+use super::{error, relay};
+use crate::network;
+use crate::relay::Route;
+
+/// Logs in. If `prefer` ends up without TLS on a network, that is added to `warnings`.
+pub(super) async fn log_in(
+    options: &Options,
+    host: &Host,
+    warnings: &mut Vec<String>,
+) -> sqlx::Result<PgConnection> {
+    let account = account(options, host)?;
+    let Some(schema) = options.schema.as_ref().filter(|_| !options.is_pooled) else {
+        return negotiate(account, options, host, warnings).await;
+    };
+    let with_schema = account.clone().options([("search_path", error::quoted(schema))]);
+    match negotiate(with_schema, options, host, warnings).await {
+        // A pooler refuses `options`. The schema may be the role's default, which is checked later.
+        Err(error) if error::has_state(&error, error::PROTOCOL_VIOLATION) => {
+            negotiate(account, options, host, warnings).await
+        }
+        result => result,
+    }
+}
+
+/// Returns the driver's options without TLS.
+fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
+    // Only a URL makes the driver read `.pgpass` and take `options` as they are. It puts the
+    // process's PGOPTIONS in front of them.
+    let exported = std::env::var("PGOPTIONS").ok();
+    let startup = options.startup.as_ref().filter(|it| Some(*it) != exported.as_ref());
+    let mut url = format!("postgres://localhost:{}?", host.port);
+    for (name, value) in [
+        ("host", Some(&host.name)),
+        ("user", Some(&options.user)),
+        ("password", options.password.as_ref()),
+        ("dbname", Some(&options.database)),
+        ("options", startup),
+    ] {
+        url.extend(
+            value.map(|it| format!("{name}={}&", utf8_percent_encode(it, NON_ALPHANUMERIC))),
+        );
+    }
+    let driver = url
+        .parse::<PgConnectOptions>()?
+        .application_name(&options.application_name)
+        .statement_cache_capacity(options.statement_cache_capacity)
+        // Poolers refuse it, and floats are printed exactly without it.
+        .extra_float_digits(None)
+        // This replaces the driver's own reading of PGSSLROOTCERT.
+        .ssl_root_cert_from_pem(Vec::new())
+        .disable_statement_logging();
+    Ok(host.address.into_iter().fold(driver, PgConnectOptions::hostaddr))
+}
+
+/// Connects as `sslmode` says. Only `prefer` falls back to plain text.
+async fn negotiate(
+    mut driver: PgConnectOptions,
+    options: &Options,
+    host: &Host,
+    warnings: &mut Vec<String>,
+) -> sqlx::Result<PgConnection> {
+    let tls = &options.tls;
+    let identity = tls.certificate.clone().zip(tls.key.clone());
+    if let Some((certificate, key)) = &identity {
+        driver = driver.ssl_client_cert(certificate).ssl_client_key(key);
+    }
+    let mode = match tls.mode {
+        // As in libpq, a Unix socket has no TLS.
+        _ if host.is_socket() => PgSslMode::Disable,
+        _ if let Some(ca) = &tls.ca => {
+            let route = Route {
+                host: host.name.clone(),
+                address: host.address,
+                port: host.port,
+                socket: None,
+                ca: ca.clone(),
+                identity,
+                checks_name: tls.mode == Mode::VerifyFull,
+                timeout: options.connect_timeout,
+            };
+            return relay::route(driver, route)?.connect().await;
+        }
+        Mode::Disable => PgSslMode::Disable,
+        Mode::Prefer => return prefer_tls(driver, host, warnings).await,
+        Mode::Require => PgSslMode::Require,
+        Mode::VerifyCa | Mode::VerifyFull => PgSslMode::VerifyFull,
+    };
+    driver.ssl_mode(mode).connect().await
+}
+
+/// The driver's own fall-back would be silent, and doesn't retry after a refusal of `pg_hba.conf`.
+async fn prefer_tls(
+    driver: PgConnectOptions,
+    host: &Host,
+    warnings: &mut Vec<String>,
+) -> sqlx::Result<PgConnection> {
+    let is_local = host.address.map_or(network::is_loopback(&host.name), |it| it.is_loopback());
+    let mode = if is_local { PgSslMode::Prefer } else { PgSslMode::Require };
+    let is_refused = |error: &sqlx::Error| error::has_state(error, error::NOT_AUTHORIZED);
+    let first = match driver.clone().ssl_mode(mode).connect().await {
+        Err(error) if network::is_failed_handshake(&error) || is_refused(&error) => error,
+        result => return result,
+    };
+    let connection = match driver.ssl_mode(PgSslMode::Disable).connect().await {
+        Err(second) if is_refused(&first) && is_refused(&second) => return Err(first),
+        result => result?,
+    };
+    if !is_local {
+        warnings.push(format!(
+            "the connection to the database is not encrypted: {}; `sslmode=require` in the URL \
+             refuses this, and `sslmode=disable` accepts it",
+            network::describe(&first)
+        ));
+    }
+    Ok(connection)
+}

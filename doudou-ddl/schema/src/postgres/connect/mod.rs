@@ -1,0 +1,16 @@
+//! Reads connection strings as libpq does, and opens connections.
+
+mod error;
+mod keywords;
+mod login;
+mod options;
+mod relay;
+mod session;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+pub use error::describe;
+pub use options::Options;
+pub use session::{Opened, open};

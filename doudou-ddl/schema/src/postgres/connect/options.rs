@@ -1,0 +1,187 @@
+//! Connection options, from a connection string and the `PG*` variables.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::str::FromStr;
+use std::time::Duration;
+
+use doudou_text::dotenv::{self, Environment};
+
+use super::keywords::Keywords;
+use super::tls::Tls;
+use crate::network::{ESCAPING, invalid};
+use crate::plan::Error;
+
+const PORT: u16 = 5432;
+
+/// The options of a connection to PostgreSQL.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Options {
+    /// The database. Default: the user's name.
+    pub database: String,
+    /// The role. Default: the name of the system's user.
+    pub user: String,
+    /// The password. Default: the one in `~/.pgpass`. It never appears in errors or `Debug` output.
+    pub password: Option<String>,
+    /// The only schema of the search path. Default: the role's search path.
+    pub schema: Option<String>,
+    /// The time limit for connecting to each host. Default: 10 s.
+    pub connect_timeout: Duration,
+    /// The number of prepared statements that a connection keeps. Default: 100.
+    pub statement_cache_capacity: usize,
+    /// The servers in the order in which they are tried. There is at least one.
+    pub(crate) hosts: Vec<Host>,
+    pub(super) wanted: Wanted,
+    pub(super) tls: Tls,
+    /// The server's command-line options: `-c name=value`.
+    pub(super) startup: Option<String>,
+    pub(super) application_name: String,
+    /// Whether the connection string says that a pooler is in between.
+    pub(super) is_pooled: bool,
+}
+
+/// The address of a server.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Host {
+    /// A host name, an IP address, or the absolute path of a socket's directory.
+    pub(crate) name: String,
+    pub(crate) port: u16,
+    /// The address to connect to instead of resolving the name.
+    pub(super) address: Option<IpAddr>,
+}
+
+impl Host {
+    pub(super) fn is_socket(&self) -> bool {
+        self.name.starts_with('/')
+    }
+}
+
+impl fmt::Display for Host {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.name.contains(':') && !self.is_socket() {
+            true => write!(f, "[{}]:{}", self.name, self.port),
+            false => write!(f, "{}:{}", self.name, self.port),
+        }
+    }
+}
+
+/// The kind of server that `target_session_attrs` asks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wanted {
+    Any,
+    ReadWrite,
+    ReadOnly,
+    Primary,
+    Standby,
+    PreferStandby,
+}
+
+impl Options {
+    /// Parses a URL or libpq's `keyword=value` form, and fills in missing keywords from the `PG*`
+    /// variables. Also returns a warning for each keyword that has no effect, or another than in
+    /// libpq.
+    ///
+    /// # Errors
+    /// Fails if the text is malformed, or has an unknown keyword or one that asks for a protection
+    /// that is not available.
+    pub fn parse(text: &str, variables: Environment<'_>) -> Result<(Self, Vec<String>), Error> {
+        let mut keywords = Keywords::read(text, variables)?;
+        let mut warnings = Vec::new();
+        let defaults = sqlx::postgres::PgConnectOptions::new_without_pgpass();
+        let user = keywords.take("user").unwrap_or_else(|| defaults.get_username().to_owned());
+        let wanted = [
+            ("any", Wanted::Any),
+            ("read-write", Wanted::ReadWrite),
+            ("read-only", Wanted::ReadOnly),
+            ("primary", Wanted::Primary),
+            ("standby", Wanted::Standby),
+            ("prefer-standby", Wanted::PreferStandby),
+        ];
+        let timeout = keywords.number::<u32>("connect_timeout")?.unwrap_or(10);
+        let options = Self {
+            database: keywords.take("dbname").unwrap_or_else(|| user.clone()),
+            user,
+            password: keywords.take("password"),
+            schema: keywords.take("schema"),
+            // In libpq, 0 means no limit.
+            connect_timeout: Duration::from_secs(
+                if timeout == 0 { u32::MAX } else { timeout }.into(),
+            ),
+            statement_cache_capacity: keywords.number("statement_cache_size")?.unwrap_or(100),
+            hosts: hosts(&mut keywords)?,
+            wanted: keywords.choose("target_session_attrs", &wanted)?.unwrap_or(Wanted::Any),
+            tls: Tls::read(&mut keywords, variables, &mut warnings)?,
+            startup: keywords.take("options"),
+            application_name: [
+                keywords.take("application_name"),
+                keywords.take("fallback_application_name"),
+            ]
+            .into_iter()
+            .flatten()
+            .next()
+            .unwrap_or_else(|| "doudou".to_owned()),
+            is_pooled: keywords.choose("pgbouncer", &[("true", true), ("false", false)])?
+                == Some(true),
+        };
+        keywords.finish(variables, &mut warnings)?;
+        Ok((options, warnings))
+    }
+}
+
+fn hosts(keywords: &mut Keywords) -> Result<Vec<Host>, Error> {
+    let [names, addresses, ports] = ["host", "hostaddr", "port"].map(|name| keywords.list(name));
+    let count = names.len().max(addresses.len()).max(1);
+    let fits = |list: &[String]| list.is_empty() || list.len() == count;
+    if !fits(&names) || !fits(&addresses) || (!fits(&ports) && ports.len() != 1) {
+        return Err(invalid("`host`, `hostaddr` and `port` list different numbers of servers"));
+    }
+    let host = |index: usize| {
+        let item = |list: &[String]| {
+            list.get(index.min(list.len().max(1) - 1)).filter(|it| !it.is_empty()).cloned()
+        };
+        // The text is not quoted in the error: it may be part of a password.
+        let port = item(&ports).map_or(Ok(PORT), |port| port.parse());
+        let port = port.map_err(|_| invalid(&format!("the port is not a number; {ESCAPING}")))?;
+        let address = item(&addresses).map(|address| address.parse()).transpose();
+        let address = address.map_err(|_| invalid("`hostaddr` is not an IP address"))?;
+        let name = item(&names).or(item(&addresses)).unwrap_or_else(|| default_host(port));
+        Ok(Host { name, port, address })
+    };
+    (0..count).map(host).collect()
+}
+
+/// Returns the directory of a local server's socket, or else `localhost`.
+fn default_host(port: u16) -> String {
+    let has_socket =
+        |folder: &&str| std::path::Path::new(&format!("{folder}/.s.PGSQL.{port}")).exists();
+    ["/var/run/postgresql", "/tmp"].into_iter().find(has_socket).unwrap_or("localhost").to_owned()
+}
+
+impl FromStr for Options {
+    type Err = Error;
+
+    /// Parses as [`Options::parse`] does, with the variables of the process.
+    fn from_str(text: &str) -> Result<Self, Error> {
+        Self::parse(text, &dotenv::process).map(|(options, _)| options)
+    }
+}
+
+/// Formats the options as `user@host:port/database`, without the password.
+impl fmt::Display for Options {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let hosts: Vec<String> = self.hosts.iter().map(Host::to_string).collect();
+        write!(f, "{}@{}/{}", self.user, hosts.join(","), self.database)
+    }
+}
+
+impl fmt::Debug for Options {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Options")
+            .field("to", &self.to_string())
+            .field("schema", &self.schema)
+            .field("wanted", &self.wanted)
+            .field("tls", &self.tls)
+            .finish_non_exhaustive()
+    }
+}

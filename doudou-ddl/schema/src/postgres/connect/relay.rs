@@ -1,0 +1,83 @@
+//! The start of PostgreSQL's protocol, between a driver without TLS and a server with it.
+//!
+//! The driver presents the relay's token in front of its application name. The relay removes it and
+//! passes everything else on, so the driver itself answers the request for a password.
+
+use std::io::{self, ErrorKind};
+use std::net::Ipv4Addr;
+
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+
+use super::error;
+use crate::relay::{self, Handshake, Relay, Route, Stream, TOKEN_LENGTH};
+
+/// The SQL state of the relay's own errors.
+pub(super) const FAILURE_STATE: &str = "08R01";
+
+const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
+/// The longest startup message that a server accepts, in bytes.
+const LONGEST: u32 = 10_000;
+
+/// Returns `driver`, changed to connect through the relay for `route`.
+pub(super) fn route(driver: PgConnectOptions, route: Route) -> io::Result<PgConnectOptions> {
+    let relay = Relay::of::<Startup>(route)?;
+    let name = format!("{}{}", relay.token, driver.get_application_name().unwrap_or_default());
+    let driver = driver.hostaddr(Ipv4Addr::LOCALHOST).port(relay.port);
+    Ok(driver.ssl_mode(PgSslMode::Disable).application_name(&name))
+}
+
+struct Startup;
+
+impl Handshake for Startup {
+    async fn run(client: &mut TcpStream, relay: &Relay) -> Option<Box<dyn Stream>> {
+        let result = tokio::time::timeout(relay.route.timeout, start(client, relay)).await;
+        let cause =
+            match result.unwrap_or_else(|_| Err(io::Error::from(ErrorKind::TimedOut).into())) {
+                Ok(server) => return Some(server),
+                Err(cause) => error::describe(&cause),
+            };
+        let fields = format!("SFATAL\0C{FAILURE_STATE}\0M{cause}\0\0");
+        let message = [b"E", &framed(fields.as_bytes())[..]].concat();
+        client.write_all(&message).await.ok().and(None)
+    }
+}
+
+async fn start(client: &mut TcpStream, relay: &Relay) -> sqlx::Result<Box<dyn Stream>> {
+    let length = client.read_u32().await?.clamp(8, LONGEST);
+    let mut startup = vec![0; length as usize - 4];
+    client.read_exact(&mut startup).await?;
+    let token = token_position(&startup).unwrap_or(startup.len());
+    let token = startup.drain(token..startup.len().min(token + TOKEN_LENGTH));
+    relay.admit(&token.collect::<Vec<u8>>())?;
+
+    let mut server = relay.route.connect().await?;
+    server.write_all(&SSL_REQUEST).await?;
+    if server.read_u8().await? != b'S' {
+        return Err(sqlx::Error::Tls(error::NO_TLS.into()));
+    }
+    let mut server = relay::encrypt(server, &relay.route).await?;
+    server.write_all(&framed(&startup)).await?;
+    server.flush().await?;
+    Ok(Box::new(server))
+}
+
+/// Finds the application name. After the protocol version come names and values, each with a NUL.
+fn token_position(startup: &[u8]) -> Option<usize> {
+    let mut position = 4;
+    let mut texts = startup[position..].split_inclusive(|byte| *byte == 0);
+    loop {
+        let name = texts.next()?;
+        position += name.len();
+        if name == b"application_name\0" {
+            return Some(position);
+        }
+        position += texts.next()?.len();
+    }
+}
+
+/// Puts a message's length in front of it.
+fn framed(body: &[u8]) -> Vec<u8> {
+    [&(body.len() as u32 + 4).to_be_bytes(), body].concat()
+}

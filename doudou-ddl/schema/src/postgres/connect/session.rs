@@ -1,0 +1,145 @@
+//! Chooses among the hosts, and finds out what kind of server answers.
+
+use sqlx::postgres::PgConnection;
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
+
+use super::options::{Host, Options, Wanted};
+use super::{error, login, syntax};
+use crate::network;
+use crate::plan::Error;
+
+/// The oldest supported version, as in `server_version_num`.
+const OLDEST: u32 = 140_000;
+
+/// The driver sends these four settings when it connects. A pooler has logged in to the server
+/// earlier and applies them with `SET`, so the server doesn't attribute them to the client.
+const PROBE: &str = "\
+    SELECT current_setting('server_version_num')::int, current_setting('server_version'),
+           pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool,
+           current_schema()::text, count(*) < 4
+    FROM pg_catalog.pg_settings
+    WHERE source = 'client'
+      AND name IN ('application_name', 'client_encoding', 'DateStyle', 'TimeZone')";
+
+/// An open connection.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Opened {
+    /// The connection. Its time zone is UTC.
+    pub connection: PgConnection,
+    /// The server's version, as in `server_version_num`: 150004 is 15.4.
+    pub version: u32,
+    /// Whether a pooler such as `PgBouncer` is in between. Each transaction may then run in another
+    /// session, so settings, advisory locks and prepared statements must not outlive it.
+    pub is_pooled: bool,
+    /// Whether transactions are read-only, as on a standby.
+    pub is_read_only: bool,
+    /// The ways in which the connection is less protected than it may appear.
+    pub warnings: Vec<String>,
+    /// The options for another connection to the same server.
+    pub server: Options,
+    is_standby: bool,
+}
+
+/// Connects to the first host that answers and suits `target_session_attrs`.
+///
+/// # Errors
+/// Fails with the cause for each host, or if a certificate file can't be used.
+pub async fn open(options: &Options) -> Result<Opened, Error> {
+    let tls = &options.tls;
+    network::check_tls_files(tls.ca.as_deref(), tls.certificate.as_deref(), tls.key.as_deref())?;
+    let (mut causes, mut primary) = (Vec::new(), None);
+    for host in &options.hosts {
+        let attempt =
+            tokio::time::timeout(options.connect_timeout, Box::pin(open_host(options, host)));
+        let cause = match attempt.await {
+            Ok(Ok(opened)) => match objection(options.wanted, &opened) {
+                None => return Ok(opened),
+                Some(_) if options.wanted == Wanted::PreferStandby && primary.is_none() => {
+                    primary = Some(opened);
+                    continue;
+                }
+                Some(objection) => {
+                    let _ = opened.connection.close().await;
+                    format!("the server is {objection}, which `target_session_attrs` excludes")
+                }
+            },
+            Ok(Err(cause)) => cause,
+            Err(_) => network::no_answer(options.connect_timeout),
+        };
+        causes.push(if options.hosts.len() == 1 { cause } else { format!("{host}: {cause}") });
+    }
+    primary.ok_or_else(|| Error::Connect { to: options.to_string(), message: causes.join("; ") })
+}
+
+/// Returns what the server is, if that is not wanted.
+fn objection(wanted: Wanted, opened: &Opened) -> Option<&'static str> {
+    match wanted {
+        Wanted::Any => None,
+        Wanted::ReadWrite => opened.is_read_only.then_some("read-only"),
+        Wanted::ReadOnly => (!opened.is_read_only).then_some("writable"),
+        Wanted::Primary => opened.is_standby.then_some("a standby"),
+        Wanted::Standby | Wanted::PreferStandby => (!opened.is_standby).then_some("a primary"),
+    }
+}
+
+async fn open_host(options: &Options, host: &Host) -> Result<Opened, String> {
+    let failed = |error| error::of_login(&error, options);
+    let mut warnings = Vec::new();
+    let mut connection = login::log_in(options, host, &mut warnings).await.map_err(failed)?;
+    // Text without arguments is a single message, so it is safe behind a pooler.
+    let row = connection.fetch_one(PROBE).await.map_err(failed)?;
+    let read = || {
+        let get = |index| row.try_get::<bool, _>(index);
+        Ok((row.try_get(0)?, row.try_get(1)?, get(2)?, get(3)?, row.try_get(4)?, get(5)?))
+    };
+    let (version, name, is_standby, is_read_only, schema, is_pooled): (
+        i32,
+        String,
+        _,
+        _,
+        Option<String>,
+        _,
+    ) = read().map_err(failed)?;
+    let version = version.unsigned_abs();
+    if version < OLDEST {
+        return Err(format!("PostgreSQL {name} is too old; use version 14 or later"));
+    }
+    let is_pooled = is_pooled || options.is_pooled;
+    if let Some(wanted) = options.schema.as_ref().filter(|wanted| Some(*wanted) != schema.as_ref())
+    {
+        let (wanted, user) = (error::quoted(wanted), error::quoted(&options.user));
+        return Err(match is_pooled {
+            true => error::set_on_role(options, "search_path", &wanted),
+            false => format!(
+                "there is no schema {wanted}, or the role lacks USAGE on it; create it: \
+                 CREATE SCHEMA {wanted} AUTHORIZATION {user}"
+            ),
+        });
+    }
+    if is_pooled {
+        check_settings(&mut connection, options).await?;
+    }
+    let server =
+        Options { hosts: vec![host.clone()], wanted: Wanted::Any, is_pooled, ..options.clone() };
+    Ok(Opened { connection, version, is_pooled, is_read_only, warnings, server, is_standby })
+}
+
+/// Fails unless the settings of `options` are in effect. A pooler may drop them silently.
+async fn check_settings(connection: &mut PgConnection, options: &Options) -> Result<(), String> {
+    let literal = |text: &str| format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"));
+    for (name, value) in syntax::settings(options.startup.as_deref().unwrap_or_default()) {
+        // `set_config` returns the server's spelling of the value, and lasts for this statement.
+        let sql = format!(
+            "SELECT current_setting({0}, true) IS NOT DISTINCT FROM set_config({0}, {1}, true)",
+            literal(&name),
+            literal(&value)
+        );
+        let row = connection.fetch_one(AssertSqlSafe(sql)).await;
+        if !row.and_then(|row| row.try_get::<bool, _>(0)).map_err(|it| error::describe(&it))? {
+            let value = if name == "search_path" { value } else { literal(&value) };
+            return Err(error::set_on_role(options, &name, &value));
+        }
+    }
+    Ok(())
+}

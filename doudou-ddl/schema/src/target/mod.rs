@@ -1,0 +1,117 @@
+//! The database that a program uses, from a URL or from its variables.
+
+#[cfg(all(test, feature = "mysql", feature = "postgres", feature = "sqlite"))]
+mod tests;
+mod variables;
+
+use std::fmt;
+
+use doudou_text::dotenv::{self, Environment};
+
+use crate::Kind;
+#[cfg(feature = "mysql")]
+use crate::mysql::database::ConnectOptions;
+use crate::plan::Error;
+#[cfg(feature = "postgres")]
+use crate::postgres::connect;
+pub use variables::{Chosen, Lookup, Variable};
+
+const EXAMPLES: &str = "postgres://user:password@host/database, \
+                        mysql://user:password@host/database or sqlite://app.db?mode=rwc";
+
+/// A database and the account to use. `Display` and `Debug` omit the password.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Target {
+    /// A MySQL or MariaDB server.
+    #[cfg(feature = "mysql")]
+    MySql(Box<ConnectOptions>),
+    /// A PostgreSQL server.
+    #[cfg(feature = "postgres")]
+    Postgres(Box<connect::Options>),
+    /// A `sqlite:` URL.
+    #[cfg(feature = "sqlite")]
+    Sqlite(String),
+}
+
+impl Target {
+    /// Parses a URL. Also returns warnings, such as those of parameters without effect.
+    ///
+    /// # Errors
+    /// Fails if the URL is invalid, or if the cargo feature of its database is off.
+    pub fn parse(url: &str) -> Result<(Self, Vec<String>), Error> {
+        Self::parse_with(url, &dotenv::process)
+    }
+
+    /// Like [`parse`](Self::parse), with a lookup for the variables of the database's own clients.
+    #[cfg_attr(not(feature = "postgres"), expect(unused_variables))]
+    pub fn parse_with(url: &str, variables: Environment<'_>) -> Result<(Self, Vec<String>), Error> {
+        let unknown = || Error::Options(format!("unsupported database URL; use {EXAMPLES}"));
+        match Self::kind_of(url).ok_or_else(unknown)? {
+            #[cfg(feature = "mysql")]
+            Kind::MySql => {
+                let (options, ignored) = ConnectOptions::parse_url(url)?;
+                let warning = |name| format!("ignoring the parameter `{name}`");
+                Ok((Self::MySql(Box::new(options)), ignored.iter().map(warning).collect()))
+            }
+            #[cfg(feature = "postgres")]
+            Kind::Postgres => {
+                let (options, warnings) = connect::Options::parse(url, variables)?;
+                Ok((Self::Postgres(Box::new(options)), warnings))
+            }
+            #[cfg(feature = "sqlite")]
+            Kind::Sqlite => Ok((Self::Sqlite(url.to_owned()), Vec::new())),
+            #[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+            kind => Err(Self::unavailable(kind)),
+        }
+    }
+
+    /// Returns the kind of database that a URL names, without checking the rest.
+    pub fn kind_of(url: &str) -> Option<Kind> {
+        let (start, _) = url.split_once([':', '='])?;
+        match (&*start.trim().to_ascii_lowercase(), &url[start.len()..=start.len()]) {
+            ("mysql" | "mariadb", ":") => Some(Kind::MySql),
+            // The second form is libpq's `host=db dbname=shop`.
+            ("postgres" | "postgresql", ":") | (_, "=") => Some(Kind::Postgres),
+            ("sqlite", ":") if start == "sqlite" => Some(Kind::Sqlite),
+            _ => None,
+        }
+    }
+
+    /// Returns the kind of the database.
+    pub fn kind(&self) -> Kind {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(_) => Kind::MySql,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(_) => Kind::Postgres,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => Kind::Sqlite,
+        }
+    }
+
+    /// Returns the error for a database whose cargo feature is off.
+    pub fn unavailable(kind: Kind) -> Error {
+        let (name, feature) = match kind {
+            Kind::MySql => ("MySQL", "mysql"),
+            Kind::Postgres => ("PostgreSQL", "postgres"),
+            Kind::Sqlite => ("SQLite", "sqlite"),
+        };
+        Error::Options(format!(
+            "this program was built without {name}: in Cargo.toml, add the feature `db-{feature}` \
+             to doudou-rt, or `{feature}` to doudou-db"
+        ))
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => options.fmt(f),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => options.fmt(f),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(url) => f.write_str(url),
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! The PostgreSQL test servers: a private one that always ends with the test process, and the
+//! `postgres://user:password@host:port/` URLs in `DOUDOU_TEST_URLS`, whose roles are superusers.
+//!
+//! It needs `server.rs` as the module `server` beside it.
+#![allow(dead_code, reason = "each test program uses only part of this module")]
+
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
+
+use super::server::{STARTING, free_port, on_a_thread, other_urls};
+
+/// A server under test.
+#[derive(Debug)]
+pub(crate) struct TestServer {
+    /// The URL without a database: `postgres://doudou:secret@127.0.0.1:20000/`.
+    pub(crate) url: String,
+    /// The name and major version: `postgres-15`.
+    pub(crate) name: String,
+    /// The major version.
+    pub(crate) version: u32,
+    /// The process of a private server.
+    pub(crate) process: Option<Process>,
+}
+
+/// Every server under test, the private one first. Starts it at the first call.
+pub(crate) fn servers() -> &'static [TestServer] {
+    static SERVERS: OnceLock<Vec<TestServer>> = OnceLock::new();
+    SERVERS.get_or_init(|| {
+        let others = other_urls().filter(|url| url.starts_with("postgres"));
+        std::iter::once(private("", &[])).chain(others.map(TestServer::at)).collect()
+    })
+}
+
+/// Starts a server with lines for `postgresql.conf`, and with files in its data directory.
+pub(crate) fn private(settings: &str, files: &[(&str, &str)]) -> TestServer {
+    let create = "echo secret >password && initdb -D data -U doudou --pwfile=password -A scram-sha-256 \
+                  -E UTF8 --locale=C.UTF-8 --no-sync";
+    start(create, settings, files)
+}
+
+fn start(create: &str, settings: &str, files: &[(&str, &str)]) -> TestServer {
+    let settings = format!(
+        "fsync = off\nsynchronous_commit = off\nfull_page_writes = off\nshared_buffers = 32MB\n\
+         max_connections = 200\njit = off\nlisten_addresses = '127.0.0.1'\n{settings}\n"
+    );
+    let prepare = format!("{create} && cat settings >>data/postgresql.conf && cp files/* data/");
+    let mut all = vec![("settings".to_owned(), &*settings), ("files/README".to_owned(), "")];
+    all.extend(files.iter().map(|(name, content)| (format!("files/{name}"), *content)));
+    let process = Process::start(&prepare, r#"postgres -D data -p $PORT -k "$PWD""#, &all);
+    let url = format!("postgres://doudou:secret@127.0.0.1:{}/", process.port);
+    TestServer { process: Some(process), ..TestServer::at(url) }
+}
+
+/// A server process in a temporary directory, which also has its Unix socket.
+#[derive(Debug)]
+pub(crate) struct Process {
+    pub(crate) home: PathBuf,
+    pub(crate) port: u16,
+    /// The shell that stops the process when its stdin closes.
+    guard: Mutex<Child>,
+}
+
+/// Runs `$2` and then the server `$3` until stdin closes, and deletes the directory `$1`.
+const GUARD: &str = r#"
+    trap '' INT TERM HUP
+    cd "$1" && umask 077 && exec 3<&0 </dev/null >log 2>&1 || exit
+    if (eval "$2") 3<&-; then
+        (eval "exec $3") 3<&- &
+        server=$!
+        (cat <&3; kill -$SIGNAL $server) &
+        guard=$!
+        wait $server
+        kill -9 $guard
+    fi
+    sleep 0.2
+    rm -rf "$1"
+"#;
+
+impl Process {
+    /// Runs two shell commands, and waits until the second accepts the superuser on `$PORT`.
+    fn start(prepare: &str, serve: &str, files: &[(String, &str)]) -> Self {
+        let _starting = STARTING.lock();
+        let home = std::env::temp_dir().join(unique("doudou-postgres-"));
+        std::fs::create_dir_all(home.join("files")).unwrap();
+        let port = free_port();
+        for (name, content) in files {
+            std::fs::write(home.join(name), content.replace("$PORT", &port.to_string())).unwrap();
+        }
+        let mut command = Command::new("sh");
+        // The servers refuse to run as root.
+        if home.metadata().unwrap().uid() == 0 {
+            let [user, group] = ["-u", "-g"].map(|flag| {
+                let id = Command::new("id").args([flag, "postgres"]).output().unwrap().stdout;
+                String::from_utf8_lossy(&id).trim().parse().expect(MISSING)
+            });
+            std::os::unix::fs::chown(&home, Some(user), Some(group)).unwrap();
+            command.uid(user).gid(group);
+        }
+        std::fs::set_permissions(&home, std::fs::Permissions::from_mode(0o755)).unwrap();
+        // PostgreSQL stops its sessions and frees its shared memory on SIGQUIT.
+        let signal = if serve.starts_with("postgres") { "QUIT" } else { "KILL" };
+        let mut guard = command
+            .args(["-c", GUARD, "guard"])
+            .arg(&home)
+            .args([prepare, serve])
+            .envs([("PATH", &*path()), ("PORT", &port.to_string()), ("SIGNAL", signal)])
+            .current_dir(&home)
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let url = format!("postgres://doudou:secret@127.0.0.1:{port}/postgres");
+        let (started, mut log) = (Instant::now(), String::new());
+        while let Err(error) = on_a_thread(execute(&url, "")) {
+            log = std::fs::read_to_string(home.join("log")).unwrap_or(log);
+            let gone = guard.try_wait().unwrap().is_some();
+            let late = started.elapsed() > Duration::from_secs(300);
+            assert!(!gone && !late, "{MISSING}: {error}\n{log}");
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        Self { home, port, guard: Mutex::new(guard) }
+    }
+
+    /// Stops the process at once, as a crash would, and waits for its end.
+    pub(crate) fn stop(&self) {
+        self.guard.lock().unwrap().wait().unwrap();
+    }
+}
+
+const MISSING: &str = "no server (on Debian: apt-get install postgresql pgbouncer)";
+
+/// Returns the search path with Debian's folders, which are outside an ordinary user's.
+fn path() -> String {
+    let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
+    let folders = versions.map(|version| version.path().join("bin"));
+    let newest = folders.filter(|folder| folder.join("initdb").exists()).max();
+    let newest = newest.map(|folder| format!("{}:", folder.display())).unwrap_or_default();
+    format!("{newest}{}:/usr/sbin", std::env::var("PATH").unwrap())
+}
+
+fn unique(prefix: &str) -> String {
+    static NUMBER: AtomicUsize = AtomicUsize::new(0);
+    format!("{prefix}{}_{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed))
+}
+
+impl TestServer {
+    fn at(url: String) -> Self {
+        let connection = on_a_thread(connect(&format!("{url}postgres")));
+        let connection = connection.unwrap_or_else(|error| panic!("{url}: {error}"));
+        let version = connection.server_version_num().unwrap() / 10_000;
+        Self { url, name: format!("postgres-{version}"), version, process: None }
+    }
+
+    /// Returns `host:port`.
+    pub(crate) fn address(&self) -> &str {
+        self.url.rsplit_once('@').unwrap().1.trim_end_matches('/')
+    }
+
+    /// Runs statements as the superuser, in the database `postgres`.
+    pub(crate) async fn run(&self, sql: &str) -> Result<(), sqlx::Error> {
+        execute(&format!("{}postgres", self.url), sql).await
+    }
+
+    /// Creates an empty database.
+    pub(crate) async fn database(&'static self, name: &str) -> Database {
+        self.database_with(name, "").await
+    }
+
+    /// Creates a database; `options` as `CREATE DATABASE` takes them.
+    pub(crate) async fn database_with(&'static self, name: &str, options: &str) -> Database {
+        let name = format!("{}_{}", unique("t"), name.chars().take(40).collect::<String>());
+        self.run(&format!("CREATE DATABASE \"{name}\" {options}")).await.unwrap();
+        Database { url: format!("{}{name}", self.url), name, server: self }
+    }
+
+    /// Starts a hot standby of this private server.
+    pub(crate) fn standby(&self) -> Self {
+        start(&format!("pg_basebackup -D data -R -c fast --no-sync -d {}", self.url), "", &[])
+    }
+
+    /// Starts a `PgBouncer` in transaction mode in front of this private server, with further lines
+    /// for its settings. It admits the superuser and every other role with a password.
+    pub(crate) fn pooler(&self, settings: &str) -> Process {
+        let port = self.process.as_ref().unwrap().port;
+        let settings = format!(
+            "[databases]\n* = host=127.0.0.1 port={port} auth_user=doudou\n[pgbouncer]\n\
+             listen_addr = 127.0.0.1\nlisten_port = $PORT\nunix_socket_dir =\n\
+             pool_mode = transaction\nauth_type = scram-sha-256\nauth_file = users\n{settings}\n"
+        );
+        let files =
+            [("ini".to_owned(), &*settings), ("users".to_owned(), "\"doudou\" \"secret\"\n")];
+        Process::start("true", "pgbouncer ini", &files)
+    }
+}
+
+/// A database that is deleted on drop.
+#[derive(Debug)]
+pub(crate) struct Database {
+    /// Its name.
+    pub(crate) name: String,
+    /// The URL, for the superuser.
+    pub(crate) url: String,
+    /// The server that hosts it.
+    pub(crate) server: &'static TestServer,
+}
+
+impl Drop for Database {
+    fn drop(&mut self) {
+        // A panic here would hide the cause of a test failure.
+        let _ = on_a_thread(async {
+            self.server.run(&format!("DROP DATABASE \"{}\" WITH (FORCE)", self.name)).await?;
+            self.server.run(&format!("DROP ROLE IF EXISTS \"{}\"", self.name)).await
+        });
+    }
+}
+
+impl Database {
+    /// Connects as the superuser, with times in UTC.
+    pub(crate) async fn connect(&self) -> PgConnection {
+        connect(&self.url).await.unwrap()
+    }
+
+    /// Creates an ordinary role with the database's name and the password `p@ss w/rd`, and returns
+    /// its URL. `grants` has `{}` where that name belongs.
+    pub(crate) async fn account(&self, grants: &str) -> String {
+        let sql = format!("CREATE ROLE {{}} LOGIN PASSWORD 'p@ss w/rd'; {grants}");
+        self.run(&sql.replace("{}", &format!("\"{}\"", self.name))).await.unwrap();
+        format!("postgres://{0}:p%40ss%20w%2Frd@{1}/{0}", self.name, self.server.address())
+    }
+
+    /// Runs zero or more statements in one transaction and returns the first error.
+    pub(crate) async fn run(&self, sql: &str) -> Result<(), sqlx::Error> {
+        execute(&self.url, sql).await
+    }
+
+    /// Returns the first column of a query as text, with NULL as `"NULL"`.
+    pub(crate) async fn column(&self, sql: &str) -> Vec<String> {
+        let rows = self.connect().await.fetch_all(AssertSqlSafe(sql)).await;
+        let rows = rows.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        let values = rows.iter().map(|row| row.get_unchecked::<Option<String>, _>(0));
+        values.map(|value| value.unwrap_or("NULL".to_owned())).collect()
+    }
+}
+
+async fn connect(url: &str) -> Result<PgConnection, sqlx::Error> {
+    PgConnection::connect_with(&url.parse::<PgConnectOptions>()?.extra_float_digits(None)).await
+}
+
+async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {
+    let mut connection = connect(url).await?;
+    connection.execute(AssertSqlSafe(sql)).await?;
+    connection.close().await
+}

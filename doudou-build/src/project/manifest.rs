@@ -20,6 +20,22 @@ pub fn dependency_names(dir: &Path, packages: &[&str]) -> Vec<String> {
     packages.iter().filter_map(|it| Some(manifest.dependency(it)?.replace('-', "_"))).collect()
 }
 
+/// Returns the features of a dependency that the package in `dir` enables, or can enable through
+/// a feature of its own.
+#[must_use]
+pub fn dependency_features(dir: &Path, package: &str) -> Vec<String> {
+    let manifest = Manifest::read(dir);
+    let Some(name) = manifest.dependency(package) else { return Vec::new() };
+    let features = manifest.entries.iter().filter_map(|(key, value)| match &key[..] {
+        [.., dependency, field] if dependency == name && field == "features" => Some(&**value),
+        [table, _] if table == "features" => {
+            value.strip_prefix(name)?.trim_start_matches('?').strip_prefix('/')
+        }
+        _ => None,
+    });
+    features.map(str::to_owned).collect()
+}
+
 /// Returns the keys and values of `[package.metadata.doudou]` of the package in `dir`.
 #[must_use]
 pub fn package_settings(dir: &Path) -> Vec<(String, String)> {

@@ -8,4 +8,4 @@ mod toml;
 
 pub(crate) use locate::{Located, Locator};
 pub(crate) use manifest::Manifest;
-pub use manifest::{dependency_names, package_settings};
+pub use manifest::{dependency_features, dependency_names, package_settings};

@@ -19,4 +19,4 @@ pub mod sqlite;
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub mod target;
 
-pub use kind::Kind;
+pub use kind::{Kind, is_required};

@@ -90,8 +90,10 @@ fn generate(bindings: &Bindings) -> String {
         code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
     }
     code.push("]);");
-    let structs = bindings.tables.iter().map(|it| (&*it.table.name, &*it.layout.path)).collect();
-    for table in &bindings.tables {
+    let structs =
+        bindings.tables.iter().map(|it| (it.table.full_name(), &*it.layout.path)).collect();
+    // The rows of a partition without fields are read through its parent.
+    for table in bindings.tables.iter().filter(|table| !table.fields.is_empty()) {
         table::write(&mut code, table, &structs);
     }
     for value in &bindings.values {

@@ -6,30 +6,33 @@
 use doudou_build::syntax::Code;
 
 use super::table::escape;
-use crate::model::{
-    Action, Check, Column, ColumnType, DefaultValue, ForeignKey, Generated, Index, IndexKey,
-    IndexKind, IndexPart, Table, TableOptions,
-};
 use crate::parse::bindings::{PREFIX, TableBinding};
+use doudou_schema::declared::{
+    Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
+    IndexKey, IndexKind, IndexPart, Nulls, Table, TableName, Type,
+};
 
 pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
-    code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, model::*};");
+    code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, declared::*};");
     for TableBinding { table, module, fields, .. } in tables {
         let deleted = fields.iter().position(|field| field.deleted);
+        let field_types = match fields.is_empty() {
+            true => "&[]".to_owned(),
+            false => format!("super::{}::doudou_fields", escape(module)),
+        };
         code.push(&format!(
             "
             pub(super) static {}: Shape = Shape::new(
                 {module}_table,
                 {deleted:?},
                 &super::TABLES,
-                super::{}::doudou_fields,
+                {field_types},
             );
 
             fn {module}_table(prefix: &str) -> Table {{
                 {}
             }}",
             module.to_uppercase(),
-            escape(module),
             table.source(false)
         ));
     }
@@ -51,7 +54,7 @@ impl Source for String {
     }
 }
 
-impl Source for (String, String) {
+impl Source for (TableName, String) {
     fn source(&self, _: bool) -> String {
         format!("({}, {})", self.0.source(false), self.1.source(false))
     }
@@ -81,6 +84,7 @@ macro_rules! by_debug {
 }
 
 by_debug!(bool => "", u8 => "", u32 => "", Action => "Action::", IndexKind => "IndexKind::");
+by_debug!(Auto => "Auto::", Deferral => "Deferral::", Nulls => "Nulls::");
 
 /// Implements [`Source`] for a struct. Fields that equal those of `$base` are left out.
 macro_rules! by_fields {
@@ -92,7 +96,7 @@ macro_rules! by_fields {
                 let mut text = format!("{} {{\n", stringify!($ty));
                 $(if base.as_ref().is_none_or(|base| base.$field != *$field) {
                     let name = stringify!($field);
-                    let is_name = ["name", "renamed_from", "table"].contains(&name);
+                    let is_name = ["name", "renamed_from"].contains(&name);
                     text += &format!("{name}: {},\n", $field.source(is_name));
                 })*
                 $(text += concat!("..", stringify!($base), "\n");)?
@@ -103,19 +107,26 @@ macro_rules! by_fields {
 }
 
 by_fields!(Table {
-    name renamed_from columns primary_key indexes foreign_keys checks options partitioning triggers
+    name namespace renamed_from comment columns primary_key indexes foreign_keys checks exclusions
+    partition_by partition_of inherits is_unlogged engine charset collation row_format options
+    has_wide_columns
 } Table::default());
-by_fields!(TableOptions { engine charset collation comment row_format more } TableOptions::default());
+by_fields!(TableName { namespace name });
 by_fields!(Column {
-    name renamed_from ty charset collation nullable default on_update auto_increment generated
-    comment invisible srid
-} Column::new("", ColumnType::BOOL));
+    name renamed_from ty sql_type nullable default on_update auto sequence generated comment
+    is_comment_stated charset collation unsigned zerofill invisible srid extra
+} Column::default());
 by_fields!(Index {
-    name kind parts method parser key_block_size comment invisible
-} Index::new("", IndexKind::Plain, []));
-by_fields!(IndexPart { key prefix descending });
-by_fields!(ForeignKey { name columns database table references on_delete on_update });
-by_fields!(Check { name expression enforced column });
+    name is_named kind parts method include condition options nulls_not_distinct is_constraint
+    deferral parser key_block_size comment invisible
+} Index::default());
+by_fields!(IndexPart { key prefix collation ops descending nulls });
+by_fields!(ForeignKey {
+    name is_named columns parent references on_delete on_delete_sets on_update match_full deferral
+    not_valid not_enforced
+} ForeignKey::default());
+by_fields!(Check { name expression column not_valid no_inherit not_enforced } Check::default());
+by_fields!(Exclusion { name definition });
 by_fields!(Generated { expression stored });
 
 impl Source for IndexKey {
@@ -129,31 +140,23 @@ impl Source for IndexKey {
 
 impl Source for DefaultValue {
     fn source(&self, _: bool) -> String {
-        let variant = match self {
-            Self::Literal(text) => format!("Literal({})", text.source(false)),
-            Self::Expression(sql) => format!("Expression({})", sql.source(false)),
-            Self::Bytes(bytes) => format!("Bytes(Vec::from({bytes:?}))"),
-            Self::Bits(_) | Self::CurrentTimestamp(_) => format!("{self:?}"),
-        };
-        format!("DefaultValue::{variant}")
+        match self {
+            Self::Bool(value) => format!("DefaultValue::Bool({value})"),
+            Self::Number(digits) => format!("DefaultValue::Number({})", digits.source(false)),
+            Self::Sql(sql) => format!("DefaultValue::Sql({})", sql.source(false)),
+        }
     }
 }
 
-impl Source for ColumnType {
+impl Source for Type {
     fn source(&self, _: bool) -> String {
-        let variant = match self {
-            Self::Integer { kind, width: None, unsigned, zerofill: false } => {
-                format!("integer(IntegerKind::{kind:?}, {unsigned})")
+        match self {
+            Self::Enum { name, labels } => {
+                let (name, labels) = (name.source(false), labels.source(false));
+                format!("Type::Enum {{ name: {name}, labels: {labels} }}")
             }
-            Self::Integer { .. } => format!("{self:?}").replace("kind: ", "kind: IntegerKind::"),
-            Self::Text(size) => format!("Text(Size::{size:?})"),
-            Self::Blob(size) => format!("Blob(Size::{size:?})"),
-            Self::Enum(members) => format!("Enum({})", members.source(false)),
-            Self::Set(members) => format!("Set({})", members.source(false)),
-            Self::Geometry(name) => format!("Geometry({})", name.source(false)),
-            Self::Other(name) => format!("Other({})", name.source(false)),
-            _ => format!("{self:?}"),
-        };
-        format!("ColumnType::{variant}")
+            Self::List(element) => format!("Type::List(Box::new({}))", element.source(false)),
+            _ => format!("Type::{self:?}"),
+        }
     }
 }

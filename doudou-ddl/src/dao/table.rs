@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use doudou_build::syntax::Code;
 
-use crate::model::{Column, IndexKind, same_name};
 use crate::parse::bindings::{Conversion, FieldBinding, Layout, PREFIX, Source, TableBinding};
+use doudou_schema::declared::{Column, IndexKind, TableName};
 
 /// The path of each table's struct, by table name.
-pub(super) type Structs<'a> = BTreeMap<&'a str, &'a str>;
+pub(super) type Structs<'a> = BTreeMap<TableName, &'a str>;
 
 pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'_>) {
     let name = binding.table.name.replace(PREFIX, "");
@@ -83,8 +83,8 @@ pub(super) fn escape(name: &str) -> String {
 /// Returns the struct that a single-column foreign key refers to.
 fn target<'a>(binding: &TableBinding, column: &Column, structs: &Structs<'a>) -> Option<&'a str> {
     let keys = binding.table.foreign_keys.iter();
-    keys.filter(|key| key.database.is_none() && key.columns == [&*column.name])
-        .find_map(|key| structs.get(&*key.table).copied())
+    keys.filter(|key| key.columns == [&*column.name])
+        .find_map(|key| structs.get(&key.parent).copied())
 }
 
 fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
@@ -93,7 +93,7 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
     let unique = binding.table.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
     let mut used = Vec::new();
     for index in binding.table.primary_key.iter().chain(unique) {
-        let name = &index.name;
+        let name = if index.kind == IndexKind::Primary { "PRIMARY" } else { &index.name };
         let mut constant = name.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_");
         while used.contains(&constant) || !constant.starts_with(char::is_alphabetic) {
             constant.insert_str(0, "INDEX_");
@@ -107,12 +107,6 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
     code.push("}");
 }
 
-/// Whether an insert must set the column.
-fn is_required(column: &Column) -> bool {
-    let is_computed = column.auto_increment || column.generated.is_some();
-    !(column.nullable || column.default.is_some() || is_computed)
-}
-
 fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     let visibility = if binding.public { "pub" } else { "pub(crate)" };
     code.push("\n/// A row to insert: the columns that have no default.");
@@ -122,7 +116,7 @@ fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {
-        if !is_required(column) {
+        if !doudou_schema::is_required(column) {
             continue;
         }
         let FieldBinding { ident, constant, ty, .. } = field;
@@ -201,7 +195,7 @@ fn table_impl(code: &mut Code, binding: &TableBinding, row: &str) {
 
 fn key_impl(code: &mut Code, binding: &TableBinding, row: &str) {
     let Some(key) = &binding.table.primary_key else { return };
-    let field = |name| columns(binding).find(|(_, column)| same_name(&column.name, name));
+    let field = |name| columns(binding).find(|(_, column)| column.name == name);
     let types: Vec<&str> = key.columns().filter_map(field).map(|(field, _)| &*field.ty).collect();
     let (ty, values) = if let [only] = types[..] {
         (only.to_owned(), "db::Field::bind(&key)".to_owned())

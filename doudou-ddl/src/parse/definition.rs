@@ -81,7 +81,10 @@ fn body(module: ModuleId, item: &ItemStruct) -> Body {
     let fields = item.fields.iter().filter(|field| hold(&field.attrs));
     let members = fields.filter_map(|it| field::read(module, it, rule, &mut problems)).collect();
     let place = SourceSpan::new(module, item.ident.span());
-    Body { place, settings, members, problems, refusal: refusal(module, item) }
+    // A partition has the columns of its parent.
+    let is_partition = settings.partition_of.is_some() && item.fields.is_empty();
+    let refusal = refusal(module, item).filter(|_| !is_partition);
+    Body { place, settings, members, problems, refusal }
 }
 
 fn table_derives(attributes: &[Attribute]) -> Vec<Vec<String>> {

@@ -1,50 +1,30 @@
 //! Parses the attributes `pk`, `index`, `unique`, `fulltext` and `spatial`.
 
-use doudou_build::syntax::{ModuleId, ident_text};
-use proc_macro2::{Delimiter, TokenTree};
+use doudou_schema::declared::{Deferral, Index, IndexKey, IndexKind, IndexPart};
+use proc_macro2::TokenTree;
 
+use super::key_part::{self, PartSyntax};
 use super::problem::{Declared, Problem, SourceSpan};
 use super::registry::unknown_option;
-use super::sql::expression;
-use super::syntax::{Item, Value, extent, item, split, text};
-use crate::model::IndexKind;
+use super::spans::Spans;
+use super::syntax::{Item, Value, item, split};
 
 /// An index declaration before its columns are resolved.
 #[derive(Debug, Clone)]
 pub(super) struct IndexSyntax {
-    pub(super) kind: IndexKind,
-    pub(super) place: SourceSpan,
-    pub(super) name: Option<Declared<String>>,
+    /// The options, without `parts` and `include`.
+    pub(super) index: Index,
+    pub(super) spans: Spans,
     /// Position of the field in the index. Default: 1.
     pub(super) order: u32,
-    /// The key parts. A declaration on a field has exactly one.
+    /// The key parts. A declaration on a field has exactly one, without a name.
     pub(super) parts: Vec<PartSyntax>,
-    pub(super) method: Option<Declared<String>>,
-    pub(super) parser: Option<Declared<String>>,
-    pub(super) key_block_size: Option<Declared<u32>>,
-    pub(super) comment: Option<Declared<String>>,
-    pub(super) invisible: Option<SourceSpan>,
+    pub(super) include: Vec<Declared<String>>,
 }
 
-/// A part of an index.
-#[derive(Debug, Clone)]
-pub(super) struct PartSyntax {
-    pub(super) place: SourceSpan,
-    pub(super) key: KeySyntax,
-    pub(super) prefix: Option<u32>,
-    pub(super) descending: bool,
-}
-
-/// The column or expression of a key part.
-#[derive(Debug, Clone)]
-pub(super) enum KeySyntax {
-    /// The field that carries the attribute.
-    Field,
-    /// A column name or a field name.
-    Name(String),
-    /// An SQL expression.
-    Expression(String),
-}
+/// The options that describe the key part of a field.
+const OF_PART: &[&str] =
+    &["order", "asc", "desc", "prefix", "collation", "ops", "nulls_first", "nulls_last"];
 
 /// The kind of index that an item declares.
 pub(super) fn kind(item: &str) -> Option<IndexKind> {
@@ -60,29 +40,15 @@ pub(super) fn kind(item: &str) -> Option<IndexKind> {
 
 impl IndexSyntax {
     fn new(kind: IndexKind, place: SourceSpan) -> Self {
-        Self {
-            kind,
-            place,
-            name: None,
-            order: 1,
-            parts: Vec::new(),
-            method: None,
-            parser: None,
-            key_block_size: None,
-            comment: None,
-            invisible: None,
-        }
+        let (index, spans) = (Index { kind, ..Index::default() }, Spans::new(place));
+        Self { index, spans, order: 1, parts: Vec::new(), include: Vec::new() }
     }
 
     /// Parses an index attribute of a field.
     pub(super) fn on_field(item: &Item, kind: IndexKind, problems: &mut Vec<Problem>) -> Self {
         let mut index = Self::new(kind, item.place);
-        index.parts.push(PartSyntax {
-            place: item.place,
-            key: KeySyntax::Field,
-            prefix: None,
-            descending: false,
-        });
+        let part = IndexPart::new(IndexKey::Column(String::new()));
+        index.parts.push(PartSyntax { part, spans: Spans::new(item.place) });
         match &item.value {
             Value::Nothing => {}
             Value::List(group) => {
@@ -107,15 +73,15 @@ impl IndexSyntax {
         let Some(declared) = item.text(problems) else { return };
         let mut words = declared.value.split(',').map(str::trim);
         let name = words.next().unwrap_or_default().to_owned();
-        self.name =
-            Some(Declared { value: name, place: declared.place }).filter(|it| !it.value.is_empty());
+        self.spans.set("name", declared.place);
+        (self.index.is_named, self.index.name) = (!name.is_empty(), name);
         let order = words.next().map(str::parse);
         let sort = words.next();
         if let Some(Ok(order)) = order {
             self.order = order;
         }
         for part in &mut self.parts {
-            part.descending = sort.is_some_and(|sort| sort.eq_ignore_ascii_case("desc"));
+            part.part.descending = sort.is_some_and(|sort| sort.eq_ignore_ascii_case("desc"));
         }
         let sort_is_known = sort.is_none_or(|sort| {
             sort.eq_ignore_ascii_case("asc") || sort.eq_ignore_ascii_case("desc")
@@ -145,10 +111,13 @@ impl IndexSyntax {
             problems.push(Problem::error(item.place, message).help(example));
             return None;
         };
-        for piece in split(group.stream()) {
-            let direct = kind == IndexKind::Primary && !is_option(&piece);
+        let pieces = split(group.stream());
+        let is_columns = |it: &Vec<_>| matches!(&it[..], [TokenTree::Ident(it), TokenTree::Group(_)] if it == "columns");
+        let has_list = pieces.iter().any(is_columns);
+        for piece in pieces {
+            let direct = kind == IndexKind::Primary && !has_list && !is_option(&piece);
             match self::item(module, piece.clone()) {
-                _ if direct => index.parts.extend(part(module, &piece, problems)),
+                _ if direct => index.parts.extend(key_part::read(module, &piece, problems)),
                 Ok(option) => index.read_option(item, &option, false, problems),
                 Err(place) => problems.push(
                     Problem::error(place, format!("`{}` takes options here", item.name))
@@ -171,121 +140,75 @@ impl IndexSyntax {
         on_field: bool,
         problems: &mut Vec<Problem>,
     ) {
+        let index = &mut self.index;
+        self.spans.record(option);
         match &*option.name {
-            "name" if self.kind == IndexKind::Primary => {
-                let message = "the primary key can't be named";
-                problems.push(Problem::error(option.place, message).help("take `name` away"));
+            "name" => {
+                let name = option.string(problems);
+                (index.is_named, index.name) = (name.is_some(), name.unwrap_or_default());
             }
-            "name" => self.name = option.text(problems),
-            "method" => self.method = option.text(problems),
-            "comment" => self.comment = option.text(problems),
-            "parser" => self.parser = option.text(problems),
-            "key_block_size" => self.key_block_size = option.number(problems),
-            "invisible" => self.invisible = option.flag(problems),
-            "columns" if !on_field => match &option.value {
-                Value::List(group) => {
-                    for piece in split(group.stream()) {
-                        self.parts.extend(part(item.place.module, &piece, problems));
-                    }
+            "method" => index.method = option.string(problems),
+            "comment" => index.comment = option.string(problems).unwrap_or_default(),
+            "parser" => index.parser = option.string(problems),
+            "key_block_size" => index.key_block_size = option.number(problems),
+            "invisible" => index.invisible = option.flag(problems),
+            "include" => self.include = key_part::names(option, problems),
+            "options" => index.options = option.string(problems),
+            "where" if index.kind != IndexKind::Primary => {
+                index.condition = option.string(problems);
+            }
+            "nulls_not_distinct" | "constraint" | "deferrable" | "deferred" | "where"
+                if !applies(&option.name, index.kind) =>
+            {
+                let message = format!("`{}` doesn't apply to `{}`", option.name, item.name);
+                problems.push(
+                    Problem::error(option.place, message).help("remove it, or write `unique`"),
+                );
+            }
+            "nulls_not_distinct" => index.nulls_not_distinct = option.flag(problems),
+            "constraint" => index.is_constraint = option.flag(problems),
+            "deferrable" | "deferred" => defer(&mut index.deferral, option, problems),
+            "columns" if !on_field => {
+                for piece in option.list("a, b", problems) {
+                    self.parts.extend(key_part::read(item.place.module, &piece, problems));
                 }
-                _ => option.refuse("takes names in brackets", "write `columns(a, b)`", problems),
-            },
-            "order" if on_field => {
-                self.order = option.number(problems).map_or(self.order, |order| order.value);
-            }
-            "prefix" if on_field => {
-                let prefix = option.number(problems);
-                self.parts.iter_mut().for_each(|part| {
-                    part.prefix = prefix.as_ref().map(|prefix| prefix.value);
-                    part.place = prefix.as_ref().map_or(part.place, |prefix| prefix.place);
-                });
-            }
-            "asc" | "desc" if on_field => {
-                let declared = option.flag(problems).is_some() && option.name == "desc";
-                self.parts.iter_mut().for_each(|part| part.descending = declared);
             }
             "columns" => problems.push(
                 Problem::error(option.place, "an index on a field covers that field")
                     .help("put the index on the struct to name its columns"),
             ),
-            "order" | "prefix" | "asc" | "desc" => problems.push(
-                Problem::error(
-                    option.place,
-                    format!("`{}` belongs to an index on a field", option.name),
-                )
-                .help("write it after the column: `columns(a(10) desc, b)`"),
+            "order" if on_field => self.order = option.number(problems).unwrap_or(self.order),
+            name if on_field && OF_PART.contains(&name) => {
+                self.parts.iter_mut().for_each(|part| part.read_option(option, problems));
+            }
+            name if OF_PART.contains(&name) => problems.push(
+                Problem::error(option.place, format!("`{name}` belongs to an index on a field"))
+                    .help("write it after the column: `columns(a(10) desc, b)`"),
             ),
             _ if on_field => unknown_option(&item.name, option, &["columns"], problems),
-            _ => unknown_option(&item.name, option, &["order", "asc", "desc", "prefix"], problems),
+            _ => unknown_option(&item.name, option, OF_PART, problems),
         }
     }
 }
 
-/// Whether the tokens are an option such as `columns(…)` or `comment = …`. A single word, even
+/// Whether an option of unique indexes applies to this kind of index.
+fn applies(option: &str, kind: IndexKind) -> bool {
+    kind == IndexKind::Unique || kind == IndexKind::Primary && option.starts_with("defer")
+}
+
+/// Applies `deferrable` or `deferred`. The latter implies the former.
+pub(super) fn defer(deferral: &mut Deferral, option: &Item, problems: &mut Vec<Problem>) {
+    if option.flag(problems) && *deferral != Deferral::Deferred {
+        *deferral =
+            if option.name == "deferred" { Deferral::Deferred } else { Deferral::Deferrable };
+    }
+}
+
+/// Whether the tokens are an option such as `comment = …`. A single word, even
 /// `invisible`, is a column name.
 fn is_option(piece: &[TokenTree]) -> bool {
     match piece {
         [TokenTree::Ident(_), TokenTree::Punct(equals), ..] => equals.as_char() == '=',
-        [TokenTree::Ident(name), TokenTree::Group(_)] => name == "columns",
         _ => false,
     }
-}
-
-/// Reads `a`, `b(10)`, `c desc`, `"group by"(5)`, `expr = "lower(a)"`.
-pub(super) fn part(
-    module: ModuleId,
-    piece: &[TokenTree],
-    problems: &mut Vec<Problem>,
-) -> Option<PartSyntax> {
-    let place = extent(module, piece, SourceSpan::new(module, proc_macro2::Span::call_site()));
-    let bad = |place, problems: &mut Vec<Problem>| {
-        let help = "write `a`, `a(10)`, `a desc`, `\"group by\"` or `expr = \"lower(a)\"`";
-        problems.push(
-            Problem::error(place, "expected a column or an expression of the index").help(help),
-        );
-    };
-    let (key, mut rest) = match piece {
-        [TokenTree::Ident(name), TokenTree::Punct(equals), value @ ..]
-            if name == "expr" && equals.as_char() == '=' =>
-        {
-            let mut value = value.to_vec();
-            let order = value.split_off(1.min(value.len()));
-            let Some(declared) = text(module, &value) else {
-                bad(place, problems);
-                return None;
-            };
-            (KeySyntax::Expression(expression(&declared, problems)?), order)
-        }
-        [TokenTree::Ident(name), rest @ ..] => (KeySyntax::Name(ident_text(name)), rest.to_vec()),
-        [TokenTree::Literal(_), rest @ ..] => match text(module, &piece[..1]) {
-            Some(declared) => (KeySyntax::Name(declared.value), rest.to_vec()),
-            None => {
-                bad(place, problems);
-                return None;
-            }
-        },
-        _ => {
-            bad(place, problems);
-            return None;
-        }
-    };
-    let mut prefix = None;
-    if let Some(TokenTree::Group(group)) = rest.first()
-        && group.delimiter() == Delimiter::Parenthesis
-    {
-        prefix = group.stream().to_string().parse().ok();
-        if prefix.is_none() {
-            bad(SourceSpan::new(module, group.span()), problems);
-        }
-        rest.remove(0);
-    }
-    let descending = match &rest[..] {
-        [] => false,
-        [TokenTree::Ident(order)] if order == "asc" || order == "desc" => order == "desc",
-        other => {
-            bad(extent(module, other, place), problems);
-            false
-        }
-    };
-    Some(PartSyntax { place, key, prefix, descending })
 }

@@ -3,16 +3,25 @@
 use std::path::Path;
 
 use doudou_build::Diagnostic;
-use doudou_build::syntax::{Modules, dependency_names, package_settings};
+use doudou_build::syntax::{Modules, dependency_features, dependency_names, package_settings};
 
 use super::files::package_of;
 use crate::model::Mapping;
+use doudou_schema::Kind;
 
 const WIDE_COLUMNS: &str = "wide-columns";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
     dependency_names(&package_of(domain), &["doudou-rt", "doudou-ddl", "doudou-macros"])
+}
+
+/// Returns the database by whose rules the build checks the domain.
+pub(super) fn database(domain: &Path) -> Kind {
+    let package = package_of(domain);
+    let mut features = dependency_features(&package, "doudou-rt");
+    features.extend(dependency_features(&package, "doudou-db").iter().map(|it| format!("db-{it}")));
+    Kind::of_features(|name| features.iter().any(|feature| feature == name))
 }
 
 /// Returns the mapping that the domain's package chooses.

@@ -35,7 +35,8 @@
 //! | `rust_decimal::Decimal` | `decimal(6,2)` |
 //! | `NaiveDate`, `NaiveTime`, `TimeDelta`, `NaiveDateTime`, `DateTime<Utc>`, and time's | `date`, `time`, `time`, `datetime`, `timestamp` |
 //! | `Uuid` | `binary(16)` |
-//! | `serde_json::Value`, `Json<T>`, `#[sqlx(json)]` | `json` |
+//! | `IpAddr` | `varchar(45)` |
+//! | `serde_json::Value`, `Json<T>`, `#[sqlx(json)]`, any other `Vec<T>` | `json` |
 //! | an enum of the domain | `enum('…')`, or the integer of its `#[repr]` |
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
@@ -47,20 +48,23 @@
 //! Only `Option` fields are nullable. Doc comments become SQL comments.
 
 pub(crate) mod bindings;
-mod check;
 mod definition;
 mod field;
 mod files;
 mod index;
+mod key_part;
+mod keys;
 mod manifest;
+mod mysql;
 mod names;
 mod problem;
 mod reader;
 mod reference;
 mod registry;
+mod relations;
 mod resolve;
 mod settings;
-mod sql;
+mod spans;
 mod sqlx;
 mod syntax;
 mod table;
@@ -74,18 +78,23 @@ pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
 pub use manifest::has_wide_columns;
 pub(crate) use manifest::mapping;
+pub use mysql::parse;
 pub use names::{column_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 use crate::model::Schema;
-pub use crate::model::names::{foreign_key_name, index_name};
+pub use doudou_schema::declared::names::{foreign_key_name, index_name};
 use doudou_schema::parallel;
+use doudou_schema::{Kind, declared};
 
 /// The result of parsing a domain.
 #[derive(Debug, Default)]
 pub struct Parsed {
     /// The declared tables. Complete only if there are no errors.
     pub schema: Schema,
+    /// The tables in terms of no database.
+    #[doc(hidden)]
+    pub declared: Vec<declared::Table>,
     /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
     pub places: BTreeMap<String, String>,
     /// All errors and warnings.
@@ -109,46 +118,46 @@ pub(crate) struct Site {
     pub(crate) fields: Vec<(String, String)>,
 }
 
-/// Reads the tables of a domain.
+/// Checks the drafts against the rules of a database, and returns their tables.
+fn check(
+    drafts: &mut [table::Draft],
+    kind: Kind,
+    problems: &mut Vec<problem::Problem>,
+) -> Vec<declared::Table> {
+    let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
+    problems.extend(spans::locate(kind.check(&tables), drafts));
+    tables
+}
+
+/// Like [`parse`], for any database. It fills `declared` and leaves `schema` empty.
 ///
-/// `domain` is a single file or a folder. If the folder has a `mod.rs`, or a file of the same name
-/// beside it, the module tree is read as rustc reads it, and a file without a `mod` declaration
-/// causes a warning. Otherwise every file of the folder is read.
-///
-/// Each struct that derives `Table` is a table. Its name is `prefix` plus the struct name in snake
-/// case, or plus `#[dd(name = "…")]`. [`ATTRIBUTES`] lists the attributes. Errors in the structs
-/// are collected in [`Parsed::diagnostics`].
-///
-/// # Errors
-///
-/// There is no such folder or file, or it can't be read.
-pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
+/// A table with a namespace is `namespace.name` in [`Parsed::places`].
+#[doc(hidden)]
+pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseError> {
     let mut reader = reader::Reader::new(domain, files::Syntax::Discard)?;
     let structs = reader.tables();
-    let drafts = table::assemble(&mut reader, &structs, prefix);
-    check::check(&drafts, &mut reader.problems);
+    let mut drafts = table::assemble(&mut reader, &structs, prefix);
+    let declared = check(&mut drafts, kind, &mut reader.problems);
     // The block moves the whole reader, so that only `structs` still refers to the structs.
     let reader::Reader { mut modules, problems, .. } = { reader };
-    let mut places = BTreeMap::new();
-    let mut tables = Vec::new();
     let found = problem::locate_all(problems, &mut modules);
-    let spans: Vec<_> = drafts.iter().map(|draft| draft.place.locate(&modules)).collect();
+    let names: Vec<_> = declared.iter().map(|table| table.full_name().to_string()).collect();
+    let spans: Vec<_> = structs.iter().map(|(_, it)| it.place.locate(&modules)).collect();
     let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
     let files: BTreeSet<PathBuf> = modules.ids().filter_map(path).collect();
     let mut sites = BTreeMap::new();
-    for ((draft, span), (_, structure)) in drafts.iter().zip(&spans).zip(&structs) {
-        let Some(file) = path(draft.place.module) else { continue };
+    for ((name, span), (_, structure)) in names.iter().zip(&spans).zip(&structs) {
+        let Some(file) = path(structure.place.module) else { continue };
         let fields =
             structure.columns().map(|(field, column)| (field.to_owned(), column.to_owned()));
-        let (at, ident) = (span.range().start, draft.ident.clone());
-        sites.insert(draft.table.name.clone(), Site { file, at, ident, fields: fields.collect() });
+        let (at, ident) = (span.range().start, structure.ident.clone());
+        sites.insert(name.clone(), Site { file, at, ident, fields: fields.collect() });
     }
     parallel::discard(structs);
     let diagnostics = Diagnostics::new(modules.sources, found);
-    for (draft, span) in drafts.into_iter().zip(spans) {
-        places.insert(draft.table.name.clone(), diagnostics.locate(span));
-        tables.push(draft.table);
-    }
-    let schema = Schema { tables, views: Vec::new() };
-    Ok(Parsed { schema, places, diagnostics, sites, files: files.into_iter().collect() })
+    parallel::discard(drafts);
+    let places =
+        names.into_iter().zip(spans.into_iter().map(|it| diagnostics.locate(it))).collect();
+    let files = files.into_iter().collect();
+    Ok(Parsed { schema: Schema::default(), declared, places, diagnostics, sites, files })
 }

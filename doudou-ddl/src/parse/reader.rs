@@ -13,7 +13,6 @@ use super::files::{self, ParseError, Syntax};
 use super::manifest;
 use super::problem::{Problem, SourceSpan};
 use super::settings::Settings;
-use crate::model::Mapping;
 
 /// The parser state: modules, parsed structs and diagnostics.
 pub(super) struct Reader {
@@ -23,7 +22,7 @@ pub(super) struct Reader {
     pub(super) problems: Vec<Problem>,
     /// The structs that an error has already named as not being tables.
     pub(super) reported: BTreeSet<ItemId>,
-    pub(super) mapping: Mapping,
+    pub(super) has_wide_columns: bool,
     definitions: BTreeMap<ItemId, Definition>,
     structs: BTreeMap<ItemId, Arc<Struct>>,
     /// The names of the dependencies that export `Table`, which may be renamed.
@@ -74,7 +73,7 @@ impl Reader {
             named,
             problems: Vec::new(),
             reported: BTreeSet::new(),
-            mapping: manifest::mapping(domain),
+            has_wide_columns: manifest::has_wide_columns(domain),
             definitions,
             structs: BTreeMap::new(),
             derive_crates,
@@ -135,9 +134,10 @@ impl Reader {
         let members = members.into_iter().filter_map(|member| match member {
             MemberSyntax::Column(field) => Some(Member::Column(field)),
             MemberSyntax::Embed(path, place) => Some(Member::Embed(self.embedded(&path)?, place)),
-            MemberSyntax::Unresolved(field, ty) => {
-                let rust = self.rust_type(&ty, field.needs_column_type(), 0);
-                Some(Member::Column(field.finish(rust, self.mapping, &mut self.problems)))
+            MemberSyntax::Unresolved(mut field, ty) => {
+                let rust = self.rust_type(&ty, field.needs_rust_type(), 0);
+                field.finish(rust, &mut self.problems);
+                Some(Member::Column(field))
             }
         });
         let members: Vec<Member> = members.collect();

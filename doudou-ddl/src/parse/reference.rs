@@ -1,30 +1,30 @@
 //! Parses the foreign key attributes `references`, `fk` and `foreign_key`.
 
 use doudou_build::syntax::{ModuleId, ident_text};
-use proc_macro2::{TokenStream, TokenTree};
+use doudou_schema::declared::{Action, ForeignKey};
+use proc_macro2::TokenTree;
 
-use super::index::{KeySyntax, part};
+use super::index::defer;
+use super::key_part;
 use super::problem::{Declared, Problem, SourceSpan};
 use super::registry::unknown_option;
-use super::sql::action;
-use super::syntax::{Item, Value, extent, items, split, text};
-use crate::model::Action;
+use super::spans::Spans;
+use super::syntax::{Item, Value, extent, items, items_of, split, text};
 
 /// A foreign key declaration before its names are resolved.
 #[derive(Debug, Clone)]
 pub(super) struct ReferenceSyntax {
-    pub(super) place: SourceSpan,
-    pub(super) name: Option<Declared<String>>,
+    /// The options, and the stated namespace of the parent.
+    pub(super) key: ForeignKey,
+    pub(super) spans: Spans,
     /// The referencing columns, by column or field name. Empty if the attribute is on a field.
     pub(super) columns: Vec<Declared<String>>,
     pub(super) target: Target,
     pub(super) references: Vec<Declared<String>>,
-    pub(super) database: Option<String>,
-    pub(super) on_delete: Option<Declared<Action>>,
-    pub(super) on_update: Option<Declared<Action>>,
+    pub(super) on_delete_sets: Vec<Declared<String>>,
 }
 
-/// The referenced table.
+/// A table that an attribute names.
 #[derive(Debug, Clone)]
 pub(super) enum Target {
     /// The path of the table's struct.
@@ -35,16 +35,12 @@ pub(super) enum Target {
 
 impl ReferenceSyntax {
     fn new(place: SourceSpan, target: Target) -> Self {
-        Self {
-            place,
-            name: None,
-            columns: Vec::new(),
-            target,
-            references: Vec::new(),
-            database: None,
-            on_delete: None,
-            on_update: None,
-        }
+        let mut spans = Spans::new(place);
+        let (Target::Struct(Declared { place, .. }) | Target::Table(Declared { place, .. })) =
+            &target;
+        spans.set("references", *place);
+        let [columns, references, on_delete_sets] = Default::default();
+        Self { key: ForeignKey::default(), spans, columns, target, references, on_delete_sets }
     }
 
     /// Reads `references(Dept.id, on_delete = "cascade")`.
@@ -68,9 +64,7 @@ impl ReferenceSyntax {
             return None;
         };
         let mut reference = Self { references: vec![column], ..Self::new(place, target) };
-        let rest =
-            pieces.into_iter().flat_map(|piece| piece.into_iter().chain([comma()])).collect();
-        for option in items(module, rest, problems) {
+        for option in items_of(module, pieces, problems) {
             reference.read_option(item, &option, problems);
         }
         Some(reference)
@@ -100,7 +94,7 @@ impl ReferenceSyntax {
         reference.references.push(column.unwrap_or(id));
         for option in rest {
             match &*option.name {
-                "constraint" => reference.name = option.text(problems),
+                "constraint" => reference.read_name(&option, problems),
                 "name" => unknown_option(&item.name, &option, &[], problems),
                 _ => reference.read_option(item, &option, problems),
             }
@@ -120,7 +114,7 @@ impl ReferenceSyntax {
         for option in items(module, group.stream(), problems) {
             match (&*option.name, &option.value) {
                 ("columns", Value::List(group)) => {
-                    columns = column_names(module, group.stream(), problems);
+                    columns = key_part::names_of(module, split(group.stream()), problems);
                 }
                 ("references", Value::List(group)) => {
                     let tokens: Vec<_> = group.stream().into_iter().collect();
@@ -146,24 +140,47 @@ impl ReferenceSyntax {
         Some(reference)
     }
 
+    fn read_name(&mut self, option: &Item, problems: &mut Vec<Problem>) {
+        let Some(name) = option.text(problems) else { return };
+        (self.key.is_named, self.key.name) = (true, name.value);
+        self.spans.set("name", name.place);
+    }
+
     fn read_option(&mut self, item: &Item, option: &Item, problems: &mut Vec<Problem>) {
-        let mut read_action = || {
-            let declared = option.text(problems)?;
-            let value = action(&declared, problems)?;
-            Some(Declared { value, place: declared.place })
-        };
+        let key = &mut self.key;
+        self.spans.record(option);
         match &*option.name {
-            "on_delete" => self.on_delete = read_action(),
-            "on_update" => self.on_update = read_action(),
-            "name" => self.name = option.text(problems),
-            "database" => self.database = option.text(problems).map(|declared| declared.value),
+            "name" => self.read_name(option, problems),
+            "on_delete" => key.on_delete = action(option, problems),
+            "on_delete_sets" => self.on_delete_sets = key_part::names(option, problems),
+            "on_update" => key.on_update = action(option, problems),
+            "database" | "schema" => key.parent.namespace = option.string(problems),
+            "match_full" => key.match_full = option.flag(problems),
+            "deferrable" | "deferred" => defer(&mut key.deferral, option, problems),
+            "not_valid" => key.not_valid = option.flag(problems),
+            "not_enforced" => key.not_enforced = option.flag(problems),
             _ => unknown_option(&item.name, option, &[], problems),
         }
     }
 }
 
-fn comma() -> TokenTree {
-    TokenTree::Punct(proc_macro2::Punct::new(',', proc_macro2::Spacing::Alone))
+/// Parses the referential action of `ON DELETE` or `ON UPDATE`.
+fn action(option: &Item, problems: &mut Vec<Problem>) -> Option<Action> {
+    let declared = option.text(problems)?;
+    let words = declared.value.replace('_', " ").to_ascii_uppercase();
+    let actions =
+        [Action::Restrict, Action::NoAction, Action::Cascade, Action::SetNull, Action::SetDefault];
+    let found = actions.into_iter().find(|action| action.as_sql() == words);
+    if found.is_none() {
+        problems.push(
+            Problem::error(
+                declared.place,
+                format!("unknown foreign key action `{}`", declared.value),
+            )
+            .help("write one of `cascade`, `restrict`, `set null`, `no action`, `set default`"),
+        );
+    }
+    found
 }
 
 /// Parses `Dept.id`, `super::Dept.id` or `"dept"."id"`.
@@ -180,32 +197,12 @@ fn table_of(
     problems: &mut Vec<Problem>,
 ) -> Option<(Target, Vec<Declared<String>>)> {
     let Some(TokenTree::Group(group)) = tokens.pop() else { return None };
-    let columns = column_names(module, group.stream(), problems);
+    let columns = key_part::names_of(module, split(group.stream()), problems);
     Some((target(module, &tokens)?, columns)).filter(|(_, columns)| !columns.is_empty())
 }
 
-fn column_names(
-    module: ModuleId,
-    tokens: TokenStream,
-    problems: &mut Vec<Problem>,
-) -> Vec<Declared<String>> {
-    let mut names = Vec::new();
-    for piece in split(tokens) {
-        let Some(part) = part(module, &piece, problems) else { continue };
-        match part.key {
-            KeySyntax::Name(value) if part.prefix.is_none() && !part.descending => {
-                names.push(Declared { value, place: part.place });
-            }
-            _ => {
-                problems.push(Problem::error(part.place, "a foreign key takes plain column names"));
-            }
-        }
-    }
-    names
-}
-
 /// Parses a struct path or a quoted table name.
-fn target(module: ModuleId, tokens: &[TokenTree]) -> Option<Target> {
+pub(super) fn target(module: ModuleId, tokens: &[TokenTree]) -> Option<Target> {
     if let Some(declared) = text(module, tokens) {
         return Some(Target::Table(declared));
     }

@@ -49,10 +49,26 @@ const INDEX: &[&str] = &[
     "invisible",
     "key_block_size",
     "parser",
+    "where",
+    "include",
+    "collation",
+    "ops",
+    "nulls_first",
+    "nulls_last",
+    "options",
+    "nulls_not_distinct",
+    "constraint",
+    "deferrable",
+    "deferred",
 ];
 
-/// The options of a foreign key.
-const REFERENCE: &[&str] = &["name", "on_delete", "on_update", "database"];
+/// Lists the given options and those that every foreign key has.
+macro_rules! reference {
+    ($($own:literal),*) => {
+        &[$($own,)* "on_delete", "on_update", "database", "schema", "deferrable", "deferred", "on_delete_sets",
+          "match_full", "not_valid", "not_enforced"]
+    };
+}
 
 /// The items of `#[dd(…)]`.
 pub const ATTRIBUTES: &[AttributeSpec] = &[
@@ -82,13 +98,25 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "skip",
         "On a struct: no table of its own, its fields are only embedded. On a field: no column.",
     ),
+    spec(
+        "schema",
+        STRUCT,
+        "schema = \"auth\"",
+        "PostgreSQL: the schema of the table. Default: the connection's own.",
+    ),
+    spec(
+        "unlogged",
+        STRUCT,
+        "unlogged",
+        "PostgreSQL: writes are faster, but a crash empties the table.",
+    ),
     spec("engine", STRUCT, "engine = \"MyISAM\"", "The storage engine."),
     spec("row_format", STRUCT, "row_format = \"COMPRESSED\"", "The format of the rows."),
     spec(
         "options",
         STRUCT,
         "options = \"KEY_BLOCK_SIZE=8\"",
-        "Any further options of the table, as SQL.",
+        "Any further options or storage parameters of the table, as SQL.",
     ),
     spec(
         "partition_by",
@@ -96,12 +124,31 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "partition_by = \"HASH (id) PARTITIONS 4\"",
         "The partitioning, as SQL; `\"\"` removes it. If omitted, existing partitions are kept.",
     ),
+    spec(
+        "partition_of",
+        STRUCT,
+        "partition_of(Parent, values = \"FROM (1) TO (10)\")",
+        "PostgreSQL: the table is a partition. The struct needs no fields.",
+    ),
+    spec(
+        "inherits",
+        STRUCT,
+        "inherits(Parent)",
+        "PostgreSQL: the tables that this one inherits from.",
+    ),
+    list(
+        "exclude",
+        STRUCT,
+        "exclude(name = \"x\", sql = \"USING gist (room WITH =, days WITH &&)\")",
+        "PostgreSQL: an exclusion constraint.",
+        &["name", "sql"],
+    ),
     list(
         "foreign_key",
         STRUCT,
         "foreign_key(columns(a, b), references(Other(x, y)), on_delete = \"cascade\")",
         "A foreign key over several columns. A struct names its table, `\"text\"` a table without its prefix.",
-        &["name", "columns", "references", "on_delete", "on_update", "database"],
+        reference!("name", "columns", "references"),
     ),
     list(
         "pk",
@@ -125,9 +172,20 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         BOTH,
         "check = \"a > 0\"; on a struct check(name = \"x\", expr = \"a < b\", not_enforced)",
         "A condition that every row meets.",
-        &["name", "expr", "not_enforced"],
+        &["name", "expr", "not_enforced", "not_valid", "no_inherit"],
     ),
-    spec("auto", FIELD, "auto", "`AUTO_INCREMENT`."),
+    spec(
+        "auto",
+        FIELD,
+        "auto, auto = \"always\", auto = \"serial\"",
+        "The database numbers the rows. On PostgreSQL the column is an identity, one that inserts can't set, or a serial.",
+    ),
+    spec(
+        "sequence",
+        FIELD,
+        "sequence = \"INCREMENT BY 2\"",
+        "PostgreSQL: the options of an `auto` column's sequence, as SQL.",
+    ),
     spec(
         "deleted",
         FIELD,
@@ -176,14 +234,14 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         FIELD,
         "references(Dept.id, name = \"x\", on_delete = \"cascade\")",
         "A foreign key. `Dept` is the table of that struct, `\"dept\".\"id\"` a table without its prefix.",
-        REFERENCE,
+        reference!("name"),
     ),
     list(
         "fk",
         FIELD,
         "fk(table = \"dept\", column = \"id\", constraint = \"x\", on_delete = \"cascade\")",
         "A foreign key, as go-doudou writes it; `column` defaults to `id`.",
-        &["table", "column", "constraint", "on_delete", "on_update", "database"],
+        reference!("table", "column", "constraint"),
     ),
     spec(
         "embed",

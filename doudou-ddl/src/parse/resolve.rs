@@ -7,6 +7,7 @@ use super::names::snake_case;
 use super::problem::{Declared, Problem};
 use super::reader::Reader;
 use super::types::{self, RustType, TypePath, TypeSyntax, refused};
+use doudou_schema::declared::Type;
 
 /// Maximum nesting depth of aliases and transparent structs, which may be cyclic.
 const DEEPEST: usize = 32;
@@ -45,12 +46,18 @@ impl Reader {
         None
     }
 
-    /// Maps a Rust type to a column type. With `suggest`, an unknown name gets a suggestion.
+    /// Finds the values of a Rust type. With `suggest`, an unknown name gets a suggestion.
     pub(super) fn rust_type(&mut self, ty: &TypeSyntax, suggest: bool, depth: usize) -> RustType {
         let path @ TypePath { segments, place, .. } = match ty {
             TypeSyntax::Known(known) => return known.clone(),
             TypeSyntax::Option(inner, place) => {
                 return types::optional(self.rust_type(inner, suggest, depth), *place);
+            }
+            TypeSyntax::List(element, path) => {
+                match self.rust_type(element, false, depth + 1).values {
+                    Ok(Type::List(_)) | Err(_) => path,
+                    Ok(element) => return types::plain(Type::List(Box::new(element))),
+                }
             }
             TypeSyntax::Path(path) => path,
         };
@@ -58,7 +65,7 @@ impl Reader {
             return refused(*place, "this type is recursive", "name another type");
         }
         if let Some(Resolved::Extern(full)) = self.modules.resolve(place.module, segments)
-            && let Some(known) = types::foreign(&full, path, self.mapping)
+            && let Some(known) = types::foreign(&full, path)
         {
             return known;
         }
@@ -70,7 +77,7 @@ impl Reader {
             Kind::Alias(inner) | Kind::Struct(Some(inner)) => {
                 self.rust_type(&inner, suggest, depth + 1)
             }
-            Kind::Enum(Ok(column)) => types::plain(column),
+            Kind::Enum(Ok(values)) => types::plain(values),
             Kind::Enum(Err((message, help))) => refused(*place, message, help),
             Kind::GenericAlias => types::unsupported(*place),
             Kind::Struct(None) => {
@@ -91,6 +98,6 @@ impl Reader {
                 suggest.then(|| self.similar(&path.segments)).flatten(),
                 "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
             );
-        RustType { nullable: false, column: Err(Box::new(problem)) }
+        RustType { nullable: false, values: Err(Box::new(problem)) }
     }
 }

@@ -1,38 +1,52 @@
 //! Parses the attributes of a struct.
 
 use doudou_build::syntax::{ModuleId, docs};
+use doudou_schema::declared::{Check, Exclusion, IndexKind, Table};
 use syn::ItemStruct;
 
 use super::index::{self, IndexSyntax};
-use super::problem::{Declared, Problem, SourceSpan};
-use super::reference::ReferenceSyntax;
+use super::problem::{Problem, SourceSpan};
+use super::reference::{self, ReferenceSyntax};
 use super::registry::{Target, attribute_items, unknown_option};
-use super::sql;
-use super::syntax::{Item, Value, items};
-use crate::model::{Check, TableOptions};
+use super::spans::Spans;
+use super::syntax::{Item, Value, extent, items, items_of};
 
 /// The `#[dd(…)]` attributes of a struct.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Settings {
-    pub(super) name: Option<Declared<String>>,
-    pub(super) rename_from: Option<Declared<String>>,
-    pub(super) options: TableOptions,
-    pub(super) comment: Option<SourceSpan>,
-    pub(super) partitioning: Option<String>,
+    /// The properties that name no column and no other table. Names lack their prefix.
+    pub(super) table: Table,
+    pub(super) spans: Spans,
+    pub(super) name: Option<String>,
     pub(super) primary_key: Option<IndexSyntax>,
     pub(super) indexes: Vec<IndexSyntax>,
     pub(super) foreign_keys: Vec<ReferenceSyntax>,
-    pub(super) checks: Vec<Declared<Check>>,
+    /// The source of each of `table.checks`.
+    pub(super) checks: Vec<Spans>,
+    /// The parent, and the values that the partition holds.
+    pub(super) partition_of: Option<(reference::Target, String)>,
+    pub(super) inherits: Vec<reference::Target>,
     /// Whether the struct is only embedded and has no table.
     pub(super) skip: bool,
 }
 
 impl Settings {
     pub(super) fn read(module: ModuleId, item: &ItemStruct, problems: &mut Vec<Problem>) -> Self {
-        let mut settings = Self::default();
+        let mut settings = Self {
+            table: Table { comment: docs(&item.attrs), ..Table::default() },
+            spans: Spans::new(SourceSpan::new(module, item.ident.span())),
+            name: None,
+            primary_key: None,
+            indexes: Vec::new(),
+            foreign_keys: Vec::new(),
+            checks: Vec::new(),
+            partition_of: None,
+            inherits: Vec::new(),
+            skip: false,
+        };
         let items = attribute_items(module, &item.attrs, Target::Struct, problems);
         if let Some(skip) = items.iter().find(|item| item.name == "skip") {
-            settings.skip = skip.flag(problems).is_some();
+            settings.skip = skip.flag(problems);
             if let Some(other) = items.iter().find(|item| item.name != "skip") {
                 problems.push(
                     Problem::error(
@@ -45,14 +59,7 @@ impl Settings {
             }
             return settings;
         }
-        // `options` is applied last, to detect conflicts with the other attributes.
-        let (last, first): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.name == "options");
-        for item in first.into_iter().chain(last) {
-            settings.read_item(item, problems);
-        }
-        if settings.comment.is_none() && settings.options.comment.is_empty() {
-            settings.options.comment = docs(&item.attrs);
-        }
+        items.iter().for_each(|item| settings.read_item(item, problems));
         settings
     }
 
@@ -60,94 +67,129 @@ impl Settings {
         if let Some(kind) = index::kind(&item.name) {
             let Some(read) = IndexSyntax::on_struct(item, kind, problems) else { return };
             match (kind, &self.primary_key) {
-                (crate::model::IndexKind::Primary, Some(first)) => problems.push(
-                    Problem::error(read.place, "a table can have only one primary key")
-                        .also(first.place, "the first"),
+                (IndexKind::Primary, Some(first)) => problems.push(
+                    Problem::error(read.spans.whole, "a table can have only one primary key")
+                        .also(first.spans.whole, "the first"),
                 ),
-                (crate::model::IndexKind::Primary, None) => self.primary_key = Some(read),
+                (IndexKind::Primary, None) => self.primary_key = Some(read),
                 _ => self.indexes.push(read),
             }
             return;
         }
-        let text = |problems: &mut Vec<Problem>| item.text(problems).map(|declared| declared.value);
+        let table = &mut self.table;
+        self.spans.record(item);
         match &*item.name {
-            "name" => self.name = item.text(problems),
-            "rename_from" => self.rename_from = item.text(problems),
-            "comment" => {
-                self.options.comment = text(problems).unwrap_or_default();
-                self.comment = Some(item.value_place());
-            }
-            "engine" => self.options.engine = text(problems),
-            "charset" => self.options.charset = text(problems),
-            "collation" => self.options.collation = text(problems),
-            "row_format" => {
-                self.options.row_format = text(problems).map(|format| format.to_ascii_uppercase());
-            }
-            "options" => {
-                let Some(declared) = item.text(problems) else { return };
-                if let Some(options) = sql::options(&declared, problems) {
-                    self.add_options(options, declared.place, problems);
+            "name" => self.name = item.string(problems),
+            "schema" => table.namespace = item.string(problems),
+            "rename_from" => table.renamed_from = item.string(problems),
+            "comment" => table.comment = item.string(problems).unwrap_or_default(),
+            "engine" => table.engine = item.string(problems),
+            "charset" => table.charset = item.string(problems),
+            "collation" => table.collation = item.string(problems),
+            "row_format" => table.row_format = item.string(problems),
+            "options" => table.options = item.string(problems),
+            "unlogged" => table.is_unlogged = item.flag(problems),
+            "partition_by" => table.partition_by = item.string(problems),
+            "partition_of" => self.partition_of = partition_of(item, problems),
+            "inherits" => {
+                for piece in item.list("Parent", problems) {
+                    self.inherits.extend(parent(item, &piece, problems));
                 }
             }
-            "partition_by" => {
-                let declared = item.text(problems);
-                self.partitioning =
-                    declared.and_then(|declared| sql::partitioning(&declared, problems));
-            }
+            "exclude" => table.exclusions.extend(exclusion(item, problems)),
             "foreign_key" => self.foreign_keys.extend(ReferenceSyntax::foreign_key(item, problems)),
-            "check" => self.checks.extend(check(item, problems)),
+            "check" => {
+                let Some((check, spans)) = check(item, problems) else { return };
+                table.checks.push(check);
+                self.checks.push(spans);
+            }
             _ => {}
         }
     }
+}
 
-    /// Applies `options`. An option that another attribute already sets is an error.
-    fn add_options(&mut self, read: TableOptions, place: SourceSpan, problems: &mut Vec<Problem>) {
-        let own = &mut self.options;
-        for (name, mine, theirs) in [
-            ("engine", &mut own.engine, read.engine),
-            ("charset", &mut own.charset, read.charset),
-            ("collation", &mut own.collation, read.collation),
-            ("row_format", &mut own.row_format, read.row_format),
-        ] {
-            if theirs.is_some() && mine.is_some() {
-                problems.push(
-                    Problem::error(place, format!("`options` and `{name}` set the same option"))
-                        .help("keep one of the two"),
-                );
-            }
-            *mine = mine.take().or(theirs);
-        }
-        if !read.comment.is_empty() {
-            own.comment = read.comment;
-            self.comment = Some(place);
-        }
-        own.more = read.more;
+/// Returns the options in the brackets of an item.
+fn options(item: &Item, problems: &mut Vec<Problem>) -> Vec<Item> {
+    match &item.value {
+        Value::List(group) => items(item.place.module, group.stream(), problems),
+        _ => Vec::new(),
     }
 }
 
 /// Parses `check(name = "x", expr = "a < b", not_enforced)` or `check = "a < b"`.
-fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<Declared<Check>> {
-    let mut check = Check { name: None, expression: String::new(), enforced: true, column: None };
+fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<(Check, Spans)> {
+    let (mut check, mut spans, mut sql) = (Check::default(), Spans::new(item.place), None);
     if let Value::Assigned(_) = &item.value {
-        let declared = item.text(problems)?;
-        check.expression = sql::expression(&declared, problems)?;
-        return Some(Declared { value: check, place: item.place });
+        sql = Some(item.text(problems)?);
     }
-    let mut declared = None;
-    if let Value::List(group) = &item.value {
-        for option in items(item.place.module, group.stream(), problems) {
-            match &*option.name {
-                "name" => check.name = option.text(problems).map(|declared| declared.value),
-                "expr" => declared = Some(option.text(problems)?),
-                "not_enforced" => check.enforced = option.flag(problems).is_none(),
-                _ => unknown_option(&item.name, &option, &[], problems),
-            }
+    for option in options(item, problems) {
+        match &*option.name {
+            "name" => check.name = option.string(problems),
+            "expr" => sql = Some(option.text(problems)?),
+            "not_enforced" => check.not_enforced = option.flag(problems),
+            "not_valid" => check.not_valid = option.flag(problems),
+            "no_inherit" => check.no_inherit = option.flag(problems),
+            _ => unknown_option(&item.name, &option, &[], problems),
         }
     }
-    let Some(declared) = declared else {
+    let Some(sql) = sql else {
         item.refuse("has no condition", "write `check(name = \"x\", expr = \"a > 0\")`", problems);
         return None;
     };
-    check.expression = sql::expression(&declared, problems)?;
-    Some(Declared { value: check, place: item.place })
+    spans.set("expr", sql.place);
+    Some((Check { expression: sql.value, ..check }, spans))
+}
+
+/// Parses `exclude(name = "x", sql = "USING gist (…)")`.
+fn exclusion(item: &Item, problems: &mut Vec<Problem>) -> Option<Exclusion> {
+    let (mut name, mut definition) = (None, None);
+    for option in options(item, problems) {
+        match &*option.name {
+            "name" => name = Some(option.string(problems)?),
+            "sql" => definition = Some(option.string(problems)?),
+            _ => unknown_option(&item.name, &option, &[], problems),
+        }
+    }
+    if name.is_none() || definition.is_none() {
+        let help =
+            "write `exclude(name = \"x\", sql = \"USING gist (room WITH =, days WITH &&)\")`";
+        item.refuse("needs `name` and `sql`", help, problems);
+    }
+    Some(Exclusion { name: name?, definition: definition? })
+}
+
+/// Parses `partition_of(Parent, values = "FROM (1) TO (10)")`.
+fn partition_of(item: &Item, problems: &mut Vec<Problem>) -> Option<(reference::Target, String)> {
+    const EXAMPLE: &str = "Parent, values = \"FROM (1) TO (10)\"";
+    let before = problems.len();
+    let mut pieces = item.list(EXAMPLE, problems).into_iter();
+    let parent = pieces.next().and_then(|piece| parent(item, &piece, problems));
+    let mut values = None;
+    for option in items_of(item.place.module, pieces.collect(), problems) {
+        match &*option.name {
+            "values" => values = option.string(problems),
+            _ => option.refuse("is unknown here", "`partition_of` takes only `values`", problems),
+        }
+    }
+    if values.is_none() && problems.len() == before {
+        let help = format!("write `partition_of({EXAMPLE})`, or `values = \"DEFAULT\"`");
+        item.refuse("needs a parent and `values`", &help, problems);
+    }
+    parent.zip(values)
+}
+
+fn parent(
+    item: &Item,
+    piece: &[proc_macro2::TokenTree],
+    problems: &mut Vec<Problem>,
+) -> Option<reference::Target> {
+    let target = reference::target(item.place.module, piece);
+    if target.is_none() {
+        let place = extent(item.place.module, piece, item.place);
+        problems.push(
+            Problem::error(place, "expected a table")
+                .help("name its struct, or write its name in quotes"),
+        );
+    }
+    target
 }

@@ -13,6 +13,7 @@ use super::syntax::{metas, split};
 pub(super) struct Container {
     pub(super) rename_all: Option<RenameRule>,
     pub(super) transparent: bool,
+    pub(super) type_name: Option<String>,
 }
 
 /// The sqlx attributes of a field or a variant.
@@ -35,6 +36,7 @@ pub(super) fn container(attributes: &[Attribute]) -> Container {
                     RenameRule::ALL.into_iter().find(|(text, _)| Some(*text) == value.as_deref());
                 container.rename_all = rule.map(|(_, rule)| rule);
             }
+            "type_name" => container.type_name = value,
             "transparent" => container.transparent = true,
             _ => {}
         }

@@ -52,8 +52,17 @@ pub(super) fn items(
     tokens: TokenStream,
     problems: &mut Vec<Problem>,
 ) -> Vec<Item> {
+    items_of(module, split(tokens), problems)
+}
+
+/// Like [`items`], for tokens that are split already.
+pub(super) fn items_of(
+    module: ModuleId,
+    pieces: Vec<Vec<TokenTree>>,
+    problems: &mut Vec<Problem>,
+) -> Vec<Item> {
     let mut items = Vec::new();
-    for piece in split(tokens) {
+    for piece in pieces {
         match item(module, piece) {
             Ok(item) => items.push(item),
             Err(place) => problems.push(
@@ -163,8 +172,23 @@ impl Item {
         found
     }
 
+    /// Like [`text`](Self::text), without the span.
+    pub(super) fn string(&self, problems: &mut Vec<Problem>) -> Option<String> {
+        self.text(problems).map(|declared| declared.value)
+    }
+
+    /// Expects the form `name(a, b)`, and returns the pieces between the commas.
+    pub(super) fn list(&self, example: &str, problems: &mut Vec<Problem>) -> Vec<Vec<TokenTree>> {
+        if let Value::List(group) = &self.value {
+            return split(group.stream());
+        }
+        let help = format!("write `{}({example})`", self.name);
+        self.refuse("takes names in brackets", &help, problems);
+        Vec::new()
+    }
+
     /// Expects the form `name = 8`.
-    pub(super) fn number(&self, problems: &mut Vec<Problem>) -> Option<Declared<u32>> {
+    pub(super) fn number(&self, problems: &mut Vec<Problem>) -> Option<u32> {
         let found = match &self.value {
             Value::Assigned(tokens) => number(tokens),
             _ => None,
@@ -172,16 +196,16 @@ impl Item {
         if found.is_none() {
             self.refuse("takes a whole number", &format!("write `{} = 1`", self.name), problems);
         }
-        found.map(|value| Declared { value, place: self.value_place() })
+        found
     }
 
-    /// Expects a name without a value.
-    pub(super) fn flag(&self, problems: &mut Vec<Problem>) -> Option<SourceSpan> {
-        if matches!(self.value, Value::Nothing) {
-            return Some(self.place);
+    /// Expects a name without a value, and returns whether it is one.
+    pub(super) fn flag(&self, problems: &mut Vec<Problem>) -> bool {
+        let is_flag = matches!(self.value, Value::Nothing);
+        if !is_flag {
+            self.refuse("takes no value", &format!("write `{}` alone", self.name), problems);
         }
-        self.refuse("takes no value", &format!("write `{}` alone", self.name), problems);
-        None
+        is_flag
     }
 
     /// Reports a value of the wrong form.

@@ -1,22 +1,23 @@
-//! Maps Rust types to column types.
+//! Finds out which values a Rust type holds.
 
 use doudou_build::syntax::{ModuleId, hold, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
 use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type};
 
+use super::names::snake_case;
 use super::problem::{Problem, SourceSpan};
 use super::sqlx;
 use super::syntax::{metas, split};
-use crate::model::{ColumnType, IntegerKind, Mapping};
+use doudou_schema::declared::{self, TableName};
 
-/// The column type and nullability of a Rust type.
+/// The values of a Rust type.
 #[derive(Debug, Clone)]
 pub(super) struct RustType {
     /// Whether the type is an `Option`.
     pub(super) nullable: bool,
-    /// The column's type, or why there is none.
-    pub(super) column: Result<ColumnType, Box<Problem>>,
+    /// The other values, or why no column can hold them.
+    pub(super) values: Result<declared::Type, Box<Problem>>,
 }
 
 /// Supported type names, used for suggestions.
@@ -49,6 +50,7 @@ pub(super) const KNOWN: &[&str] = &[
     "Duration",
     "MySqlTime",
     "Uuid",
+    "IpAddr",
     "Value",
     "Json",
 ];
@@ -58,6 +60,8 @@ pub(super) const KNOWN: &[&str] = &[
 pub(super) enum TypeSyntax {
     Known(RustType),
     Option(Box<Self>, SourceSpan),
+    /// `Vec<T>`: the element, and the whole path.
+    List(Box<Self>, TypePath),
     Path(TypePath),
 }
 
@@ -91,17 +95,23 @@ impl TypeSyntax {
                 inner => Self::Option(Box::new(inner), place),
             },
             ("Box", Some(inner)) if is_named(inner, "str") => {
-                Self::Known(plain(ColumnType::Varchar(255)))
+                Self::Known(plain(declared::Type::Text))
             }
             ("Box", Some(inner)) => Self::read(module, inner),
-            ("Vec", Some(inner)) if is_named(inner, "u8") => Self::Known(plain(BLOB)),
-            _ => Self::Path(TypePath {
-                segments,
-                place,
-                has_argument: argument.is_some(),
-                has_known_zone: argument
-                    .is_some_and(|it| is_last(it, "Utc") || is_last(it, "Local")),
-            }),
+            ("Vec", Some(inner)) if is_named(inner, "u8") => {
+                Self::Known(plain(declared::Type::Bytes))
+            }
+            _ => {
+                let element = argument.filter(|_| name == "Vec");
+                let has_known_zone =
+                    argument.is_some_and(|it| is_last(it, "Utc") || is_last(it, "Local"));
+                let path =
+                    TypePath { segments, place, has_argument: argument.is_some(), has_known_zone };
+                match element {
+                    Some(element) => Self::List(Box::new(Self::read(module, element)), path),
+                    None => Self::Path(path),
+                }
+            }
         }
     }
 }
@@ -137,10 +147,8 @@ pub(super) fn place_of(module: ModuleId, ty: &Type) -> SourceSpan {
     SourceSpan::new(module, start.join(end).unwrap_or(start))
 }
 
-const BLOB: ColumnType = ColumnType::Blob(crate::model::Size::Normal);
-
-pub(super) fn plain(column: ColumnType) -> RustType {
-    RustType { nullable: false, column: Ok(column) }
+pub(super) fn plain(values: declared::Type) -> RustType {
+    RustType { nullable: false, values: Ok(values) }
 }
 
 pub(super) fn refused(
@@ -148,7 +156,7 @@ pub(super) fn refused(
     message: impl Into<String>,
     help: impl Into<String>,
 ) -> RustType {
-    RustType { nullable: false, column: Err(Box::new(Problem::error(place, message).help(help))) }
+    RustType { nullable: false, values: Err(Box::new(Problem::error(place, message).help(help))) }
 }
 
 /// Returns the first generic type argument of a path: `T` in `Vec<T>`.
@@ -167,57 +175,45 @@ fn is_named(ty: &Type, name: &str) -> bool {
 }
 
 /// Maps primitive and prelude types.
-fn primitive(name: &str) -> Option<ColumnType> {
+fn primitive(name: &str) -> Option<declared::Type> {
     Some(match name {
-        "bool" => ColumnType::BOOL,
-        "f32" | "f64" => ColumnType::Float {
-            double: name == "f64",
-            digits: None,
-            unsigned: false,
-            zerofill: false,
-        },
-        "String" => ColumnType::Varchar(255),
-        "char" => ColumnType::Char(1),
+        "bool" => declared::Type::Bool,
+        "f32" => declared::Type::Float,
+        "f64" => declared::Type::Double,
+        "String" => declared::Type::Text,
+        "char" => declared::Type::Char,
         _ => return integer(name),
     })
 }
 
 /// Maps an integer type or an enum's `repr`.
-fn integer(name: &str) -> Option<ColumnType> {
-    let kind = match name.get(1..)? {
-        "8" => IntegerKind::Tiny,
-        "16" => IntegerKind::Small,
-        "32" => IntegerKind::Int,
-        "64" => IntegerKind::Big,
-        _ => return None,
+fn integer(name: &str) -> Option<declared::Type> {
+    let (sign @ ("i" | "u"), bits @ ("8" | "16" | "32" | "64")) = name.split_at_checked(1)? else {
+        return None;
     };
-    match name.get(..1)? {
-        "i" => Some(ColumnType::integer(kind, false)),
-        "u" => Some(ColumnType::integer(kind, true)),
-        _ => None,
-    }
+    Some(declared::Type::Int { bits: bits.parse().ok()?, unsigned: sign == "u" })
 }
 
 /// Maps a supported type of another crate by its unqualified name.
-pub(super) fn foreign(full: &[String], path: &TypePath, mapping: Mapping) -> Option<RustType> {
+pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
+    use declared::Type::*;
     let (name, place) = (full.last()?, path.place);
     Some(plain(match &**name {
-        "String" => ColumnType::Varchar(255),
-        "Decimal" => mapping.decimal(),
-        "NaiveDate" | "Date" => ColumnType::Date,
-        "NaiveTime" | "Time" | "TimeDelta" | "Duration" | "MySqlTime" => mapping.time(),
-        "NaiveDateTime" | "PrimitiveDateTime" => mapping.date_time(),
+        "String" => Text,
+        "Decimal" => Decimal,
+        "BigDecimal" => BigDecimal,
+        "NaiveDate" | "Date" => Date,
+        "NaiveTime" | "Time" => Time,
+        "TimeDelta" | "Duration" | "MySqlTime" => Duration,
+        "NaiveDateTime" | "PrimitiveDateTime" => DateTime,
         "DateTime" if path.has_argument && !path.has_known_zone => {
             let help = "write `DateTime<Utc>`: the server doesn't store time zones";
             return Some(refused(place, "a `DateTime` of this zone can't be a column", help));
         }
-        "DateTime" | "OffsetDateTime" | "UtcDateTime" => mapping.instant(),
-        "Uuid" => ColumnType::Binary(16),
-        "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => ColumnType::Json,
-        "BigDecimal" => {
-            let message = "a `BigDecimal` needs an explicit precision";
-            return Some(refused(place, message, "say it: `#[dd(type = \"decimal(38,10)\")]`"));
-        }
+        "DateTime" | "OffsetDateTime" | "UtcDateTime" => Instant,
+        "Uuid" => Uuid,
+        "IpAddr" => Address,
+        "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => Json,
         "isize" | "usize" => {
             let fixed = if name == "isize" { "i64" } else { "u64" };
             let message = format!("`{name}` has a platform-dependent size");
@@ -238,8 +234,10 @@ pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
     sqlx::container(&item.attrs).transparent.then_some(&only.ty)
 }
 
-/// The column type of an enum, or an error message and its help.
-pub(super) type EnumType = Result<ColumnType, (String, &'static str)>;
+/// The values of an enum, or an error message and its help.
+///
+/// The name of its type is in the form that [`with_prefix`](super::names::with_prefix) takes.
+pub(super) type EnumType = Result<declared::Type, (String, &'static str)>;
 
 pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
     let refuse = |message, help| Err((message, help));
@@ -249,7 +247,7 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
         return integer(&repr)
             .map_or_else(|| refuse(format!("an enum of `{repr}` can't be a column"), help), Ok);
     }
-    let rule = sqlx::container(&item.attrs).rename_all;
+    let sqlx::Container { rename_all: rule, type_name: stated, .. } = sqlx::container(&item.attrs);
     let mut members = Vec::new();
     for variant in item.variants.iter().filter(|variant| hold(&variant.attrs)) {
         if !variant.fields.is_empty() {
@@ -268,8 +266,27 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
             format!("`{name}` has no variants, so it can't be an `ENUM`"),
             "give it variants",
         ),
-        false => Ok(ColumnType::Enum(members)),
+        false => {
+            let own = || TableName { namespace: None, name: snake_case(&ident_text(name)) };
+            let name = stated.as_deref().map_or_else(own, type_name);
+            Ok(declared::Type::Enum { name, labels: members })
+        }
     }
+}
+
+/// Reads `mood`, `auth.mood` or `"my.schema"."Mood"`. A stated name gets no prefix.
+fn type_name(written: &str) -> TableName {
+    let (mut namespace, mut name, mut is_quoted) = (None, String::new(), false);
+    let mut chars = written.chars().peekable();
+    while let Some(c) = chars.next() {
+        match c {
+            '"' if is_quoted && chars.next_if_eq(&'"').is_some() => name.push(c),
+            '"' => is_quoted = !is_quoted,
+            '.' if !is_quoted => namespace = Some(std::mem::take(&mut name)),
+            _ => name.push(c),
+        }
+    }
+    TableName { namespace, name: format!("={name}") }
 }
 
 /// Returns the type named in `#[repr(…)]`.

@@ -5,15 +5,14 @@
 use std::collections::HashSet;
 
 use super::table::Draft;
-use crate::model::names::fits;
-use crate::model::same_name;
+use doudou_schema::declared::Table;
+use doudou_schema::declared::names::{fits, foreign_key_name, hashed, qualified, same_name};
 
 /// Gives each unnamed index the best of its default names that fits and is free.
-pub(super) fn name_indexes(draft: &mut Draft) {
-    let indexes = draft.table.indexes.iter_mut().zip(&draft.indexes);
-    let (named, unnamed): (Vec<_>, Vec<_>) = indexes.partition(|(_, spans)| spans.is_named);
-    let mut taken: HashSet<_> = named.iter().map(|(index, _)| index.name.to_lowercase()).collect();
-    let mut unnamed: Vec<_> = unnamed.into_iter().map(|(it, _)| (it.default_names(), it)).collect();
+pub(super) fn name_indexes(table: &mut Table) {
+    let (named, unnamed): (Vec<_>, Vec<_>) = table.indexes.iter_mut().partition(|it| it.is_named);
+    let mut taken: HashSet<_> = named.iter().map(|index| index.name.to_lowercase()).collect();
+    let mut unnamed: Vec<_> = unnamed.into_iter().map(|it| (it.default_names(), it)).collect();
     // Unique indexes choose first, because their names are constants of the data layer.
     unnamed.sort_by_cached_key(|([.., hashed], it)| (it.kind, it.parts.len(), hashed.clone()));
     let mut definitions = HashSet::new();
@@ -30,25 +29,25 @@ pub(super) fn name_indexes(draft: &mut Draft) {
 /// Renames the unnamed foreign keys whose default name a named key has, or another key of their
 /// table. All other collisions depend on the database, so the plan resolves them.
 pub(super) fn name_foreign_keys(drafts: &mut [Draft]) {
-    let keys = drafts.iter().flat_map(|it| it.table.foreign_keys.iter().zip(&it.foreign_keys));
+    let keys = drafts.iter().flat_map(|it| &it.table.foreign_keys);
     let named: HashSet<_> =
-        keys.filter(|(_, spans)| spans.is_named).map(|(key, _)| key.name.to_lowercase()).collect();
-    for Draft { table, ident, foreign_keys, .. } in drafts {
+        keys.filter(|it| it.is_named).map(|it| it.name.to_lowercase()).collect();
+    for Draft { table, ident, .. } in drafts {
         let keys = table.foreign_keys.clone();
-        for (key, spans) in table.foreign_keys.iter_mut().zip(foreign_keys) {
-            if spans.is_named {
-                continue;
-            }
+        for key in table.foreign_keys.iter_mut().filter(|key| !key.is_named) {
             let yields = keys.iter().any(|other| {
                 same_name(&other.name, &key.name)
-                    && (&other.columns, &other.database, &other.references)
-                        < (&key.columns, &key.database, &key.references)
+                    && (&other.columns, &other.parent.namespace, &other.references)
+                        < (&key.columns, &key.parent.namespace, &key.references)
             });
             if named.contains(&key.name.to_lowercase()) {
-                key.name = key.qualified_name(&table.name);
+                let default = foreign_key_name(&key.columns, &key.parent.name, &key.references);
+                key.name = qualified(&default, &table.name);
             } else if yields {
                 // Table names are left out: the build script doesn't know their prefix.
-                key.name = key.hashed_name(&format!("fk_{}", key.columns.join("_")), ident);
+                let columns =
+                    key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
+                key.name = hashed(&format!("fk_{}", key.columns.join("_")), columns, ident);
             }
         }
     }

@@ -59,7 +59,7 @@ macro_rules! include_tables {
 /// Lets generated code name this crate, whether it is a direct dependency or not.
 #[doc(hidden)]
 pub mod __private {
-    pub use doudou_schema::mysql::model;
+    pub use doudou_schema::declared;
 
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;

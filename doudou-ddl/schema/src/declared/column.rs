@@ -43,6 +43,19 @@ pub struct Column {
     pub extra: Option<String>,
 }
 
+impl Column {
+    /// Whether it has a default other than `NULL`.
+    #[must_use]
+    pub fn has_default(&self) -> bool {
+        self.default.as_ref().is_some_and(|default| match default {
+            DefaultValue::Sql(sql) => {
+                !sql.trim_matches([' ', '(', ')']).eq_ignore_ascii_case("null")
+            }
+            DefaultValue::Bool(_) | DefaultValue::Number(_) => true,
+        })
+    }
+}
+
 /// The values of a Rust type.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Type {

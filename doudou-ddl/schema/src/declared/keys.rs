@@ -45,6 +45,12 @@ impl Index {
             IndexKey::Expression(_) => None,
         })
     }
+
+    /// Returns the method unless it is `btree`, `hash` or `rtree`, which every database accepts.
+    pub(crate) fn special_method(&self) -> Option<&str> {
+        let is_common = |it: &str| ["btree", "hash", "rtree"].contains(&&*it.to_lowercase());
+        self.method.as_deref().filter(|method| !is_common(method))
+    }
 }
 
 /// The kind of an index.

@@ -4,10 +4,17 @@
 //! and checks its own limits. A database refuses a property that it lacks, unless the property only
 //! tunes storage or speed.
 
+mod check;
 mod column;
+mod finding;
 mod keys;
+pub mod names;
 
+use std::fmt;
+
+pub(crate) use check::check;
 pub use column::{Auto, Column, DefaultValue, Generated, Type};
+pub use finding::{Finding, Part, Place};
 pub use keys::{
     Action, Check, Deferral, Exclusion, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls,
 };
@@ -19,6 +26,14 @@ pub struct TableName {
     pub namespace: Option<String>,
     /// The name, including the prefix.
     pub name: String,
+}
+
+impl fmt::Display for TableName {
+    /// Writes `name` or `namespace.name`, without quotes.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.namespace.iter().try_for_each(|namespace| write!(f, "{namespace}."))?;
+        f.write_str(&self.name)
+    }
 }
 
 /// A table.
@@ -72,6 +87,11 @@ impl Table {
     #[must_use]
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|column| column.name == name)
+    }
+
+    /// Returns the primary key and then the other indexes.
+    pub fn keys(&self) -> impl Iterator<Item = &Index> {
+        self.primary_key.iter().chain(&self.indexes)
     }
 
     /// Returns the name with its namespace.

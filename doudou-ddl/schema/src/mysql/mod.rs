@@ -3,7 +3,8 @@
 #[cfg(feature = "mysql")]
 pub mod database;
 pub mod diff;
-pub mod limits;
+pub(crate) mod limits;
+pub mod lower;
 pub mod model;
 pub mod normalise;
 pub mod sql;

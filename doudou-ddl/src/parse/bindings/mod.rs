@@ -10,12 +10,13 @@ use syn::Visibility;
 
 pub(crate) use types::{Conversion, Storage, ValueType};
 
-use super::field::{Member, is_refused};
+use super::field::{Field, Member};
 use super::problem::{Problem, SourceSpan, locate_all};
 use super::reader::{Gaps, Reader};
 use super::registry::{Target, attribute_items};
-use super::{Diagnostics, ParseError, check, files, snake_case, sqlx, table};
-use crate::model::{ColumnType, Table, same_name};
+use super::{Diagnostics, ParseError, check, files, manifest, snake_case, sqlx, table};
+use doudou_schema::declared::names::same_name;
+use doudou_schema::declared::{Table, Type};
 
 /// Stands for the table prefix in names. The real prefix is known at run time only.
 pub(crate) const PREFIX: &str = "\0";
@@ -81,8 +82,8 @@ pub(crate) enum Source {
 pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let mut reader = Reader::new(domain, files::Syntax::Keep)?;
     let structs = reader.tables();
-    let drafts = table::assemble(&mut reader, &structs, "");
-    check::check(&drafts, &mut reader.problems);
+    let mut drafts = table::assemble(&mut reader, &structs, "");
+    check(&mut drafts, manifest::database(domain), &mut reader.problems);
     let mut problems = std::mem::take(&mut reader.problems);
     let drafts = table::assemble(&mut reader, &structs, PREFIX);
     reader.problems.clear();
@@ -95,7 +96,7 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
         let span = SourceSpan::new(id.0, item.ident.span());
         let module = snake_case(&draft.ident);
         // Two structs for one table have been reported already.
-        let is_new_table = names.insert(draft.table.name.clone());
+        let is_new_table = names.insert(draft.table.full_name());
         if !modules.insert(module.clone()) && is_new_table {
             let message = format!("two tables would share the generated module `{module}`");
             binder.error(span, message, "rename one struct; `#[dd(name = \"…\")]` keeps its table");
@@ -212,10 +213,11 @@ impl Binder {
                 Some(Member::Column(member))
                     if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
                 {
-                    let deleted =
-                        item("deleted").and_then(|item| item.flag(&mut self.reader.problems));
+                    let deleted = item("deleted")
+                        .filter(|item| item.flag(&mut self.reader.problems))
+                        .map(|it| it.place);
                     if let Some(span) = deleted {
-                        self.check_deleted(span, &member.column, columns);
+                        self.check_deleted(span, member, columns);
                     }
                     let constant = ident_text(ident).to_uppercase();
                     // Two fields for one column have been reported already.
@@ -227,7 +229,7 @@ impl Binder {
                             "rename one field; `#[dd(name = \"…\")]` keeps its column",
                         );
                     }
-                    let (ty, conversion) = match is_refused(&member.column.ty) {
+                    let (ty, conversion) = match member.is_refused() {
                         true => (String::new(), Conversion::None),
                         false => self.field_type(id.0, field),
                     };
@@ -249,17 +251,17 @@ impl Binder {
         Some(layout)
     }
 
-    fn check_deleted(
-        &mut self,
-        span: SourceSpan,
-        column: &crate::model::Column,
-        earlier: &[FieldBinding],
-    ) {
-        let is_time = matches!(column.ty, ColumnType::DateTime(_) | ColumnType::Timestamp(_));
-        let is_manual = column.default.is_none() && column.on_update.is_none();
-        let fits =
-            if column.nullable { is_time && is_manual } else { column.ty == ColumnType::BOOL };
-        if !fits && !is_refused(&column.ty) {
+    fn check_deleted(&mut self, span: SourceSpan, field: &Field, earlier: &[FieldBinding]) {
+        let column = &field.column;
+        let is_stated =
+            |word| column.sql_type.as_ref().is_some_and(|it| it.to_lowercase().contains(word));
+        let is_time = matches!(column.ty, Type::DateTime | Type::Instant)
+            || is_stated("datetime")
+            || is_stated("timestamp");
+        let is_flag = column.ty == Type::Bool || is_stated("bool") || is_stated("tinyint(1)");
+        let is_manual = !column.has_default() && column.on_update.is_none();
+        let fits = if column.nullable { is_time && is_manual } else { is_flag };
+        if !fits && !field.is_refused() {
             let message = format!("`{}` cannot mark deleted rows", column.name);
             let help =
                 "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`";

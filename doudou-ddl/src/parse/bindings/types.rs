@@ -5,9 +5,9 @@ use syn::spanned::Spanned as _;
 use syn::{GenericArgument, Item, PathArguments, Type};
 
 use super::Binder;
-use crate::model::ColumnType;
 use crate::parse::problem::SourceSpan;
 use crate::parse::{sqlx, types};
+use doudou_schema::declared;
 
 /// The conversion between a field and the Rust type of its column.
 #[derive(Clone)]
@@ -92,7 +92,7 @@ impl Binder {
         if let Some(last) = path.segments.last()
             && let PathArguments::AngleBracketed(arguments) = &last.arguments
         {
-            let stored = stored && (last.ident == "Option" || last.ident == "Box");
+            let stored = stored && ["Option", "Box", "Vec"].iter().any(|it| last.ident == it);
             let arguments = arguments.args.iter().map(|argument| match argument {
                 GenericArgument::Type(ty) => self.spell(module, ty, stored),
                 other => self.source(module, other.span()),
@@ -143,8 +143,8 @@ impl Binder {
                 let variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
                 let variants = variants.map(|variant| variant.ident.to_string());
                 match types::read_enum(item).ok()? {
-                    ColumnType::Enum(members) => {
-                        Some(Storage::Text(variants.zip(members).collect()))
+                    declared::Type::Enum { labels, .. } => {
+                        Some(Storage::Text(variants.zip(labels).collect()))
                     }
                     _ => Some(Storage::Integer(variants.collect())),
                 }
@@ -163,6 +163,7 @@ fn external(path: &[String]) -> String {
             format!("::chrono::{name}")
         }
         "Json" => "db::Json".to_owned(),
+        "IpAddr" => "::std::net::IpAddr".to_owned(),
         "Uuid" => "::uuid::Uuid".to_owned(),
         "Decimal" => "::rust_decimal::Decimal".to_owned(),
         _ => name.clone(),

@@ -7,6 +7,9 @@ use std::sync::OnceLock;
 
 use doudou_schema::mysql::model::{self, Schema, same_name};
 
+use doudou_schema::declared;
+use doudou_schema::mysql::lower;
+
 pub(crate) use column::{Column, Type};
 
 use crate::value::{Bound, FieldType, Read};
@@ -48,9 +51,13 @@ impl Tables {
     /// Returns the table definitions, for use with `doudou_ddl` as a library.
     pub fn schema(self, prefix: &str) -> Schema {
         Schema {
-            tables: self.0.iter().map(|shape| (shape.define)(prefix)).collect(),
+            tables: self.declared(prefix).iter().map(lower::lenient).collect(),
             views: Vec::new(),
         }
+    }
+
+    pub(crate) fn declared(self, prefix: &str) -> Vec<declared::Table> {
+        self.0.iter().map(|shape| (shape.define)(prefix)).collect()
     }
 }
 
@@ -58,7 +65,7 @@ impl Tables {
 #[doc(hidden)]
 pub struct Shape {
     /// Returns the table's definition, given the prefix of table names.
-    pub(crate) define: fn(&str) -> model::Table,
+    pub(crate) define: fn(&str) -> declared::Table,
     /// Position of the `#[dd(deleted)]` column.
     pub(crate) deleted: Option<usize>,
     pub(crate) domain: &'static Tables,
@@ -75,7 +82,7 @@ struct Details {
 
 impl Shape {
     pub const fn new(
-        define: fn(&str) -> model::Table,
+        define: fn(&str) -> declared::Table,
         deleted: Option<usize>,
         domain: &'static Tables,
         fields: &'static [FieldType],
@@ -85,7 +92,7 @@ impl Shape {
 
     fn details(&self) -> &Details {
         self.details.get_or_init(|| {
-            let table = (self.define)("");
+            let table = lower::lenient(&(self.define)(""));
             let key = table.primary_key.iter().flat_map(model::Index::columns);
             let key = key.filter_map(|name| position(&table, name)).collect();
             let columns = table.columns.iter().zip(self.fields);

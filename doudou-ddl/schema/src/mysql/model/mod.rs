@@ -4,8 +4,7 @@
 //! [`normalise`](crate::mysql::normalise) fills in the server's defaults.
 
 mod mapping;
-#[doc(hidden)]
-pub mod names;
+mod names;
 mod server;
 mod types;
 
@@ -16,6 +15,7 @@ pub use mapping::Mapping;
 pub use server::{Charsets, Flavor, Server};
 pub use types::{ColumnType, IntegerKind, Size};
 
+pub use crate::declared::names::same_name;
 pub use crate::declared::{Action, IndexKey, IndexKind};
 
 /// The tables of a database, or those that the structs declare.
@@ -129,15 +129,6 @@ impl Table {
 
 /// The column of a generated invisible primary key.
 pub(crate) const GENERATED_KEY: &str = "my_row_id";
-
-/// Compares column, index or constraint names as MySQL does, ignoring case.
-#[must_use]
-pub fn same_name(one: &str, other: &str) -> bool {
-    if one.is_ascii() && other.is_ascii() {
-        return one.eq_ignore_ascii_case(other);
-    }
-    one.to_lowercase() == other.to_lowercase()
-}
 
 /// The options that follow the column list in `CREATE TABLE`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

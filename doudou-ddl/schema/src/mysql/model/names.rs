@@ -1,86 +1,34 @@
-//! The names of indexes and constraints that a struct leaves unnamed.
-//!
-//! Databases hold these names, so the rules and the hash must never change.
+//! The names of MySQL's indexes and foreign keys when a struct leaves them unnamed.
 
-use super::{ForeignKey, Index, IndexKey, IndexKind, same_name};
-
-/// Maximum length of an identifier, in characters.
-pub const LONGEST: usize = 64;
-
-/// Returns the default index name: `<column>_idx`.
-#[must_use]
-pub fn index_name<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
-    let mut name: String = columns.into_iter().flat_map(|column| [column, "_"]).collect();
-    name.push_str("idx");
-    name
-}
-
-/// Returns the default foreign key name: `fk_<column>_<table>_<referenced column>`.
-#[must_use]
-pub fn foreign_key_name(columns: &[String], table: &str, references: &[String]) -> String {
-    format!("fk_{}_{table}_{}", columns.join("_"), references.join("_"))
-}
-
-pub fn fits(name: &str) -> bool {
-    name.chars().count() <= LONGEST
-}
-
-/// Returns the FNV-1a hash of the parts.
-pub fn hash<'a>(parts: impl IntoIterator<Item = &'a str>) -> u32 {
-    let bytes = parts.into_iter().flat_map(|part| part.bytes().chain([0]));
-    bytes.fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
-}
-
-/// Appends `suffix` to as much of `stem` as an identifier has room for.
-pub fn with_suffix(stem: &str, suffix: &str) -> String {
-    stem.chars().take(LONGEST - suffix.len()).chain(suffix.chars()).collect()
-}
+use super::{ForeignKey, Index, same_name};
+use crate::declared::names;
 
 impl Index {
-    /// Returns the names for this index if it has none, best first: `a_idx`, `a_fulltext_idx`, and
-    /// `a_<hash>_idx`. The last one always fits.
+    /// See [`declared::Index::default_names`](crate::declared::Index::default_names).
     #[doc(hidden)]
     pub fn default_names(&self) -> [String; 3] {
-        let kind = match self.kind {
-            IndexKind::Primary | IndexKind::Unique => "unique",
-            IndexKind::Plain => "plain",
-            IndexKind::Fulltext => "fulltext",
-            IndexKind::Spatial => "spatial",
-        };
-        let parts = self.parts.iter().map(|part| {
-            let (IndexKey::Column(key) | IndexKey::Expression(key)) = &part.key;
-            format!("{key} {} {}", part.prefix.unwrap_or(0), part.descending)
-        });
-        let parts: Vec<String> = parts.collect();
-        let hash = hash(parts.iter().map(String::as_str).chain([kind]));
-        let stem: String = self.columns().flat_map(|column| [column, "_"]).collect();
-        [
-            index_name(self.columns()),
-            index_name(self.columns().chain([kind])),
-            with_suffix(stem.trim_end_matches('_'), &format!("_{hash:08x}_idx")),
-        ]
+        let parts = self.parts.iter().map(|part| (&part.key, part.prefix, part.descending));
+        names::of_index(self.kind, parts, None)
     }
 }
 
 impl ForeignKey {
-    #[doc(hidden)]
-    pub fn default_name(&self) -> String {
-        foreign_key_name(&self.columns, &self.table, &self.references)
+    pub(crate) fn default_name(&self) -> String {
+        names::foreign_key_name(&self.columns, &self.table, &self.references)
     }
 
-    /// Returns the default name with the key's own table in it: `fk_<owner>_<column>_…`.
-    #[doc(hidden)]
-    pub fn qualified_name(&self, owner: &str) -> String {
-        self.default_name().replacen("fk_", &format!("fk_{owner}_"), 1)
+    /// See [`names::qualified`].
+    pub(crate) fn qualified_name(&self, owner: &str) -> String {
+        names::qualified(&self.default_name(), owner)
     }
 
-    /// Returns a name that always fits: `stem`, shortened if necessary, and a hash of `owner` and
-    /// the key's columns.
-    #[doc(hidden)]
-    pub fn hashed_name(&self, stem: &str, owner: &str) -> String {
-        let columns = self.columns.iter().chain(&self.database).chain(&self.references);
-        let hash = hash(columns.map(String::as_str).chain([owner]));
-        with_suffix(stem, &format!("_{hash:08x}"))
+    /// See [`names::hashed`].
+    pub(crate) fn hashed_name(&self, stem: &str, owner: &str) -> String {
+        names::hashed(
+            stem,
+            self.columns.iter().chain(&self.database).chain(&self.references),
+            owner,
+        )
     }
 
     /// Whether the name has one of the three generated forms. The owner may have been renamed since.
@@ -94,8 +42,7 @@ impl ForeignKey {
     }
 
     /// Whether both keys connect the same columns.
-    #[doc(hidden)]
-    pub fn has_same_columns(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_columns(&self, other: &Self) -> bool {
         let same = |a: &[String], b: &[String]| {
             a.len() == b.len() && a.iter().zip(b).all(|(a, b)| same_name(a, b))
         };
@@ -109,6 +56,7 @@ impl ForeignKey {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::declared::IndexKind;
 
     #[test]
     fn hashed_names_never_change() {

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::Entry;
-use crate::mysql::model::names::{fits, hash, with_suffix};
+use crate::declared::names::{fits, hash, with_suffix};
 use crate::mysql::model::{ForeignKey, Schema, Server, same_name};
 
 /// Names each unnamed foreign key. An existing key keeps its generated name. A new one gets the

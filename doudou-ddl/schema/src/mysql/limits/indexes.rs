@@ -1,25 +1,26 @@
 //! Checks that the columns of an index can be indexed.
 
-use super::super::field::is_refused;
-use super::super::problem::{Problem, SourceSpan};
-use super::super::table::{Draft, IndexSpans};
 use super::sizes::{character_bytes, key_bytes};
-use crate::model::{Column, ColumnType, Index, IndexKey, IndexKind, IndexPart, same_name};
+use super::{Draft, Rules};
+use crate::declared::{Finding, Part, Place};
+use crate::mysql::lower::is_refused;
+use crate::mysql::model::{Column, ColumnType, Index, IndexKey, IndexKind, IndexPart, same_name};
 
 /// Maximum key length of InnoDB with the `DYNAMIC` row format, in bytes.
 const MOST_BYTES: u64 = 3072;
 
-pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
-    let primary = draft.table.primary_key.iter().zip(&draft.primary_key);
-    for (index, places) in primary.chain(draft.table.indexes.iter().zip(&draft.indexes)) {
-        check_index(draft, index, places, problems);
+pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
+    for (index, (position, _)) in draft.keys() {
+        check_index(draft, index, position, found);
     }
 }
 
-fn check_index(draft: &Draft, index: &Index, places: &IndexSpans, problems: &mut Vec<Problem>) {
-    let before = problems.len();
+fn check_index(draft: &Draft<'_>, index: &Index, position: usize, found: &mut Vec<Finding>) {
+    let whole = draft.place.of(Part::Index(position));
+    let before = found.len();
     let mut bytes = 0;
-    for (at, (part, place)) in index.parts.iter().zip(&places.parts).enumerate() {
+    for (at, part) in index.parts.iter().enumerate() {
+        let place = draft.place.of(Part::KeyPart(position, at));
         let IndexKey::Column(name) = &part.key else { continue };
         let Some(column) = draft.table.column(name) else { continue };
         let is_earlier = |part: &IndexPart| match &part.key {
@@ -28,26 +29,17 @@ fn check_index(draft: &Draft, index: &Index, places: &IndexSpans, problems: &mut
         };
         if index.parts.iter().take(at).any(is_earlier) {
             let message = format!("`{name}` appears twice in this index");
-            problems.push(Problem::error(*place, message).help("remove one of them"));
+            found.push(Finding::error(place, message).help("remove one of them"));
         }
         if is_refused(&column.ty) {
             return;
         }
-        if index.kind == IndexKind::Primary && column.nullable {
-            problems.push(
-                Problem::error(
-                    *place,
-                    format!("`{name}` is nullable and can't be in a primary key"),
-                )
-                .help("write the type without `Option`"),
-            );
-        }
         match index.kind {
-            IndexKind::Fulltext => fulltext(column, *place, problems),
-            IndexKind::Spatial => spatial(column, *place, problems),
+            IndexKind::Fulltext => fulltext(column, place, found),
+            IndexKind::Spatial => spatial(column, place, found),
             _ if part.prefix.is_none() && hashes(index) => {}
             _ => {
-                part_length(draft, column, part, *place, problems);
+                part_length(draft, column, part, place, found);
                 bytes += key_bytes(draft, column, part.prefix);
             }
         }
@@ -56,11 +48,11 @@ fn check_index(draft: &Draft, index: &Index, places: &IndexSpans, problems: &mut
         && index.kind != IndexKind::Fulltext
     {
         let message = format!("the parser `{parser}` needs a full-text index");
-        problems.push(Problem::error(places.whole, message).help("write `fulltext(…)`"));
+        found.push(Finding::error(whole, message).help("write `fulltext(…)`"));
     }
-    if bytes > MOST_BYTES && problems.len() == before {
-        problems.push(
-            Problem::error(places.whole, format!("this index has {bytes} bytes"))
+    if bytes > MOST_BYTES && draft.rules == Rules::All && found.len() == before {
+        found.push(
+            Finding::error(whole, format!("this index has {bytes} bytes"))
                 .help(format!("InnoDB allows {MOST_BYTES} bytes, and a utf8mb4 character counts as 4: index a prefix, or use another charset")),
         );
     }
@@ -74,11 +66,11 @@ fn hashes(index: &Index) -> bool {
 
 /// Checks the prefix length of a key part.
 fn part_length(
-    draft: &Draft,
+    draft: &Draft<'_>,
     column: &Column,
     part: &IndexPart,
-    place: SourceSpan,
-    problems: &mut Vec<Problem>,
+    place: Place,
+    found: &mut Vec<Finding>,
 ) {
     let name = &column.name;
     let whole = match &column.ty {
@@ -95,44 +87,44 @@ fn part_length(
     };
     let long = matches!(column.ty, ColumnType::Text(_) | ColumnType::Blob(_) | ColumnType::Json);
     match part.prefix {
-        None if long => problems.push(
-            Problem::error(place, format!("`{name}` is too long to be indexed whole")).help(
+        None if long && draft.rules == Rules::All => found.push(
+            Finding::error(place, format!("`{name}` is too long to be indexed whole")).help(
                 format!("index a prefix: `prefix = 100` on the field, `{name}(100)` on the struct"),
             ),
         ),
-        Some(_) if whole == 0 => problems.push(
-            Problem::error(place, format!("`{name}` can't have an index prefix"))
+        Some(_) if whole == 0 => found.push(
+            Finding::error(place, format!("`{name}` can't have an index prefix"))
                 .help("only text and binary columns support a prefix: remove it"),
         ),
-        Some(0) => problems.push(Problem::error(place, "an index prefix must be at least 1")),
-        Some(prefix) if u64::from(prefix) > whole => problems.push(
-            Problem::error(place, format!("this prefix is longer than `{name}`"))
+        Some(0) => found.push(Finding::error(place, "an index prefix must be at least 1")),
+        Some(prefix) if u64::from(prefix) > whole => found.push(
+            Finding::error(place, format!("this prefix is longer than `{name}`"))
                 .help(format!("`{name}` has length {whole}: remove the prefix")),
         ),
         _ => {}
     }
 }
 
-fn fulltext(column: &Column, place: SourceSpan, problems: &mut Vec<Problem>) {
+fn fulltext(column: &Column, place: Place, found: &mut Vec<Finding>) {
     if !matches!(column.ty, ColumnType::Char(_) | ColumnType::Varchar(_) | ColumnType::Text(_)) {
         let message = format!("`{}` is not a text column", column.name);
-        problems.push(
-            Problem::error(place, message)
+        found.push(
+            Finding::error(place, message)
                 .help("a full-text index takes `char`, `varchar` and `text`"),
         );
     }
 }
 
-fn spatial(column: &Column, place: SourceSpan, problems: &mut Vec<Problem>) {
+fn spatial(column: &Column, place: Place, found: &mut Vec<Finding>) {
     let name = &column.name;
     if !matches!(column.ty, ColumnType::Geometry(_)) {
-        problems.push(
-            Problem::error(place, format!("`{name}` is not a geometry column"))
+        found.push(
+            Finding::error(place, format!("`{name}` is not a geometry column"))
                 .help("a spatial index takes geometry types such as `point`"),
         );
     } else if column.nullable {
-        problems.push(
-            Problem::error(place, format!("`{name}` is nullable and can't be in a spatial index"))
+        found.push(
+            Finding::error(place, format!("`{name}` is nullable and can't be in a spatial index"))
                 .help("write the type without `Option`"),
         );
     }

@@ -1,52 +1,31 @@
 //! Checks that a default value fits its column.
 
-use super::super::problem::{Problem, SourceSpan};
-use super::super::table::Draft;
+use super::Draft;
 use super::columns::clock;
-use crate::model::{Column, ColumnType, DefaultValue, same_name};
+use crate::declared::{Finding, Place};
+use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
 
-pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
-    for (column, places) in draft.table.columns.iter().zip(&draft.columns) {
+pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
+    for (column, place) in draft.columns() {
         let Some(default) = &column.default else { continue };
         match default {
             DefaultValue::CurrentTimestamp(declared) => match column.ty {
                 ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)
                     if digits != *declared =>
                 {
-                    problems.push(clock(places.default, digits));
+                    found.push(clock(place.at("default"), digits));
                 }
                 _ => {}
             },
-            DefaultValue::Expression(word) if is_bare_word(word, draft) => problems.push(
-                Problem::error(
-                    places.default,
-                    format!("`{word}` is neither a value nor a function"),
-                )
-                .help(format!("a string needs SQL quotes: `default = \"'{word}'\"`")),
-            ),
             DefaultValue::Expression(_) => {}
-            value => problems.extend(misfit(column, value, places.default)),
+            value => found.extend(misfit(column, value, place.at("default"))),
         }
     }
 }
 
-/// Whether an expression is a single word that is neither a function nor a column.
-fn is_bare_word(expression: &str, draft: &Draft) -> bool {
-    const CLOCKS: [&str; 6] =
-        ["current_date", "current_time", "current_user", "utc_date", "utc_time", "utc_timestamp"];
-    let word = expression.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-' || c == ' ');
-    let known = CLOCKS.iter().any(|clock| clock.eq_ignore_ascii_case(expression));
-    // An expression may name other columns.
-    word && !known
-        && expression.chars().next().is_some_and(char::is_alphabetic)
-        && !expression.contains('-')
-        && draft.table.columns.iter().all(|column| !same_name(&column.name, expression))
-        && !expression.contains(' ')
-}
-
-fn misfit(column: &Column, value: &DefaultValue, place: SourceSpan) -> Option<Problem> {
+fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Finding> {
     let name = &column.name;
-    let refuse = |what: String, help: &str| Some(Problem::error(place, what).help(help));
+    let refuse = |what: String, help: &str| Some(Finding::error(place, what).help(help));
     let number = || match value {
         DefaultValue::Literal(text) => Number::read(text),
         DefaultValue::Bits(bits) => Number::read(&bits.to_string()),
@@ -132,17 +111,17 @@ fn listed(members: &[String]) -> String {
     format!("it has {}", members.join(", "))
 }
 
-fn not_a_number(name: &str, value: &DefaultValue, place: SourceSpan) -> Option<Problem> {
+fn not_a_number(name: &str, value: &DefaultValue, place: Place) -> Option<Finding> {
     let DefaultValue::Literal(text) = value else { return None };
     let message = format!("`{text}` is not a number, but `{name}` is numeric");
-    Some(Problem::error(place, message).help("write a number: `default = 0`"))
+    Some(Finding::error(place, message).help("write a number: `default = 0`"))
 }
 
-fn too_long(name: &str, length: usize, most: u32, place: SourceSpan) -> Option<Problem> {
+fn too_long(name: &str, length: usize, most: u32, place: Place) -> Option<Finding> {
     let fits = u32::try_from(length).is_ok_and(|length| length <= most);
     let message = format!("this default is longer than `{name}`: {length} of {most}");
     (!fits).then(|| {
-        Problem::error(place, message).help("shorten it, or give the column a longer type")
+        Finding::error(place, message).help("shorten it, or give the column a longer type")
     })
 }
 

@@ -1,9 +1,9 @@
 //! Row and key sizes, computed as the server computes them.
 
-use super::super::field::is_refused;
-use super::super::problem::Problem;
-use super::super::table::Draft;
-use crate::model::{Column, ColumnType};
+use super::Draft;
+use crate::declared::Finding;
+use crate::mysql::lower::is_refused;
+use crate::mysql::model::{Column, ColumnType};
 
 /// Maximum row size in bytes, excluding off-page `TEXT` and `BLOB` contents.
 const ROW: u64 = 65_535;
@@ -12,13 +12,13 @@ const ROW: u64 = 65_535;
 const INNODB_COLUMNS: usize = 1017;
 const COLUMNS: usize = 4096;
 
-pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
+pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     let table = &draft.table;
     let innodb = table.options.engine.as_deref().is_none_or(|it| it.eq_ignore_ascii_case("innodb"));
     let most = if innodb { INNODB_COLUMNS } else { COLUMNS };
     if table.columns.len() > most {
-        problems.push(
-            Problem::error(
+        found.push(
+            Finding::error(
                 draft.place,
                 format!("`{}` has {} columns", table.name, table.columns.len()),
             )
@@ -27,7 +27,7 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
     }
     let mut row = 0;
     let mut too_long = false;
-    for (column, places) in table.columns.iter().zip(&draft.columns) {
+    for (column, place) in draft.columns() {
         let bytes = row_bytes(draft, column);
         row += bytes;
         let (is_long, most) = match column.ty {
@@ -40,22 +40,25 @@ pub(super) fn check(draft: &Draft, problems: &mut Vec<Problem>) {
         };
         if is_long {
             too_long = true;
-            problems.push(
-                Problem::error(places.ty, format!("`{}` is too long for a row", column.name))
-                    .help(format!("the maximum length is {most}: write `text` or `blob`")),
+            found.push(
+                Finding::error(
+                    place.at("type"),
+                    format!("`{}` is too long for a row", column.name),
+                )
+                .help(format!("the maximum length is {most}: write `text` or `blob`")),
             );
         }
     }
     if row > ROW && !too_long {
-        problems.push(
-            Problem::error(draft.place, format!("a row of `{}` has {row} bytes", table.name))
+        found.push(
+            Finding::error(draft.place, format!("a row of `{}` has {row} bytes", table.name))
                 .help(format!("the limit is {ROW} bytes, and a utf8mb4 character counts as 4: shorten columns, write `text` or `blob`, or use another charset")),
         );
     }
 }
 
 /// Returns the maximum number of bytes that a column adds to the row size.
-fn row_bytes(draft: &Draft, column: &Column) -> u64 {
+fn row_bytes(draft: &Draft<'_>, column: &Column) -> u64 {
     let with_length = |bytes: u64| bytes + if bytes > 255 { 2 } else { 1 };
     match &column.ty {
         ty if is_refused(ty) => 0,
@@ -72,7 +75,7 @@ fn row_bytes(draft: &Draft, column: &Column) -> u64 {
 
 /// Returns the size of a key part in bytes. `prefix` is in characters for text and in bytes
 /// otherwise.
-pub(super) fn key_bytes(draft: &Draft, column: &Column, prefix: Option<u32>) -> u64 {
+pub(super) fn key_bytes(draft: &Draft<'_>, column: &Column, prefix: Option<u32>) -> u64 {
     let fraction = |digits: u8| u64::from(digits).div_ceil(2);
     match &column.ty {
         ColumnType::Integer { kind, .. } => u64::from(kind.bits() / 8),
@@ -123,7 +126,7 @@ pub(super) fn key_bytes(draft: &Draft, column: &Column, prefix: Option<u32>) -> 
 }
 
 /// Returns the maximum bytes per character, or 4 if no charset is declared.
-pub(super) fn character_bytes(draft: &Draft, column: &Column) -> u64 {
+pub(super) fn character_bytes(draft: &Draft<'_>, column: &Column) -> u64 {
     let options = &draft.table.options;
     let declared = [&column.charset, &column.collation, &options.charset, &options.collation];
     let Some(name) = declared.into_iter().flatten().next() else { return 4 };

@@ -6,9 +6,13 @@ use super::run;
 
 /// Returns the instructions for cargo, followed by the generated text.
 fn generate(name: &str, domain: Option<&str>) -> String {
+    let manifest = "[dependencies]\nmy-rt = { package = \"doudou-rt\" }\nother = \"1\"";
+    generate_in(manifest, name, domain)
+}
+
+fn generate_in(manifest: &str, name: &str, domain: Option<&str>) -> String {
     let package = std::env::temp_dir().join(format!("doudou-dao-{}-{name}", std::process::id()));
     fs::create_dir_all(package.join("src")).unwrap();
-    let manifest = "[dependencies]\nmy-rt = { package = \"doudou-rt\" }\nother = \"1\"";
     fs::write(package.join("Cargo.toml"), manifest).unwrap();
     if let Some(domain) = domain {
         fs::write(package.join("src/domain.rs"), domain).unwrap();
@@ -125,4 +129,22 @@ fn a_renamed_runtime_is_recognised() {
         assert!(output.contains(part), "{output}");
     }
     assert!(!output.contains("mod b") && !output.contains("doudou_rt"), "{output}");
+}
+
+#[test]
+fn the_build_checks_by_the_databases_that_the_package_enables() {
+    let long = r#"#[derive(Table)] pub struct A { #[dd(type = "text", unique)] pub a: String }"#;
+    let native = r#"#[derive(Table)] pub struct A { #[dd(type = "citext")] pub a: String }"#;
+    for (dependency, builds) in [
+        (r#"doudou-rt = { features = ["db"] }"#, [false, false]),
+        (r#"doudou-rt = { features = ["db-sqlite", "db-mysql"] }"#, [false, false]),
+        (r#"doudou-rt = { features = ["db-sqlite"] }"#, [true, false]),
+        (r#"rt = { package = "doudou-rt", features = ["db", "db-postgres"] }"#, [true, true]),
+        ("doudou-rt = \"1\"\n[features]\nserver = [\"doudou-rt/db-postgres\"]", [true, true]),
+        (r#"doudou-db = { features = ["postgres"] }"#, [true, true]),
+    ] {
+        let manifest = format!("[dependencies]\n{dependency}");
+        let output = [long, native].map(|it| generate_in(&manifest, "features", Some(it)));
+        assert_eq!(output.map(|it| !it.contains("compile_error!")), builds, "{dependency}");
+    }
 }

@@ -30,7 +30,7 @@ pub(super) fn column_type(declared: Fragment<'_>, found: &mut Vec<Finding>) -> O
         Ok(ty) => Some(ty),
         Err(error) => {
             found.push(unreadable(declared, "this type can't be read", &error, 0).help(
-                "write a MySQL type such as `varchar(64)`; other column clauses have their own attributes",
+                "write a MySQL type such as `varchar(64)`; other column clauses have their own attributes, and PostgreSQL's types need PostgreSQL and the feature `db-postgres`",
             ));
             None
         }

@@ -3,6 +3,8 @@
 //! `DOUDOU_BLESS=1` writes what is found now; look at the difference before you commit it.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod declared;
+
 use std::path::{Path, PathBuf};
 
 use doudou_ddl::model::{Charsets, Flavor, Server};
@@ -116,6 +118,7 @@ fn a_good_case_uses_every_attribute() {
     let good = names().into_iter().filter(|name| !name.starts_with("bad_"));
     let sources: String =
         good.filter_map(|name| std::fs::read_to_string(domain(&name)).ok()).collect();
+    let sources = sources + declared::RICH;
     let words: Vec<&str> = sources.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
     for spec in ATTRIBUTES {
         assert!(words.contains(&spec.name), "`{}` is nowhere tried", spec.name);

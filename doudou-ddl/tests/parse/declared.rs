@@ -1,0 +1,147 @@
+//! The declared model, and the checks that depend on the database.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use doudou_ddl::Parsed;
+use doudou_ddl::parse::declare;
+use doudou_schema::Kind;
+use doudou_schema::declared::{Auto, Deferral, IndexKey, Nulls, TableName, Type};
+
+/// A domain with all that only PostgreSQL has.
+pub(crate) const RICH: &str = r#"
+    pub enum OrderState { Open, Paid }
+    #[sqlx(type_name = "auth.\"Odd.Role\"")] pub enum Role { Admin }
+
+    #[derive(Table)]
+    #[dd(schema = "auth", unlogged, pk(name = "accounts", columns(id), deferrable))]
+    pub struct Account {
+        #[dd(auto = "always", sequence = "INCREMENT BY 2")] pub id: i64,
+        #[dd(unique(nulls_not_distinct, constraint), type = "citext")] pub email: Option<String>,
+        #[dd(index(method = "gin", ops = "array_ops"))] pub roles: Vec<Option<Role>>,
+        pub token: Uuid,
+        pub active: bool,
+        pub seen_from: IpAddr,
+    }
+
+    #[derive(Table)]
+    #[dd(partition_by = "RANGE (day)", exclude(name = "one", sql = "USING gist (day WITH =)"))]
+    #[dd(check(expr = "note::text !~ '^$'", not_valid, no_inherit))]
+    #[dd(index(columns(note collation = "C" ops = "text_pattern_ops" desc nulls_last, day nulls_first),
+               include(state), where = "state = 'Open'", options = "fillfactor = 70"))]
+    pub struct Order {
+        #[dd(references(Account.id, on_delete = "set null", on_delete_sets(account), deferred,
+                        match_full, not_valid, not_enforced))]
+        pub account: Option<i64>,
+        pub day: NaiveDate,
+        pub state: OrderState,
+        pub note: String,
+    }
+
+    #[derive(Table)]
+    #[dd(partition_of(Order, values = "DEFAULT"), index(columns(day)))]
+    pub struct OtherOrders;
+
+    #[derive(Table)] #[dd(inherits(Account))] pub struct Admin { pub id: i64 }
+"#;
+
+fn read(domain: &str, kind: Kind) -> Parsed {
+    static NEXT: AtomicUsize = AtomicUsize::new(0);
+    let name = format!(
+        "doudou-declared-{}-{}.rs",
+        std::process::id(),
+        NEXT.fetch_add(1, Ordering::Relaxed)
+    );
+    let file = std::env::temp_dir().join(name);
+    std::fs::write(&file, domain).unwrap();
+    let parsed = declare(&file, "app_", kind).unwrap();
+    std::fs::remove_file(file).unwrap();
+    parsed
+}
+
+fn errors(domain: &str, kind: Kind) -> Vec<String> {
+    read(domain, kind).diagnostics.iter().map(|it| it.message.clone()).collect()
+}
+
+fn name(namespace: Option<&str>, name: &str) -> TableName {
+    TableName { namespace: namespace.map(str::to_owned), name: name.to_owned() }
+}
+
+#[test]
+fn fields_keep_their_meaning_and_their_sql() {
+    let parsed = read(RICH, Kind::Postgres);
+    assert_eq!(parsed.diagnostics.to_string(), "");
+    let [account, order, partition, admin] = &parsed.declared[..] else { panic!() };
+    let role = Type::Enum { name: name(Some("auth"), "Odd.Role"), labels: vec!["Admin".into()] };
+    let types: Vec<_> = account.columns[1..].iter().map(|it| it.ty.clone()).collect();
+    assert_eq!(types, [Type::Text, Type::List(role.into()), Type::Uuid, Type::Bool, Type::Address]);
+    assert_eq!(account.columns[0].auto, Some(Auto::Always));
+    assert_eq!(account.columns[1].sql_type.as_deref(), Some("citext"));
+    let key = account.primary_key.as_ref().unwrap();
+    assert_eq!((&*key.name, key.deferral), ("accounts", Deferral::Deferrable));
+    assert!(parsed.places.contains_key("auth.app_account"));
+
+    assert!(
+        matches!(&order.columns[2].ty, Type::Enum { name, .. } if name.name == "app_order_state")
+    );
+    let (index, key) = (&order.indexes[0], &order.foreign_keys[0]);
+    let part = &index.parts[0];
+    assert_eq!(
+        (part.collation.as_deref(), part.ops.as_deref()),
+        (Some("C"), Some("text_pattern_ops"))
+    );
+    assert_eq!((part.descending, part.nulls), (true, Some(Nulls::Last)));
+    assert_eq!(
+        (&index.include[..], index.condition.as_deref()),
+        (&["state".to_owned()][..], Some("state = 'Open'"))
+    );
+    assert_eq!((&key.parent, key.deferral), (&account.full_name(), Deferral::Deferred));
+
+    assert_eq!(partition.partition_of, Some((name(None, "app_order"), "DEFAULT".to_owned())));
+    assert_eq!(partition.indexes[0].parts[0].key, IndexKey::Column("day".to_owned()));
+    assert_eq!(admin.inherits, [account.full_name()]);
+}
+
+#[test]
+fn a_database_refuses_by_name_what_it_lacks() {
+    for kind in [Kind::MySql, Kind::Sqlite] {
+        let errors = errors(RICH, kind);
+        let attributes = "schema deferrable sequence nulls_not_distinct exclude not_valid no_inherit \
+                          on_delete_sets deferred match_full not_enforced partition_of inherits";
+        for attribute in attributes.split(' ') {
+            let expected = format!("`{attribute}` needs PostgreSQL");
+            assert!(errors.contains(&expected), "{expected}: {errors:#?}");
+        }
+    }
+}
+
+#[test]
+fn only_mysql_has_mysqls_limits() {
+    for field in [
+        r#"#[dd(type = "text", unique)] pub a: String"#,
+        r#"#[dd(type = "varchar(20000)")] pub a: String"#,
+        r#"#[dd(type = "varchar(1000)", index)] pub a: String"#,
+    ] {
+        let domain = format!("#[derive(Table)] pub struct A {{ {field} }}");
+        let counts =
+            [Kind::MySql, Kind::Sqlite, Kind::Postgres].map(|it| errors(&domain, it).len());
+        assert_eq!(counts, [1, 0, 0], "{field}");
+    }
+}
+
+#[test]
+fn mistakes_are_errors_on_every_database() {
+    for fields in [
+        "#[dd(pk)] pub a: Option<i32>",
+        "#[dd(pk, auto)] pub a: String",
+        "#[dd(pk, auto, default = 1)] pub a: i32",
+        r#"#[dd(default = "jack")] pub a: String"#,
+        r#"pub a: i32, #[dd(name = "a")] pub b: i32"#,
+        "#[dd(index(deferred))] pub a: i32",
+        "pub a: Vec<Vec<i32>>",
+    ] {
+        let domain = format!("#[derive(Table)] pub struct A {{ {fields} }}");
+        for kind in [Kind::MySql, Kind::Sqlite, Kind::Postgres] {
+            assert_eq!(errors(&domain, kind).len(), 1, "{fields} on {kind:?}");
+        }
+    }
+}

@@ -17,7 +17,7 @@ const DEFAULT_LIMIT: u32 = 20;
 /// Maximum number of sort keys: one per sortable column.
 const MAX_ORDERS: usize = 4;
 
-/// [`Usersvc`] on SQLite, MySQL or MariaDB.
+/// [`Usersvc`] on any database.
 #[derive(Debug, Clone)]
 pub struct Users {
     db: Db,

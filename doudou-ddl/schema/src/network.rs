@@ -89,8 +89,8 @@ fn describe_io_error(error: &io::Error) -> String {
         | Kind::ConnectionReset
         | Kind::ConnectionAborted => "the connection was lost; run again".to_owned(),
         Kind::InvalidData if error.to_string().contains("invalid peer certificate") => format!(
-            "the TLS handshake failed: {error}; the server needs a valid certificate issued by a \
-             trusted CA, and not the CA's own certificate"
+            "the TLS handshake failed: {error}; the server needs a valid X.509 version 3 \
+             certificate from a trusted CA"
         ),
         Kind::InvalidData => format!("the TLS handshake failed: {error}"),
         _ if error.to_string().contains("lookup") => {

@@ -4,7 +4,7 @@ mod sqlx_pool;
 
 use chrono::{TimeZone as _, Utc};
 use doudou_rt::config;
-use doudou_rt::db::{self, Db, Options};
+use doudou_rt::db::{self, Db, Options, SyncMode};
 #[doc(hidden)]
 pub use sqlx_pool::{OpenError, check, open};
 
@@ -25,11 +25,19 @@ pub async fn from_env() -> db::Result<Db> {
         .filter(|url| !url.is_empty());
     let var = |name: &str| config::var(name).filter(|value| !value.is_empty());
     let default_url = || var("DB_HOST").is_none().then(|| DEFAULT_URL.to_owned());
-    let options = Options::from_variables(|name| match name {
-        "DATABASE_URL" => url.clone().or_else(|| var("DB_URL")).or_else(default_url),
+    let options = match (url, var("DB_URL").or_else(default_url)) {
+        (None, Some(url)) => Options::from_variables(|name| match name {
+            "DATABASE_URL" => Some(url.clone()),
+            _ => var(name),
+        }),
+        _ => Options::from_env(),
+    };
+    let options = options.map(|mut options| {
         // The example also creates its tables in a release build.
-        "DB_SYNC" => var(name).or_else(|| Some("apply".to_owned())),
-        _ => var(name),
+        if var("DB_SYNC").is_none() {
+            options.sync = SyncMode::Apply;
+        }
+        options
     });
     async { connect(options?).await }.await.map_err(|error| match error {
         db::Error::Config(_) | db::Error::Connection(_) => db::Error::Config(format!(

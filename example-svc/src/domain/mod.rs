@@ -1,4 +1,4 @@
-//! The tables of a company. The same structs serve SQLite, MySQL and MariaDB.
+//! The tables of a company. The same structs serve every database.
 
 mod team;
 mod user;

@@ -39,6 +39,23 @@ pub(crate) fn servers() -> &'static [TestServer] {
     })
 }
 
+/// Returns a server with TLS. The role `client` needs a certificate, `plain` must not use TLS, and
+/// all others must.
+pub(crate) fn encrypted() -> &'static TestServer {
+    static SERVER: OnceLock<TestServer> = OnceLock::new();
+    SERVER.get_or_init(|| {
+        let rules = "hostssl all client all cert\nhostnossl all plain all scram-sha-256\n\
+                     host all client,plain all reject\nhostssl all all all scram-sha-256\n";
+        let files = [
+            ("server.crt", include_str!("../../../doudou-rt/tests/tls/first.cert.pem")),
+            ("server.key", include_str!("../../../doudou-rt/tests/tls/first.key.pem")),
+            ("clients.crt", include_str!("../../../doudou-rt/tests/tls/client.cert.pem")),
+            ("pg_hba.conf", rules),
+        ];
+        private("ssl = on\nssl_ca_file = 'clients.crt'", &files)
+    })
+}
+
 /// Starts a server with lines for `postgresql.conf`, and with files in its data directory.
 pub(crate) fn private(settings: &str, files: &[(&str, &str)]) -> TestServer {
     let create = "echo secret >password && initdb -D data -U doudou --pwfile=password -A scram-sha-256 \
@@ -101,7 +118,9 @@ impl Process {
                 let id = Command::new("id").args([flag, "postgres"]).output().unwrap().stdout;
                 String::from_utf8_lossy(&id).trim().parse().expect(MISSING)
             });
-            std::os::unix::fs::chown(&home, Some(user), Some(group)).unwrap();
+            for folder in [&home, &home.join("files")] {
+                std::os::unix::fs::chown(folder, Some(user), Some(group)).unwrap();
+            }
             command.uid(user).gid(group);
         }
         std::fs::set_permissions(&home, std::fs::Permissions::from_mode(0o755)).unwrap();

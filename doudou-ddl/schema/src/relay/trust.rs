@@ -17,7 +17,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{
-    ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
 };
 
 use super::{Route, Stream};
@@ -29,13 +29,8 @@ pub(crate) async fn encrypt<S: Stream>(stream: S, route: &Route) -> io::Result<T
 }
 
 fn configuration(route: &Route) -> io::Result<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates(&route.ca)? {
-        roots.add(certificate).map_err(|error| invalid(&route.ca, &error))?;
-    }
     let provider = Arc::new(ring::default_provider());
-    let algorithms = provider.signature_verification_algorithms;
-    let verifier = Verifier { roots, algorithms, checks_name: route.checks_name };
+    let verifier = Verifier::new(&route.ca, route.checks_name)?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
@@ -60,9 +55,22 @@ fn invalid(file: &Path, error: &dyn std::error::Error) -> io::Error {
 /// rustls' own verifier always checks the name, which the certificates that servers generate lack.
 #[derive(Debug)]
 struct Verifier {
+    /// The certificates of the CA file, and the same as trust anchors.
+    trusted: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
     algorithms: WebPkiSupportedAlgorithms,
     checks_name: bool,
+}
+
+impl Verifier {
+    fn new(ca: &Path, checks_name: bool) -> io::Result<Self> {
+        let (trusted, mut roots) = (certificates(ca)?, RootCertStore::empty());
+        for certificate in &trusted {
+            roots.add(certificate.clone()).map_err(|error| invalid(ca, &error))?;
+        }
+        let algorithms = ring::default_provider().signature_verification_algorithms;
+        Ok(Self { trusted, roots, algorithms, checks_name })
+    }
 }
 
 impl ServerCertVerifier for Verifier {
@@ -75,13 +83,20 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let (parsed, algorithms) = (ParsedCertificate::try_from(certificate)?, self.algorithms.all);
-        verify_server_cert_signed_by_trust_anchor(
+        let chain = verify_server_cert_signed_by_trust_anchor(
             &parsed,
             &self.roots,
             intermediates,
             now,
             algorithms,
-        )?;
+        );
+        match chain {
+            // `openssl req -x509` marks a self-signed certificate as a CA's, and rustls refuses
+            // those from a server. It has checked the dates by then.
+            Err(Error::InvalidCertificate(CertificateError::Other(_)))
+                if self.trusted.contains(certificate) => {}
+            chain => chain?,
+        }
         if self.checks_name {
             verify_server_name(&parsed, name)?;
         }
@@ -108,5 +123,27 @@ impl ServerCertVerifier for Verifier {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_self_signed_certificate_is_trusted_only_if_it_is_in_the_file_and_valid() {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../doudou-rt/tests/tls");
+        let own = &certificates(&folder.join("authority.pem")).unwrap()[0];
+        let accepts = |file: &str, checks_name, now| {
+            let verifier = Verifier::new(&folder.join(file), checks_name).unwrap();
+            verifier.verify_server_cert(own, &[], &"db".try_into().unwrap(), &[], now).is_ok()
+        };
+        let (now, never) = (UnixTime::now(), UnixTime::since_unix_epoch(Duration::MAX));
+        assert!(accepts("authority.pem", false, now));
+        assert!(!accepts("authority.pem", false, never));
+        assert!(!accepts("authority.pem", true, now));
+        assert!(!accepts("first.cert.pem", false, now));
     }
 }

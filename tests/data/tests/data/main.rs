@@ -44,6 +44,7 @@ mod pool;
 mod postgres_server;
 mod proxy;
 mod rebuild;
+mod running;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod setup;

@@ -1,0 +1,5 @@
+//! PostgreSQL as people run it: with ordinary roles, TLS, standbys and a pooler.
+
+mod logins;
+
+const TLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../doudou-rt/tests/tls");

@@ -45,8 +45,10 @@ impl Item {
     pub(super) fn rank(&self) -> usize {
         const FIRST: &[&str] = &[
             "name",
+            "schema",
             "pk",
             "auto",
+            "sequence",
             "type",
             "engine",
             "charset",
@@ -82,6 +84,16 @@ impl Item {
             }
         }
     }
+}
+
+/// Creates the item `name` if it is set.
+pub(super) fn flag(name: &str, is_set: bool) -> Option<Item> {
+    is_set.then(|| Item::plain(name))
+}
+
+/// Creates the item `name = "text"` if there is a text.
+pub(super) fn optional(name: &str, text: Option<&String>) -> Option<Item> {
+    text.map(|text| Item::text(name, text))
 }
 
 /// Returns the text as a Rust string literal.

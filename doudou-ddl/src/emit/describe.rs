@@ -1,30 +1,13 @@
 //! Derives the names, types and attributes of a struct from a table.
 
-use std::collections::BTreeMap;
+use doudou_schema::declared::{Auto, Column, DefaultValue, Table, TableName, Type};
 
-use super::attribute::Item;
+use super::attribute::{Item, flag, literal, optional};
+use super::keys;
 use super::names::{self, Names};
+use super::naming::{Home, Naming};
 use super::types::{self, RustType};
-use super::{keys, values};
-use crate::model::{Column, ColumnType, Mapping, Server, Table, TableOptions};
-use crate::normalise;
 use crate::parse::{column_name, snake_case};
-use doudou_schema::mysql::diff::replaces_default_collation;
-
-/// The names in use and the server, shared while structs are generated.
-#[derive(Debug)]
-pub(super) struct NamingContext<'a> {
-    /// The table name prefix.
-    pub(super) prefix: &'a str,
-    /// The server that the tables come from.
-    pub(super) server: &'a Server,
-    /// The default column types of the package.
-    pub(super) mapping: Mapping,
-    /// Struct name by table name.
-    pub(super) structs: BTreeMap<String, String>,
-    /// The type names in use.
-    pub(super) types: Names,
-}
 
 /// A struct for a table.
 #[derive(Debug)]
@@ -36,8 +19,6 @@ pub(super) struct Struct {
     /// Keys and checks declared on the struct instead of a field.
     pub(super) keys: Vec<Item>,
     pub(super) fields: Vec<Field>,
-    /// The enums generated for `ENUM` columns.
-    pub(super) enums: Vec<Enum>,
 }
 
 /// A field for a column.
@@ -48,165 +29,168 @@ pub(super) struct Field {
     /// The field name, including `r#`.
     pub(super) name: String,
     pub(super) doc: Option<String>,
-    /// Whether the field needs a rename attribute.
-    pub(super) renamed: bool,
     /// The `#[dd(…)]` items of the field.
     pub(super) items: Vec<Item>,
     /// The field type without `Option`.
     pub(super) ty: RustType,
     pub(super) nullable: bool,
+    /// The enum of this column alone.
+    pub(super) own_enum: Option<Enum>,
+    /// The enum of the column's named type.
+    pub(super) shared_enum: Option<Home>,
 }
 
-/// A Rust enum generated for an `ENUM` column.
-#[derive(Debug)]
+/// A generated Rust enum.
+#[derive(Debug, Clone)]
 pub(super) struct Enum {
     pub(super) name: String,
-    /// Pairs of variant name and `ENUM` member.
+    /// The value of `#[sqlx(type_name = "…")]`.
+    pub(super) type_name: Option<String>,
+    /// Pairs of variant name and label.
     pub(super) variants: Vec<(String, String)>,
 }
 
-/// Describes a table as a struct.
-pub(super) fn describe(table: &Table, naming: &mut NamingContext<'_>) -> Struct {
-    let mut described = without_keys(table, naming);
-    let mut keys = keys::place(table, naming);
-    for field in &mut described.fields {
-        field.items.extend(keys.fields.remove(&field.column).unwrap_or_default());
-        field.items.sort_by_key(Item::rank);
+impl Enum {
+    pub(super) fn new(name: &str, ty: Option<&TableName>, labels: &[String]) -> Self {
+        Self { name: name.to_owned(), type_name: ty.map(type_name), variants: variants(labels) }
     }
-    described.keys = keys.of_table;
-    described
 }
 
-/// Describes a table as a struct, without keys and checks.
-pub(super) fn without_keys(table: &Table, naming: &mut NamingContext<'_>) -> Struct {
-    let name = naming.structs.get(&table.name).cloned().unwrap_or_default();
-    let canonical = normalise::canonical(table, naming.server);
-    let stripped = stripped(&table.name, naming.prefix);
+/// Describes a table as a struct.
+pub(super) fn describe(table: &Table, naming: &mut Naming<'_>) -> Struct {
+    let name = naming.structs.get(&table.full_name()).cloned().unwrap_or_default();
     let mut options = Vec::new();
-    if snake_case(&name) != stripped {
-        options.push(Item::text("name", &exact_if_odd(&table.name, stripped)));
+    if table.name != format!("{}{}", naming.prefix, snake_case(&name)) {
+        options.push(Item::text("name", &relative_name(&table.name, naming.prefix)));
     }
-    options.extend(table_attributes(table, &canonical.options, naming.server));
-    let (doc, comment) = doc_or_attribute(&table.options.comment);
+    options.extend(table_items(table, naming));
+    let (doc, comment) = doc_or_attribute(&table.comment);
     options.extend(comment);
-    let mut described =
-        Struct { name, doc, options, keys: Vec::new(), fields: Vec::new(), enums: Vec::new() };
-    let mut fields = Names::default();
-    for column in &table.columns {
-        let mut field = field(&described.name, column, &canonical, naming);
-        field.call(fields.unique(field.name.clone(), "_"));
-        if let ColumnType::Enum(members) = &column.ty {
-            described.enums.push(Enum { name: field.ty.name.clone(), variants: variants(members) });
-        }
-        described.fields.push(field);
+    let mut keys = keys::place(table, naming);
+    let columns: Vec<_> = table.columns.iter().collect();
+    let mut fields = fields(&name, &columns, &mut Names::default(), naming);
+    for field in &mut fields {
+        field.add(keys.fields.remove(&field.column).unwrap_or_default());
     }
-    described
+    Struct { name, doc, options, keys: keys.of_table, fields }
+}
+
+/// Describes columns as fields, without keys and checks. `taken` holds the field names in use.
+pub(super) fn fields(
+    of_struct: &str,
+    columns: &[&Column],
+    taken: &mut Names,
+    naming: &mut Naming<'_>,
+) -> Vec<Field> {
+    let mut fields: Vec<_> = columns.iter().map(|it| field(of_struct, it, naming)).collect();
+    // `created_at` keeps its name, even after `createdAt`.
+    let mut order: Vec<_> = fields.iter_mut().collect();
+    order.sort_by_key(|field| field.is_renamed());
+    for field in order {
+        let bare = field.name.trim_start_matches("r#");
+        let free = taken.unique(bare.to_owned(), "_");
+        if free != bare {
+            field.name = free;
+        }
+    }
+    fields
 }
 
 impl Field {
-    /// Sets the field name and records whether it needs a rename attribute.
-    pub(super) fn call(&mut self, name: String) {
-        self.renamed = column_name(name.trim_start_matches("r#")) != self.column;
-        self.name = name;
+    /// Whether the field needs a rename attribute.
+    pub(super) fn is_renamed(&self) -> bool {
+        column_name(self.name.trim_start_matches("r#")) != self.column
+    }
+
+    /// Adds the items of keys and checks.
+    pub(super) fn add(&mut self, keys: Vec<Item>) {
+        self.items.extend(keys);
+        self.items.sort_by_key(Item::rank);
     }
 }
 
-fn field(
-    of_struct: &str,
-    column: &Column,
-    canonical: &Table,
-    naming: &mut NamingContext<'_>,
-) -> Field {
-    let of_enum = match column.ty {
-        ColumnType::Enum(_) => naming.types.unique(names::of_enum(of_struct, &column.name), ""),
-        _ => String::new(),
+/// Describes a column as a field, and names its enum.
+pub(super) fn field(of_struct: &str, column: &Column, naming: &mut Naming<'_>) -> Field {
+    let (own_enum, shared_enum) = match types::element(&column.ty) {
+        Type::Enum { name, labels } if name.name.is_empty() => {
+            let name = naming.types.unique(names::of_enum(of_struct, &column.name), "");
+            (Some(Enum::new(&name, None, labels)), None)
+        }
+        Type::Enum { name, labels } => (None, Some(naming.enumeration(name, labels))),
+        _ => (None, None),
     };
-    let ty = types::rust_type(&column.ty, &of_enum, naming.mapping);
+    let of_enum = own_enum.as_ref().map(|it| &it.name).or(shared_enum.as_ref().map(|it| &it.name));
     let (doc, comment) = doc_or_attribute(&column.comment);
-    let mut items = column_attributes(column, &ty, &canonical.options, naming.server);
-    items.extend(comment);
     Field {
         column: column.name.clone(),
         name: names::of_field(&column.name),
         doc,
-        renamed: false,
-        items,
-        ty,
-        nullable: canonical.column(&column.name).unwrap_or(column).nullable,
+        items: column_items(column).into_iter().chain(comment).collect(),
+        ty: types::rust_type(&column.ty, of_enum.map_or("", String::as_str)),
+        nullable: column.nullable,
+        own_enum,
+        shared_enum,
     }
 }
 
 /// Returns the attributes of a column, except keys and the comment.
-fn column_attributes(
-    column: &Column,
-    ty: &RustType,
-    of_table: &TableOptions,
-    server: &Server,
-) -> Vec<Item> {
-    let mut items = Vec::new();
-    if column.auto_increment {
-        items.push(Item::plain("auto"));
-    }
-    items.extend(types::stated(&column.ty, ty, server).map(|ty| Item::text("type", &ty)));
-    // MySQL shows a collation without a charset when the column inherits it from the table.
-    let inherited = column.charset.is_none() && column.collation == of_table.collation;
-    if !inherited {
-        items.extend(charset(column.charset.as_deref(), column.collation.as_deref(), server));
-    }
-    items.extend(column.default.as_ref().map(|value| values::default(value, ty, &column.ty)));
-    items.extend(
-        column.on_update.map(|digits| Item::text("on_update", &values::current_timestamp(digits))),
-    );
-    if let Some(generated) = &column.generated {
-        items.push(Item::text("generated", &generated.expression));
-        if generated.stored {
-            items.push(Item::plain("stored"));
-        }
-    }
-    if column.invisible {
-        items.push(Item::plain("invisible"));
-    }
-    items.extend(column.srid.map(|srid| Item::plain(format!("srid = {srid}"))));
-    items
+pub(super) fn column_items(column: &Column) -> Vec<Item> {
+    let auto = column.auto.map(|auto| match auto {
+        Auto::ByDefault => Item::plain("auto"),
+        Auto::Always => Item::text("auto", "always"),
+        Auto::Serial => Item::text("auto", "serial"),
+    });
+    let default = column.default.as_ref().map(|value| match value {
+        DefaultValue::Bool(value) => Item::plain(format!("default = {value}")),
+        DefaultValue::Number(digits) => Item::plain(format!("default = {digits}")),
+        DefaultValue::Sql(sql) => Item::text("default", sql),
+    });
+    let generated = column.generated.as_ref();
+    let items = [
+        auto,
+        optional("sequence", column.sequence.as_ref()),
+        optional("type", column.sql_type.as_ref()),
+        flag("unsigned", column.unsigned),
+        flag("zerofill", column.zerofill),
+        optional("charset", column.charset.as_ref()),
+        optional("collation", column.collation.as_ref()),
+        default,
+        optional("on_update", column.on_update.as_ref()),
+        optional("generated", generated.map(|it| &it.expression)),
+        flag("stored", generated.is_some_and(|it| it.stored)),
+        flag("invisible", column.invisible),
+        column.srid.map(|srid| Item::plain(format!("srid = {srid}"))),
+        optional("extra", column.extra.as_ref()),
+    ];
+    items.into_iter().flatten().collect()
 }
 
-/// Returns the attribute that fixes both charset and collation. The charset alone is enough only
-/// if its default collation is the same in all server versions.
-fn charset(charset: Option<&str>, collation: Option<&str>, server: &Server) -> Option<Item> {
-    let defaults = &server.charsets.defaults;
-    let Some(collation) = collation.or_else(|| defaults.get(charset?).map(String::as_str)) else {
-        return charset.map(|charset| Item::text("charset", charset));
-    };
-    Some(match defaults.iter().find(|(_, default)| *default == collation) {
-        Some((charset, _)) if !normalise::has_unstable_default(charset) => {
-            Item::text("charset", charset)
-        }
-        _ => Item::text("collation", collation),
-    })
+/// Returns the attributes of a table, except its name, keys and the comment.
+pub(super) fn table_items(table: &Table, naming: &Naming<'_>) -> Vec<Item> {
+    let parent = |name: &TableName| Item::plain(target(name, naming));
+    let partition_of = table.partition_of.as_ref().map(|(name, values)| {
+        Item::list("partition_of", vec![parent(name), Item::text("values", values)])
+    });
+    let inherits = (!table.inherits.is_empty())
+        .then(|| Item::list("inherits", table.inherits.iter().map(parent).collect()));
+    let items = [
+        optional("schema", table.namespace.as_ref()),
+        flag("unlogged", table.is_unlogged),
+        optional("engine", table.engine.as_ref()),
+        optional("charset", table.charset.as_ref()),
+        optional("collation", table.collation.as_ref()),
+        optional("row_format", table.row_format.as_ref()),
+        optional("options", table.options.as_ref()),
+        inherits,
+        partition_of,
+        optional("partition_by", table.partition_by.as_ref()),
+    ];
+    items.into_iter().flatten().collect()
 }
 
-/// Returns the attributes of a table, except the comment.
-fn table_attributes(table: &Table, meant: &TableOptions, server: &Server) -> Vec<Item> {
-    let mut items = Vec::new();
-    if let Some(engine) = meant.engine.as_deref().filter(|engine| *engine != server.engine) {
-        items.push(Item::text("engine", engine));
-    }
-    // Size checks assume 4 bytes per character unless the struct names a charset.
-    let wide = server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
-    let inherited = meant.collation.as_deref() == Some(&*server.collation);
-    if !(inherited && wide) || replaces_default_collation(server) {
-        items.extend(charset(meant.charset.as_deref(), meant.collation.as_deref(), server));
-    }
-    items.extend(meant.row_format.as_deref().map(|format| Item::text("row_format", format)));
-    if !table.options.more.is_empty() {
-        let more: Vec<_> =
-            table.options.more.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        items.push(Item::text("options", &more.join(" ")));
-    }
-    if let Some(clause) = &table.partitioning {
-        items.push(Item::text("partition_by", &values::partition_by(clause)));
-    }
-    items
+/// Writes another table as its struct or, if it has none, as `"=name"`.
+pub(super) fn target(table: &TableName, naming: &Naming<'_>) -> String {
+    naming.structs.get(table).cloned().unwrap_or_else(|| literal(&format!("={}", table.name)))
 }
 
 /// Converts an SQL comment to a doc comment, or to an attribute if a doc comment would change it.
@@ -223,14 +207,23 @@ pub(super) fn doc_or_attribute(comment: &str) -> (Option<String>, Option<Item>) 
     }
 }
 
-/// Returns a unique variant name for each `ENUM` member.
-pub(super) fn variants(members: &[String]) -> Vec<(String, String)> {
+/// Returns a unique variant name for each label.
+pub(super) fn variants(labels: &[String]) -> Vec<(String, String)> {
     let mut names = Names::default();
-    let variant = |member: &String| {
-        let name = names::upper_camel(member, if member.is_empty() { "Empty" } else { "Value" });
-        (names.unique(name, ""), member.clone())
+    let variant = |label: &String| {
+        let name = names::upper_camel(label, if label.is_empty() { "Empty" } else { "Value" });
+        (names.unique(name, ""), label.clone())
     };
-    members.iter().map(variant).collect()
+    labels.iter().map(variant).collect()
+}
+
+/// Writes the name of an enum's type: `mood`, `auth.mood`, `"a.b"`.
+fn type_name(ty: &TableName) -> String {
+    let part = |name: &String| match name.contains(['.', '"']) {
+        true => format!("\"{}\"", name.replace('"', "\"\"")),
+        false => name.clone(),
+    };
+    ty.namespace.iter().chain([&ty.name]).map(part).collect::<Vec<_>>().join(".")
 }
 
 /// The name of a table without the prefix.
@@ -239,9 +232,9 @@ pub(super) fn stripped<'a>(table: &'a str, prefix: &str) -> &'a str {
 }
 
 /// Returns a table name for an attribute: without the prefix, or `=` followed by the full name.
-pub(super) fn exact_if_odd(table: &str, stripped: &str) -> String {
-    match stripped.starts_with('=') || stripped.is_empty() {
-        true => format!("={table}"),
-        false => stripped.to_owned(),
+fn relative_name(table: &str, prefix: &str) -> String {
+    match table.strip_prefix(prefix) {
+        Some(name) if !name.is_empty() && !name.starts_with('=') => name.to_owned(),
+        _ => format!("={table}"),
     }
 }

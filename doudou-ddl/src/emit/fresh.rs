@@ -1,11 +1,12 @@
-//! Generates a new domain folder.
+//! Generates new files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::describe::{NamingContext, Struct, describe, stripped};
-use super::names::{self, Names};
-use super::{case, module, render};
-use crate::model::{Mapping, Schema, Server, Table};
+use doudou_schema::declared::Table;
+
+use super::describe::describe;
+use super::naming::Naming;
+use super::{module, render};
 
 /// A generated source file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,70 +17,47 @@ pub struct File {
     pub text: String,
 }
 
-/// Generates a file for each table whose name begins with `prefix`, and `mod.rs`.
-///
-/// Attributes that equal the server's defaults are omitted. Parsing the files gives the same
-/// tables.
-#[must_use]
-pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
-    files(prefix, actual, server, Mapping::Narrow)
+/// A new module of the domain.
+pub(super) struct Module {
+    pub(super) name: String,
+    /// The names of its struct and enums.
+    pub(super) types: BTreeSet<String>,
+    pub(super) text: String,
 }
 
-/// Like [`emit`], for a package with `wide-columns = true`; see [`parse`](mod@crate::parse).
+/// Generates a file for each table, in their order, then one for each named enum type, and `mod.rs`.
 #[must_use]
-pub fn emit_wide(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
-    files(prefix, actual, server, Mapping::Wide)
-}
-
-pub(super) fn files(prefix: &str, actual: &Schema, server: &Server, mapping: Mapping) -> Vec<File> {
-    let mut naming = NamingContext::new(prefix, server, mapping);
-    let actual = case::as_declared(actual, &[], prefix, server);
-    let tables = claimed(prefix, &actual);
-    naming.name_structs(&tables);
-    let mut modules = Names::default();
-    let mut files = Vec::with_capacity(tables.len() + 1);
+pub fn emit_declared(prefix: &str, tables: &[Table]) -> Vec<File> {
+    let mut naming = Naming::new(prefix);
+    let tables: Vec<_> = tables.iter().collect();
+    let names = naming.name_tables(&tables);
     let mut lines = module::Lines::default();
-    for table in tables {
-        let name = of_module(table, prefix, &mut modules);
-        let described = describe(table, &mut naming);
-        lines.add(&name, &types(&described));
-        files.push(File {
-            name: format!("{name}.rs"),
-            text: render::file(std::slice::from_ref(&described)),
-        });
+    let mut files = Vec::new();
+    for Module { name, types, text } in modules(&tables, names, &mut naming) {
+        lines.add(&name, &types.iter().map(String::as_str).collect());
+        files.push(File { name: format!("{name}.rs"), text });
     }
     files.push(File { name: "mod.rs".to_owned(), text: lines.to_string() });
     files
 }
 
-/// Returns the tables whose names start with `prefix`.
-pub(super) fn claimed<'a>(prefix: &str, schema: &'a Schema) -> Vec<&'a Table> {
-    schema.tables.iter().filter(|table| table.name.starts_with(prefix)).collect()
-}
-
-/// Reserves and returns a unique module name for a table.
-pub(super) fn of_module(table: &Table, prefix: &str, modules: &mut Names) -> String {
-    modules.unique(names::of_module(stripped(&table.name, prefix)), "_")
-}
-
-/// Returns the names of a struct and of its enums.
-pub(super) fn types(described: &Struct) -> BTreeSet<&str> {
-    let enums = described.enums.iter().map(|described| &*described.name);
-    enums.chain([&*described.name]).collect()
-}
-
-impl<'a> NamingContext<'a> {
-    /// Creates a context without any struct names.
-    pub(super) fn new(prefix: &'a str, server: &'a Server, mapping: Mapping) -> Self {
-        Self { prefix, server, mapping, structs: BTreeMap::new(), types: Names::default() }
+/// Generates a module with the given name for each table, and one for each new named enum type.
+pub(super) fn modules(
+    tables: &[&Table],
+    names: Vec<String>,
+    naming: &mut Naming<'_>,
+) -> Vec<Module> {
+    let mut modules = Vec::new();
+    for (table, name) in tables.iter().zip(names) {
+        let described = describe(table, naming);
+        let enums = described.fields.iter().filter_map(|field| field.own_enum.as_ref());
+        let types = enums.map(|it| &it.name).chain([&described.name]).cloned().collect();
+        let text = render::file(&[described], std::slice::from_ref(&name));
+        modules.push(Module { name, types, text });
     }
-
-    /// Names the structs of these tables.
-    pub(super) fn name_structs(&mut self, tables: &[&Table]) {
-        for table in tables {
-            let name = names::of_struct(stripped(&table.name, self.prefix));
-            let name = self.types.unique(name, "");
-            self.structs.insert(table.name.clone(), name);
-        }
+    for (name, described) in naming.new_enums.drain(..) {
+        let text = render::of_enum(&described);
+        modules.push(Module { name, types: [described.name].into(), text });
     }
+    modules
 }

@@ -1,12 +1,14 @@
 //! Writes keys and checks as attributes of fields or of the struct.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::attribute::{Item, literal};
-use super::describe::NamingContext;
-use crate::model::{
-    Action, Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, same_name,
+use doudou_schema::declared::{
+    Action, Check, Deferral, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls, Table,
 };
+
+use super::attribute::{Item, flag, literal, optional};
+use super::describe::target;
+use super::naming::Naming;
 
 /// The key and check attributes of a table.
 #[derive(Debug, Default)]
@@ -17,106 +19,67 @@ pub(super) struct Placed {
     pub(super) fields: BTreeMap<String, Vec<Item>>,
 }
 
-/// Distributes keys and checks so that parsing restores their order: struct attributes first, then
-/// the fields in order.
-pub(super) fn place(table: &Table, naming: &NamingContext<'_>) -> Placed {
-    let mut placed = Placed::default();
-    if let Some(key) = &table.primary_key {
-        match on_fields(key, table) {
-            true => {
-                for column in columns_of(table, key) {
-                    placed
-                        .fields
-                        .entry(column)
-                        .or_default()
-                        .push(word_or_list("pk", options(key).collect()));
-                }
-            }
-            false => placed
-                .of_table
-                .push(Item::list("pk", parts(&key.parts).chain(options(key)).collect())),
-        }
+impl Placed {
+    fn on_field(&mut self, column: &str, item: Item) {
+        self.fields.entry(column.to_owned()).or_default().push(item);
     }
-    let tail = tail(table);
-    for (at, index) in table.indexes.iter().enumerate() {
-        match own_column(table, index).filter(|_| at >= tail) {
-            Some(column) => placed.fields.entry(column).or_default().push(on_field(index)),
-            None => placed.of_table.push(on_table(index)),
+}
+
+/// Distributes keys and checks. Parsing restores the order of the indexes: struct attributes first,
+/// then the fields in order.
+pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
+    let mut placed = Placed::default();
+    match &table.primary_key {
+        Some(key) if fits_on_fields(key, table) => {
+            key.columns().for_each(|column| placed.on_field(column, index_on_field(key)));
         }
+        Some(key) => placed.of_table.push(primary_key(key)),
+        None => {}
+    }
+    let (on_struct, on_fields) = table.indexes.split_at(table.first_index_on_field());
+    placed.of_table.extend(on_struct.iter().map(index_on_struct));
+    for index in on_fields {
+        index.columns().for_each(|column| placed.on_field(column, index_on_field(index)));
     }
     for key in &table.foreign_keys {
         match (&*key.columns, &*key.references) {
             ([column], [referenced]) if table.column(column).is_some() => {
-                let column = spelled(table, column);
-                placed.fields.entry(column).or_default().push(references(key, referenced, naming));
+                placed.on_field(column, references(key, referenced, naming));
             }
             _ => placed.of_table.push(foreign_key(key, naming)),
         }
     }
+    // A field takes one check, which has only a condition.
+    let mut checked = BTreeSet::new();
     for check in &table.checks {
-        match check
-            .column
-            .as_deref()
-            .filter(|column| check.enforced && table.column(column).is_some())
-        {
-            Some(column) => {
-                let item = Item::text("check", &check.expression);
-                placed.fields.entry(spelled(table, column)).or_default().push(item);
-            }
-            None => placed.of_table.push(said_check(check)),
+        let items = check_items(check);
+        let column = check.column.as_deref().filter(|column| table.column(column).is_some());
+        match column.filter(|column| items.len() == 1 && checked.insert(*column)) {
+            Some(column) => placed.on_field(column, Item::text("check", &check.expression)),
+            None => placed.of_table.push(Item::list("check", items)),
         }
     }
+    placed.of_table.extend(table.exclusions.iter().map(|it| {
+        Item::list("exclude", vec![Item::text("name", &it.name), Item::text("sql", &it.definition)])
+    }));
     placed
 }
 
-/// The name of a column as its definition spells it.
-fn spelled(table: &Table, column: &str) -> String {
-    table.column(column).map_or(column, |column| &column.name).to_owned()
-}
-
-fn columns_of(table: &Table, index: &Index) -> Vec<String> {
-    index.columns().map(|column| spelled(table, column)).collect()
-}
-
 /// Whether `pk` on each field fully describes the primary key.
-fn on_fields(key: &Index, table: &Table) -> bool {
-    let plain = key.parts.iter().all(|part| part.prefix.is_none() && !part.descending);
-    let declares_no_more = key.parts.len() == 1 || options(key).next().is_none();
-    plain && declares_no_more && key.columns().map(|column| position(table, column)).is_sorted()
+fn fits_on_fields(key: &Index, table: &Table) -> bool {
+    let position = |part: &IndexPart| {
+        let is_plain = *part == IndexPart::new(part.key.clone());
+        let IndexKey::Column(name) = &part.key else { return None };
+        table.columns.iter().position(|column| column.name == *name).filter(|_| is_plain)
+    };
+    let positions: Option<Vec<_>> = key.parts.iter().map(position).collect();
+    let declares_no_more = key.parts.len() == 1 || !key.is_named && options(key).is_empty();
+    declares_no_more && positions.is_some_and(|positions| positions.is_sorted())
 }
 
-fn position(table: &Table, column: &str) -> usize {
-    let at = table.columns.iter().position(|other| same_name(&other.name, column));
-    at.unwrap_or(usize::MAX)
-}
-
-/// Returns the column of a single-column index that can be declared on its field.
-fn own_column(table: &Table, index: &Index) -> Option<String> {
-    match &*index.parts {
-        [IndexPart { key: IndexKey::Column(column), .. }] if table.column(column).is_some() => {
-            Some(spelled(table, column))
-        }
-        _ => None,
-    }
-}
-
-/// Returns the start of the longest suffix of the indexes that keeps its order when declared on
-/// fields.
-fn tail(table: &Table) -> usize {
-    let mut last = usize::MAX;
-    let mut tail = table.indexes.len();
-    for index in table.indexes.iter().rev() {
-        match own_column(table, index).map(|column| position(table, &column)) {
-            Some(at) if at <= last => last = at,
-            _ => break,
-        }
-        tail -= 1;
-    }
-    tail
-}
-
-fn kind(index: &Index) -> &'static str {
-    match index.kind {
+/// Returns the word that declares a kind of index.
+pub(super) fn kind(kind: IndexKind) -> &'static str {
+    match kind {
         IndexKind::Primary => "pk",
         IndexKind::Unique => "unique",
         IndexKind::Plain => "index",
@@ -125,123 +88,155 @@ fn kind(index: &Index) -> &'static str {
     }
 }
 
-/// Writes a field's index as `index(name = "…")`, or as `index` if it has the default name.
-fn on_field(index: &Index) -> Item {
-    let mut items = Vec::new();
-    let default = index.columns().next().map(|column| format!("{column}_idx"));
-    if default.as_deref() != Some(&*index.name) {
-        items.push(Item::text("name", &index.name));
-    }
+fn name(name: &str, is_named: bool) -> Option<Item> {
+    is_named.then(|| Item::text("name", name))
+}
+
+/// Writes `index`, or `index(name = "…", desc)`.
+fn index_on_field(index: &Index) -> Item {
+    let mut items = Vec::from_iter(name(&index.name, index.is_named));
     if let [part] = &*index.parts {
         items.extend(part.prefix.map(|length| Item::plain(format!("prefix = {length}"))));
-        if part.descending {
-            items.push(Item::plain("desc"));
-        }
+        items.extend(part_options(part));
     }
     items.extend(options(index));
-    word_or_list(kind(index), items)
-}
-
-/// Writes `word`, or `word(items)` if there are items.
-fn word_or_list(word: &str, items: Vec<Item>) -> Item {
     match items.is_empty() {
-        true => Item::plain(word),
-        false => Item::list(word, items),
+        true => Item::plain(kind(index.kind)),
+        false => Item::list(kind(index.kind), items),
     }
 }
 
-fn on_table(index: &Index) -> Item {
-    let mut items =
-        vec![Item::text("name", &index.name), Item::list("columns", parts(&index.parts).collect())];
-    items.extend(options(index));
-    Item::list(kind(index), items)
+fn index_on_struct(index: &Index) -> Item {
+    let columns = Item::list("columns", index.parts.iter().map(part).collect());
+    let items = name(&index.name, index.is_named).into_iter().chain([columns]);
+    Item::list(kind(index.kind), items.chain(options(index)).collect())
 }
 
-fn parts(parts: &[IndexPart]) -> impl Iterator<Item = Item> {
-    parts.iter().map(|part| {
-        let descending = if part.descending { " desc" } else { "" };
-        let prefix = part.prefix.map_or_else(String::new, |length| format!("({length})"));
-        match &part.key {
-            IndexKey::Column(name) => Item::plain(format!("{}{prefix}{descending}", word(name))),
-            IndexKey::Expression(sql) => {
-                Item::plain(format!("expr = {}{descending}", literal(sql)))
-            }
-        }
-    })
+/// Writes `pk(a, b)`, unless an option could be taken for a column or a column for an option.
+fn primary_key(key: &Index) -> Item {
+    let options = options(key);
+    let is_assignment = |item: &Item| matches!(item, Item::Plain(text) if text.contains('='));
+    if !options.iter().all(is_assignment) || key.columns().any(|column| column == "columns") {
+        return index_on_struct(key);
+    }
+    let items = name(&key.name, key.is_named).into_iter().chain(key.parts.iter().map(part));
+    Item::list("pk", items.chain(options).collect())
+}
+
+fn part(part: &IndexPart) -> Item {
+    let mut text = match &part.key {
+        IndexKey::Column(name) => word(name),
+        IndexKey::Expression(sql) => format!("expr = {}", literal(sql)),
+    };
+    text.extend(part.prefix.map(|length| format!("({length})")));
+    text.extend(part_options(part).map(|option| format!(" {}", option.one_line())));
+    Item::plain(text)
+}
+
+fn part_options(part: &IndexPart) -> impl Iterator<Item = Item> {
+    let items = [
+        optional("collation", part.collation.as_ref()),
+        optional("ops", part.ops.as_ref()),
+        flag("desc", part.descending),
+        flag("nulls_first", part.nulls == Some(Nulls::First)),
+        flag("nulls_last", part.nulls == Some(Nulls::Last)),
+    ];
+    items.into_iter().flatten()
 }
 
 /// Returns the options of an index.
-fn options(index: &Index) -> impl Iterator<Item = Item> {
-    let comment = Some(&*index.comment).filter(|comment| !comment.is_empty());
-    let texts = [
-        ("method", index.method.as_deref().map(str::to_lowercase)),
-        ("parser", index.parser.clone()),
-        ("comment", comment.map(str::to_owned)),
+fn options(index: &Index) -> Vec<Item> {
+    let is_implied = index.kind == IndexKind::Primary || index.deferral != Deferral::Never;
+    let items = [
+        optional("method", index.method.as_ref()),
+        column_list("include", &index.include),
+        optional("where", index.condition.as_ref()),
+        optional("options", index.options.as_ref()),
+        flag("nulls_not_distinct", index.nulls_not_distinct),
+        flag("constraint", index.is_constraint && !is_implied),
+        deferral(index.deferral),
+        optional("parser", index.parser.as_ref()),
+        optional("comment", Some(&index.comment).filter(|comment| !comment.is_empty())),
+        index.key_block_size.map(|size| Item::plain(format!("key_block_size = {size}"))),
+        flag("invisible", index.invisible),
     ];
-    let texts = texts.into_iter().filter_map(|(name, text)| Some(Item::text(name, &text?)));
-    let size = index.key_block_size.map(|size| Item::plain(format!("key_block_size = {size}")));
-    texts.chain(size).chain(index.invisible.then(|| Item::plain("invisible")))
+    items.into_iter().flatten().collect()
+}
+
+fn deferral(deferral: Deferral) -> Option<Item> {
+    match deferral {
+        Deferral::Never => None,
+        Deferral::Deferrable => Some(Item::plain("deferrable")),
+        Deferral::Deferred => Some(Item::plain("deferred")),
+    }
 }
 
 /// Writes a column name as an identifier if possible, otherwise as a string literal.
 fn word(name: &str) -> String {
     match syn::parse_str::<syn::Ident>(name) {
-        Ok(_) => name.to_owned(),
-        Err(_) => literal(name),
+        Ok(ident) if ident == name && !name.starts_with("r#") => name.to_owned(),
+        _ => literal(name),
     }
 }
 
-/// Writes the referenced table as its struct name or its table name.
-fn referred(key: &ForeignKey, naming: &NamingContext<'_>) -> String {
-    if let (None, Some(name)) = (&key.database, naming.structs.get(&key.table)) {
-        return name.clone();
-    }
-    match key.database {
-        Some(_) => literal(&key.table),
-        // `=` marks a table that has no struct.
-        None => literal(&format!("={}", key.table)),
+fn words(names: &[String]) -> String {
+    names.iter().map(|name| word(name)).collect::<Vec<_>>().join(", ")
+}
+
+/// Writes `name(a, b)`, if there are columns.
+fn column_list(name: &str, columns: &[String]) -> Option<Item> {
+    let items = columns.iter().map(|column| Item::plain(word(column)));
+    (!columns.is_empty()).then(|| Item::list(name, items.collect()))
+}
+
+/// Writes the referenced table. With `schema`, a name gets no prefix.
+fn parent(key: &ForeignKey, naming: &Naming<'_>) -> String {
+    match key.parent.namespace.is_some() && !naming.structs.contains_key(&key.parent) {
+        true => literal(&key.parent.name),
+        false => target(&key.parent, naming),
     }
 }
 
 /// Writes a foreign key as the field attribute `references(Dept.id, …)`.
-fn references(key: &ForeignKey, referenced: &str, naming: &NamingContext<'_>) -> Item {
-    let target = format!("{}.{}", referred(key, naming), word(referenced));
-    let mut items = vec![Item::plain(target)];
-    if crate::parse::foreign_key_name(&key.columns, &key.table, &key.references) != key.name {
-        items.push(Item::text("name", &key.name));
-    }
-    items.extend(rules(key));
-    Item::list("references", items)
+fn references(key: &ForeignKey, referenced: &str, naming: &Naming<'_>) -> Item {
+    let column = Item::plain(format!("{}.{}", parent(key, naming), word(referenced)));
+    let items = [column].into_iter().chain(name(&key.name, key.is_named));
+    Item::list("references", items.chain(rules(key, naming)).collect())
 }
 
-fn foreign_key(key: &ForeignKey, naming: &NamingContext<'_>) -> Item {
-    let words =
-        |names: &[String]| names.iter().map(|name| word(name)).collect::<Vec<_>>().join(", ");
-    let mut items = vec![
-        Item::text("name", &key.name),
+fn foreign_key(key: &ForeignKey, naming: &Naming<'_>) -> Item {
+    let (parent, referenced) = (parent(key, naming), words(&key.references));
+    let items = name(&key.name, key.is_named).into_iter().chain([
         Item::plain(format!("columns({})", words(&key.columns))),
-        Item::plain(format!("references({}({}))", referred(key, naming), words(&key.references))),
-    ];
-    items.extend(rules(key));
-    Item::list("foreign_key", items)
+        Item::plain(format!("references({parent}({referenced}))")),
+    ]);
+    Item::list("foreign_key", items.chain(rules(key, naming)).collect())
 }
 
 /// Returns the options of a foreign key.
-fn rules(key: &ForeignKey) -> impl Iterator<Item = Item> {
-    let declared = |name, action: Option<Action>| Some((name, action?.as_sql().to_lowercase()));
-    let database = key.database.clone().map(|database| ("database", database));
-    [database, declared("on_delete", key.on_delete), declared("on_update", key.on_update)]
-        .into_iter()
-        .flatten()
-        .map(|(name, text)| Item::text(name, &text))
+fn rules(key: &ForeignKey, naming: &Naming<'_>) -> impl Iterator<Item = Item> {
+    let action = |name, it: Option<Action>| Some(Item::text(name, &it?.as_sql().to_lowercase()));
+    let has_struct = naming.structs.contains_key(&key.parent);
+    let items = [
+        optional("schema", key.parent.namespace.as_ref().filter(|_| !has_struct)),
+        action("on_delete", key.on_delete),
+        column_list("on_delete_sets", &key.on_delete_sets),
+        action("on_update", key.on_update),
+        flag("match_full", key.match_full),
+        deferral(key.deferral),
+        flag("not_valid", key.not_valid),
+        flag("not_enforced", key.not_enforced),
+    ];
+    items.into_iter().flatten()
 }
 
-fn said_check(check: &Check) -> Item {
-    let mut items = Vec::new();
-    items.extend(check.name.as_deref().map(|name| Item::text("name", name)));
-    items.push(Item::text("expr", &check.expression));
-    if !check.enforced {
-        items.push(Item::plain("not_enforced"));
-    }
-    Item::list("check", items)
+fn check_items(check: &Check) -> Vec<Item> {
+    let items = [
+        optional("name", check.name.as_ref()),
+        Some(Item::text("expr", &check.expression)),
+        flag("not_valid", check.not_valid),
+        flag("no_inherit", check.no_inherit),
+        flag("not_enforced", check.not_enforced),
+    ];
+    items.into_iter().flatten().collect()
 }

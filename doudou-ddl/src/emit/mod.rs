@@ -1,19 +1,26 @@
 //! Generates structs from tables, as new files or as edits of existing files.
 
 mod attribute;
-mod case;
 mod describe;
 mod fresh;
 mod keys;
 mod module;
+mod mysql;
 mod names;
+mod naming;
 mod render;
 mod types;
 mod update;
-mod values;
 
 #[cfg(test)]
 mod tests;
 
-pub use fresh::{File, emit, emit_wide};
-pub use update::{EmitError, FileEdit, update, update_understood, write};
+pub use fresh::File;
+#[doc(hidden)]
+pub use fresh::emit_declared;
+pub use mysql::{emit, emit_wide, update, update_understood};
+#[doc(hidden)]
+pub use types::type_path;
+#[doc(hidden)]
+pub use update::update_declared;
+pub use update::{EmitError, FileEdit, write};

@@ -57,12 +57,17 @@ pub(super) fn order(one: &str, other: &str) -> Ordering {
             (a, b) = (rest_a, rest_b);
             continue;
         }
-        let by_char = (x != '_').cmp(&(y != '_')).then(x.cmp(&y));
+        let by_char = rank(x).cmp(&rank(y));
         if by_char != Ordering::Equal {
             return by_char;
         }
         (a, b) = (a.split_at(x.len_utf8()).1, b.split_at(y.len_utf8()).1);
     }
+}
+
+/// Orders the end of a path segment first, then underscores, then all other characters.
+fn rank(c: char) -> (bool, bool, char) {
+    (c != ':', c != '_', c)
 }
 
 /// Splits off the leading digits.

@@ -1,4 +1,4 @@
-//! Converts MySQL names to valid, idiomatic and unique Rust names.
+//! Converts SQL names to valid, idiomatic and unique Rust names.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,10 @@ const TAKEN: &[&str] = &[
     "DateTime",
     "Decimal",
     "FromRow",
+    "IpAddr",
     "NaiveDate",
     "NaiveDateTime",
+    "NaiveTime",
     "Option",
     "Problem", // A reserved schema name: such a struct could not be part of an API.
     "Result",
@@ -20,6 +22,7 @@ const TAKEN: &[&str] = &[
     "Sync",
     "TimeDelta",
     "Utc",
+    "Uuid",
     "Value",
     "Vec",
 ];
@@ -90,14 +93,22 @@ pub(super) fn upper_camel(name: &str, otherwise: &str) -> String {
 
 /// The name of a table's struct.
 pub(super) fn of_struct(table: &str) -> String {
-    let name = upper_camel(table, "Table");
+    avoiding_taken(upper_camel(table, "Table"), "Row")
+}
+
+/// Returns the name of the enum for a named type.
+pub(super) fn of_named_enum(ty: &str) -> String {
+    avoiding_taken(upper_camel(ty, "Enum"), "Enum")
+}
+
+fn avoiding_taken(name: String, suffix: &str) -> String {
     match TAKEN.contains(&&*name) || name == "Self_" {
-        true => format!("{}Row", name.trim_end_matches('_')),
+        true => format!("{}{suffix}", name.trim_end_matches('_')),
         false => name,
     }
 }
 
-/// Returns the name of the enum for an `ENUM` column.
+/// Returns the name of the enum of a single column.
 pub(super) fn of_enum(of_struct: &str, column: &str) -> String {
     format!("{of_struct}{}", upper_camel(column, "Column"))
 }
@@ -152,6 +163,11 @@ impl Names {
     /// Reserves a name.
     pub(super) fn take(&mut self, name: &str) {
         self.0.insert(name.to_lowercase());
+    }
+
+    /// Whether a name is in use.
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.0.contains(&name.to_lowercase())
     }
 
     /// Reserves and returns the first unused of `name`, `name_2`, `name_3` … Case is ignored, as

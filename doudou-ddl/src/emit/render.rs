@@ -9,16 +9,26 @@ use super::attribute::{Item, LINE, attribute};
 use super::describe::{Enum, Field, Struct};
 use super::module;
 
-/// Renders a file that contains the structs.
-pub(super) fn file(structs: &[Struct]) -> String {
+/// Renders a file that contains the structs. `module` is its path from the root of the domain.
+pub(super) fn file(structs: &[Struct], module: &[String]) -> String {
     let mut text = String::new();
     for (from, names) in imports(structs) {
         let _ = writeln!(text, "{}", import("", from, &names));
     }
+    let fields = structs.iter().flat_map(|described| &described.fields);
+    let enums = fields.filter_map(|field| field.shared_enum.as_ref());
+    let mut paths: Vec<_> =
+        enums.filter(|it| it.module != module).map(|it| it.path_from(module)).collect();
+    paths.sort_by(|one, other| module::order(one, other));
+    paths.dedup();
+    if !paths.is_empty() {
+        text.push('\n');
+    }
+    text.extend(paths.iter().map(|path| format!("use {path};\n")));
     for described in structs {
         text.push('\n');
         text.push_str(&of_struct(described));
-        for described in &described.enums {
+        for described in described.fields.iter().filter_map(|field| field.own_enum.as_ref()) {
             let _ = write!(text, "\n{}", of_enum(described));
         }
     }
@@ -27,27 +37,29 @@ pub(super) fn file(structs: &[Struct]) -> String {
 
 fn of_struct(described: &Struct) -> String {
     let mut text = docs(described.doc.as_deref(), "");
-    text.push_str("#[derive(Debug, Clone, PartialEq, FromRow, Table)]\n");
+    // `FromRow` refuses a unit struct.
+    let from_row = if described.fields.is_empty() { "" } else { "FromRow, " };
+    let _ = writeln!(text, "#[derive(Debug, Clone, PartialEq, {from_row}Table)]");
     if !described.options.is_empty() {
         let _ = writeln!(text, "{}", attribute("dd", &described.options, 0));
     }
     for key in &described.keys {
         let _ = writeln!(text, "{}", attribute("dd", std::slice::from_ref(key), 0));
     }
-    let _ = writeln!(text, "pub struct {} {{", described.name);
-    for described in &described.fields {
-        text.push_str(&field(described, "    "));
-    }
-    text.push_str("}\n");
+    let fields: String = described.fields.iter().map(|it| field(it, "    ")).collect();
+    let _ = match fields.is_empty() {
+        true => writeln!(text, "pub struct {};", described.name),
+        false => writeln!(text, "pub struct {} {{\n{fields}}}", described.name),
+    };
     text
 }
 
-/// Returns the names that the structs must import, by crate.
+/// Returns the names that the structs must import from other crates, by module.
 fn imports(structs: &[Struct]) -> BTreeMap<&'static str, BTreeSet<&'static str>> {
     let fields = structs.iter().flat_map(|described| &described.fields);
-    let of_fields = fields.flat_map(|field| field.ty.imports);
+    let of_fields = fields.flat_map(|field| field.ty.imports.iter().chain(&[("sqlx", "FromRow")]));
     let mut imports: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for (from, name) in of_fields.chain(&[("doudou_rt", "Table"), ("sqlx", "FromRow")]) {
+    for (from, name) in of_fields.chain(&[("doudou_rt", "Table")]) {
         imports.entry(*from).or_default().insert(*name);
     }
     imports
@@ -82,7 +94,7 @@ pub(super) fn import(how: &str, from: &str, names: &BTreeSet<&str>) -> String {
 /// Renders a field with its docs, its attributes and a trailing newline.
 pub(super) fn field(field: &Field, indent: &str) -> String {
     let mut text = docs(field.doc.as_deref(), indent);
-    if field.renamed {
+    if field.is_renamed() {
         let rename = [Item::text("rename", &field.column)];
         let _ = writeln!(text, "{indent}{}", attribute("sqlx", &rename, indent.len()));
     }
@@ -104,25 +116,28 @@ pub(super) fn field(field: &Field, indent: &str) -> String {
 /// Renders an enum with its derives.
 pub(super) fn of_enum(described: &Enum) -> String {
     let mut text = "#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]\n".to_owned();
+    if let Some(name) = &described.type_name {
+        let _ = writeln!(text, "{}", attribute("sqlx", &[Item::text("type_name", name)], 0));
+    }
     let _ = writeln!(text, "pub enum {} {{", described.name);
-    for (name, member) in &described.variants {
-        text.push_str(&variant(name, member, "    "));
+    for (name, label) in &described.variants {
+        text.push_str(&variant(name, label, "    "));
     }
     text.push_str("}\n");
     text
 }
 
-/// Renders a variant, with a rename attribute if its name differs from the `ENUM` member.
-pub(super) fn variant(name: &str, member: &str, indent: &str) -> String {
-    match name == member {
+/// Renders a variant, with a rename attribute if its name differs from its label.
+pub(super) fn variant(name: &str, label: &str, indent: &str) -> String {
+    match name == label {
         true => format!("{indent}{name},\n"),
-        false => renamed_variant(name, member, indent),
+        false => renamed_variant(name, label, indent),
     }
 }
 
 /// Renders a variant with a rename attribute.
-pub(super) fn renamed_variant(name: &str, member: &str, indent: &str) -> String {
-    let rename = attribute("sqlx", &[Item::text("rename", member)], indent.len());
+pub(super) fn renamed_variant(name: &str, label: &str, indent: &str) -> String {
+    let rename = attribute("sqlx", &[Item::text("rename", label)], indent.len());
     format!("{indent}{rename}\n{indent}{name},\n")
 }
 

@@ -82,6 +82,8 @@ pub use mysql::parse;
 pub use names::{column_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
+pub(crate) use types::enum_type_name;
+
 use crate::model::Schema;
 pub use doudou_schema::declared::names::{foreign_key_name, index_name};
 use doudou_schema::parallel;

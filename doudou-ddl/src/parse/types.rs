@@ -274,6 +274,12 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
     }
 }
 
+/// Returns the name of an enum's type, if the enum is stored by its labels.
+pub(crate) fn enum_type_name(item: &ItemEnum, prefix: &str) -> Option<TableName> {
+    let declared::Type::Enum { name, .. } = read_enum(item).ok()? else { return None };
+    Some(TableName { name: super::names::with_prefix(prefix, &name.name), ..name })
+}
+
 /// Reads `mood`, `auth.mood` or `"my.schema"."Mood"`. A stated name gets no prefix.
 fn type_name(written: &str) -> TableName {
     let (mut namespace, mut name, mut is_quoted) = (None, String::new(), false);

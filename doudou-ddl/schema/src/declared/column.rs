@@ -100,7 +100,8 @@ pub enum Type {
     Address,
     /// An enum without fields.
     Enum {
-        /// The name of its type, for a database that has named types.
+        /// The name of its type, for a database that has named types. It is empty for a type that
+        /// belongs to one described column.
         name: super::TableName,
         /// The texts of the variants, in order.
         labels: Vec<String>,

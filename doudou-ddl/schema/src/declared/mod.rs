@@ -6,6 +6,7 @@
 
 mod check;
 mod column;
+mod described;
 mod finding;
 mod keys;
 pub mod names;
@@ -14,6 +15,7 @@ use std::fmt;
 
 pub(crate) use check::check;
 pub use column::{Auto, Column, DefaultValue, Generated, Type};
+pub use described::Described;
 pub use finding::{Finding, Part, Place};
 pub use keys::{
     Action, Check, Deferral, Exclusion, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls,

@@ -2,6 +2,7 @@
 
 #[cfg(feature = "mysql")]
 pub mod database;
+pub mod describe;
 pub mod diff;
 pub(crate) mod limits;
 pub mod lower;

@@ -28,6 +28,8 @@ mod undeclared;
 mod verify;
 mod write;
 
+#[doc(hidden)]
+pub use describe::declared::describe as describe_declared;
 pub use describe::describe;
 pub use error::Error;
 pub use open::{connect_options, open};

@@ -171,7 +171,7 @@ pub(super) fn zone(ty: &ColumnType) -> &'static str {
 }
 
 /// Brings the result of an expression into the stored form of a type.
-fn computed(ty: &ColumnType, sql: &str) -> String {
+pub(super) fn computed(ty: &ColumnType, sql: &str) -> String {
     match ty {
         ColumnType::Decimal { scale, .. } => {
             format!("iif(({sql}) IS NULL, NULL, printf('%.{scale}f', {sql}))")
@@ -227,7 +227,7 @@ pub(super) fn literal(ty: &ColumnType, text: &str) -> String {
 }
 
 /// An SQL expression that generates a random version 4 UUID.
-const UUID: &str = "lower(printf('%s-%s-4%.3s-a%.3s-%s', hex(randomblob(4)), hex(randomblob(2)), \
+pub(super) const UUID: &str = "lower(printf('%s-%s-4%.3s-a%.3s-%s', hex(randomblob(4)), hex(randomblob(2)), \
                     hex(randomblob(2)), hex(randomblob(2)), hex(randomblob(6))))";
 
 /// Translates a MySQL expression: quoting, and the operators and functions whose meaning differs.

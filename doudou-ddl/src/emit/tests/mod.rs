@@ -1,5 +1,6 @@
 //! Tests that generated structs equal their tables and that existing code is preserved.
 
+mod declared;
 mod golden;
 mod random;
 #[allow(dead_code, reason = "the other fixtures are for doudou-schema")]
@@ -15,6 +16,11 @@ use crate::Options;
 use crate::model::{Schema, Server};
 use crate::parse::parse;
 use doudou_schema::mysql::diff::diff;
+
+/// Returns the number of seeds of a property test. `DOUDOU_ROUNDS` multiplies it.
+fn rounds(sample: u64) -> u64 {
+    sample * std::env::var("DOUDOU_ROUNDS").map_or(1, |rounds| rounds.parse().unwrap())
+}
 
 /// A temporary folder, removed on drop.
 pub(super) struct Scratch(PathBuf);

@@ -11,7 +11,7 @@ use crate::model::{
 use crate::sql::{create_table, read_table};
 
 /// A seeded random number generator (splitmix64).
-struct Random(u64);
+pub(super) struct Random(pub(super) u64);
 
 impl Random {
     fn next(&mut self) -> u64 {
@@ -22,25 +22,25 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    fn below(&mut self, end: usize) -> usize {
+    pub(super) fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.next() % end as u64).unwrap()
     }
 
-    fn one_in(&mut self, n: usize) -> bool {
+    pub(super) fn one_in(&mut self, n: usize) -> bool {
         self.below(n) == 0
     }
 
-    fn pick<T: Clone>(&mut self, of: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())].clone()
     }
 }
 
-const NAMES: &[&str] = &[
+pub(super) const NAMES: &[&str] = &[
     "id", "name", "type", "self", "group by", "AlbumId", "2fa", "手机", "a`b", "a\"b", "line1",
     "x_y", "x y", "_", "gen", "Größe", "order", "value", "option", "T2",
 ];
 
-const TEXTS: &[&str] = &[
+pub(super) const TEXTS: &[&str] = &[
     "",
     "plain",
     "it's",
@@ -227,7 +227,7 @@ fn table(random: &mut Random, name: &str) -> Table {
 }
 
 /// Generates a schema and passes it through SQL text, as a server would.
-fn schema(random: &mut Random, server: &Server) -> Schema {
+pub(super) fn schema(random: &mut Random, server: &Server) -> Schema {
     let mut tables = Vec::new();
     for name in ["t_user", "t_option", "t_group by", "t_用户", "t_oauth2"] {
         if !random.one_in(4) {
@@ -240,7 +240,7 @@ fn schema(random: &mut Random, server: &Server) -> Schema {
 
 #[test]
 fn generated_structs_match_random_tables() {
-    for seed in 0..15 {
+    for seed in 0..super::rounds(15) {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118(), servers::mysql80()]);
         let actual = schema(random, &server);
@@ -255,7 +255,7 @@ fn generated_structs_match_random_tables() {
 
 #[test]
 fn updated_structs_match_the_tables_and_keep_handwritten_code() {
-    for seed in 0..30 {
+    for seed in 0..super::rounds(30) {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118()]);
         let (first, mut second) = (schema(random, &server), schema(random, &server));

@@ -1,49 +1,150 @@
-//! Updates enums whose `ENUM` columns have changed.
+//! Finds the enums of columns and updates their variants.
 
-use doudou_build::syntax::segments_of;
-use syn::{Attribute, Item as SynItem, ItemEnum, Type};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::path::PathBuf;
 
-use super::index;
+use doudou_build::syntax::{hold, segments_of};
+use doudou_schema::declared::{self, Column, Table, TableName};
+use syn::{Item as SynItem, ItemEnum, Type};
+
+use super::index::{self, Address};
 use super::source::{Source, bytes};
 use crate::emit::describe::{self, Enum};
 use crate::emit::names::Names;
-use crate::emit::render;
-use crate::model::{Column, ColumnType};
+use crate::emit::naming::Home;
+use crate::emit::{render, types};
+use crate::parse::enum_type_name;
 
-/// Adds missing variants and marks obsolete ones. Returns whether the variants now match the
-/// column's members exactly.
-pub(super) fn extend(source: &mut Source, ty: &Type, declared: &Column, actual: &Column) -> bool {
-    let (ColumnType::Enum(declared), ColumnType::Enum(actual)) = (&declared.ty, &actual.ty) else {
-        return false;
+/// The labels that a column needs from its enum.
+pub(super) struct Wanted<'a> {
+    pub(super) labels: &'a [String],
+    /// Whether the enum defines the type. Otherwise `type = "…"` does, and other variants can stay.
+    is_exact: bool,
+}
+
+/// An enum of the domain that a column uses.
+pub(super) struct Defined {
+    pub(super) home: Home,
+    pub(super) file: PathBuf,
+    address: Address,
+    pub(super) labels: Vec<String>,
+}
+
+/// Returns the enum of a column, if it has one with a name.
+pub(super) fn of_column(column: &Column) -> Option<(&TableName, Wanted<'_>)> {
+    let declared::Type::Enum { name, labels } = types::element(&column.ty) else { return None };
+    let wanted = Wanted { labels, is_exact: column.sql_type.is_none() };
+    (!name.name.is_empty()).then_some((name, wanted))
+}
+
+/// Returns the named enums of the tables.
+pub(super) fn used<'a>(
+    tables: impl IntoIterator<Item = &'a Table>,
+) -> BTreeMap<&'a TableName, Wanted<'a>> {
+    tables.into_iter().flat_map(|table| &table.columns).filter_map(of_column).collect()
+}
+
+/// Returns the enums of a file that are among `used`. `module` is the file's path in the domain.
+pub(super) fn defined(
+    source: &Source,
+    module: &[String],
+    used: &BTreeMap<&TableName, Wanted<'_>>,
+    prefix: &str,
+) -> Vec<(TableName, Defined)> {
+    let defined = |address: &Address| {
+        let SynItem::Enum(item) = index::item(&source.syntax, address)? else { return None };
+        let ty = enum_type_name(item, prefix)?;
+        let labels = used.get(&ty)?.labels.to_vec();
+        let module = module.iter().cloned().chain(source.inline_path(address)).collect();
+        let home = Home { module, name: item.ident.to_string() };
+        Some((ty, Defined { home, file: source.path.clone(), address: address.clone(), labels }))
     };
-    let Some(item) = find(source, ty) else { return false };
-    let members = members(&item, declared);
-    let gone: Vec<_> =
-        members.iter().zip(&item.variants).filter(|(member, _)| !actual.contains(member)).collect();
-    let kept = members.iter().filter(|member| actual.contains(member));
-    let order: Vec<_> = actual.iter().filter(|member| members.contains(member)).collect();
-    let follows = gone.is_empty() && kept.eq(order);
-    // Several columns may share the enum.
-    if !source.extended.insert(bytes(&item.ident).start) {
-        return follows;
+    source.index.enums.iter().filter_map(defined).collect()
+}
+
+/// Indexes enums by the name of their type, leaving out the names that several enums have.
+pub(super) fn unambiguous(enums: Vec<(TableName, Defined)>) -> BTreeMap<TableName, Defined> {
+    let mut found = BTreeMap::new();
+    for (name, it) in enums {
+        match found.entry(name) {
+            Entry::Vacant(gap) => drop(gap.insert(Some(it))),
+            Entry::Occupied(mut taken) => drop(taken.insert(None)),
+        }
     }
+    found.into_iter().filter_map(|(name, it)| Some((name, it?))).collect()
+}
+
+/// Updates an enum of this file.
+pub(super) fn edit_at(source: &mut Source, defined: &Defined, wanted: &Wanted<'_>) {
+    if let Some(SynItem::Enum(item)) = index::item(&source.syntax, &defined.address).cloned() {
+        edit(source, item, &defined.labels, wanted);
+    }
+}
+
+/// Updates the enum that `ty` names, if this file defines it. `labels` are those of its variants.
+pub(super) fn edit_named_by(
+    source: &mut Source,
+    ty: &Type,
+    labels: &[String],
+    wanted: &Wanted<'_>,
+) {
+    if let Some(item) = find(source, ty) {
+        edit(source, item, labels, wanted);
+    }
+}
+
+/// Adds missing variants, and marks or removes obsolete ones.
+fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wanted<'_>) {
+    // Several columns may share the enum.
+    if !source.edited_enums.insert(bytes(&item.ident).start) {
+        return;
+    }
+    let pairs = std::mem::take(&mut item.variants).into_pairs();
+    item.variants = pairs.filter(|pair| hold(&pair.value().attrs)).collect();
     let mut names = Names::default();
     item.variants.iter().for_each(|variant| names.take(&variant.ident.to_string()));
-    for (at, (name, member)) in describe::variants(actual).into_iter().enumerate() {
-        if members.contains(&member) {
-            continue;
+    let position = |label: &String| labels.iter().position(|other| other == label);
+    // The variants that stay take each other's places, to get the order of the labels.
+    let order: Vec<usize> = wanted.labels.iter().filter_map(position).collect();
+    let mut places = order.clone();
+    if wanted.is_exact {
+        places.sort_unstable();
+    }
+    let (mut moves, mut anchor) = (order.iter().zip(&places), None);
+    for (name, label) in describe::variants(wanted.labels) {
+        if position(&label).is_none() {
+            let name = names.unique(name, "");
+            add(source, &item, anchor, &name, &label);
+            source.changes.push(format!("+ variant `{}::{name}`", item.ident));
+        } else if let Some((&from, &to)) = moves.next() {
+            anchor = Some(to);
+            move_variant(source, &item, from, to);
         }
-        let name = names.unique(name, "");
-        let before = actual.get(..at).unwrap_or_default().iter().rev();
-        let anchor =
-            before.filter_map(|member| members.iter().position(|other| other == member)).next();
-        add(source, &item, anchor, &name, &member);
-        source.changes.push(format!("+ variant `{}::{name}`", item.ident));
     }
-    for (member, variant) in &gone {
-        mark(source, &item, variant, member);
+    for (label, pair) in labels.iter().zip(item.variants.pairs()) {
+        match (wanted.labels.contains(label), wanted.is_exact) {
+            (true, _) => {}
+            (false, false) => mark(source, &item, pair.value(), label),
+            (false, true) => {
+                source.remove_item(bytes(&pair));
+                let (name, variant) = (&item.ident, &pair.value().ident);
+                let line =
+                    format!("- variant `{name}::{variant}`: the type has no label {label:?}");
+                source.changes.push(line);
+            }
+        }
     }
-    follows
+}
+
+/// Writes the variant at the position `from` in place of the one at `to`.
+fn move_variant(source: &mut Source, item: &ItemEnum, from: usize, to: usize) {
+    let variant = |at| item.variants.iter().nth(at);
+    let Some((moved, replaced)) = variant(from).zip(variant(to)).filter(|_| from != to) else {
+        return;
+    };
+    source.replace(bytes(replaced), source.snippet(bytes(moved)).to_owned());
+    source.changes.push(format!("~ variant `{}::{}`: position", item.ident, moved.ident));
 }
 
 /// Finds the enum that `ty` names, if it is defined in the same file.
@@ -59,39 +160,12 @@ fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     found.cloned()
 }
 
-/// Returns the `ENUM` member of each variant. These are the declared members, unless the field
-/// overrides its column type.
-fn members(item: &ItemEnum, declared: &[String]) -> Vec<String> {
-    let renamed = |attributes: &[Attribute]| {
-        let mut renamed = None;
-        for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("sqlx")) {
-            // An invalid attribute counts as no rename.
-            let _ = attribute.parse_nested_meta(|meta| {
-                if meta.path.is_ident("rename") {
-                    renamed = Some(meta.value()?.parse::<syn::LitStr>()?.value());
-                }
-                Ok(())
-            });
-        }
-        renamed
-    };
-    let has_rule = item.attrs.iter().any(|attribute| attribute.path().is_ident("sqlx"));
-    if has_rule && item.variants.len() == declared.len() {
-        return declared.to_vec();
-    }
-    let member = |variant: &syn::Variant| {
-        renamed(&variant.attrs)
-            .unwrap_or_else(|| variant.ident.to_string().trim_start_matches("r#").to_owned())
-    };
-    item.variants.iter().map(member).collect()
-}
-
-fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, member: &str) {
+fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
     // With `rename_all`, every new variant needs an explicit name.
-    let has_rule = item.attrs.iter().any(|attribute| attribute.path().is_ident("sqlx"));
+    let has_rule = item.attrs.iter().any(|it| source.snippet(bytes(it)).contains("rename_all"));
     let shown = |indent: &str| match has_rule {
-        true => render::renamed_variant(name, member, indent),
-        false => render::variant(name, member, indent),
+        true => render::renamed_variant(name, label, indent),
+        false => render::variant(name, label, indent),
     };
     let mut pairs = item.variants.pairs();
     match anchor.and_then(|at| pairs.nth(at)) {
@@ -126,17 +200,17 @@ fn start(variant: &syn::Variant) -> usize {
     variant.attrs.first().map_or_else(|| bytes(&variant.ident).start, |first| bytes(first).start)
 }
 
-/// Marks a variant whose member no longer exists, unless it is already marked.
-fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, member: &str) {
+/// Marks a variant whose label no longer exists, unless it is already marked.
+fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, label: &str) {
     let start = start(variant);
     let indent = source.indent(start);
-    let line = format!("// The column has no member {member:?}.\n{indent}");
+    let line = format!("// The column has no member {label:?}.\n{indent}");
     if source.snippet(0..start).ends_with(&line) {
         return;
     }
     source.insert(start, line);
     source.changes.push(format!(
-        "- variant `{}::{}`: the column has no member {member:?}, marked",
+        "- variant `{}::{}`: the column has no member {label:?}, marked",
         item.ident, variant.ident
     ));
 }

@@ -7,7 +7,7 @@ use syn::{Item, UseTree};
 
 use super::index;
 use super::source::{Source, bytes};
-use crate::emit::types::RustType;
+use crate::emit::describe::Field;
 use crate::emit::{module, render};
 
 /// The meaning of a name in a file.
@@ -21,9 +21,19 @@ enum Meaning {
     Other,
 }
 
-/// Adds the imports of a type and returns the type's spelling in this file.
-pub(super) fn add(source: &mut Source, ty: &RustType) -> String {
+/// Adds the imports of a field's type and returns the type's spelling in this file, which is the
+/// module `module` of the domain.
+pub(super) fn add(source: &mut Source, field: &Field, module: &[String]) -> String {
+    let ty = &field.ty;
     let mut written = ty.name.clone();
+    if let Some(home) = &field.shared_enum
+        && source.index.named(&source.module, &home.name).is_none()
+    {
+        let here: Vec<_> =
+            module.iter().cloned().chain(source.inline_path(&source.module)).collect();
+        let at = written.rfind(&home.name).unwrap_or_default();
+        written.replace_range(at..at + home.name.len(), &home.path_from(&here));
+    }
     for (from, name) in ty.imports {
         match meaning(source, from, name) {
             Meaning::Right => {}
@@ -36,7 +46,9 @@ pub(super) fn add(source: &mut Source, ty: &RustType) -> String {
 
 fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
     let is_right = |(path, leaf): &(Vec<String>, String)| {
-        leaf == name && path.last() == Some(leaf) && path.iter().any(|it| it == from)
+        leaf == name
+            && path.last() == Some(leaf)
+            && path.iter().any(|it| from.split("::").next() == Some(it))
     };
     let address = source.index.named(&source.module, name);
     match address.and_then(|address| index::item(&source.syntax, &address)) {
@@ -92,7 +104,7 @@ pub(super) fn write(source: &mut Source) {
         let same = uses
             .iter()
             .filter(|item| plain(item))
-            .find_map(|item| Some((bytes(item), simple(&item.tree, from)?)));
+            .find_map(|item| Some((bytes(item), simple(&item.tree).filter(|it| it.0 == from)?.1)));
         if let Some((range, written)) = same {
             names.extend(written.iter().map(String::as_str));
             source.replace(range, render::import("", from, &names));
@@ -103,9 +115,10 @@ pub(super) fn write(source: &mut Source) {
             UseTree::Path(path) => path.ident.to_string(),
             _ => String::new(),
         };
-        let later =
-            uses.iter().find(|item| plain(item) && module::order(&first(item), from).is_gt());
-        match (later, uses.last(), source.syntax.items.first()) {
+        let is_local = |item: &syn::ItemUse| ["crate", "self", "super"].contains(&&*first(item));
+        let mut external = uses.iter().filter(|item| plain(item) && !is_local(item));
+        let later = external.clone().find(|item| module::order(&first(item), from).is_gt());
+        match (later, external.next_back().or(uses.last()), source.syntax.items.first()) {
             (Some(later), ..) => source.insert(bytes(later).start, format!("{line}\n")),
             (None, Some(last), _) => source.insert(bytes(last).end, format!("\n{line}")),
             (None, None, Some(first)) => {
@@ -116,20 +129,22 @@ pub(super) fn write(source: &mut Source) {
     }
 }
 
-/// Returns the names of a `use` that has the plain form `use from::{A, B};`.
-fn simple(tree: &UseTree, from: &str) -> Option<BTreeSet<String>> {
-    let UseTree::Path(path) = tree else { return None };
-    if path.ident != from {
-        return None;
+/// Returns the module and the names of a `use` that has the plain form `use a::b::{C, D};`.
+fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
+    let mut from = Vec::new();
+    while let UseTree::Path(path) = tree {
+        from.push(path.ident.to_string());
+        tree = &path.tree;
     }
     let name = |tree: &UseTree| match tree {
         UseTree::Name(name) => Some(name.ident.to_string()),
         _ => None,
     };
-    match &*path.tree {
-        UseTree::Group(group) => group.items.iter().map(name).collect(),
-        tree => Some([name(tree)?].into()),
-    }
+    let names = match tree {
+        UseTree::Group(group) => group.items.iter().map(name).collect::<Option<_>>()?,
+        tree => [name(tree)?].into(),
+    };
+    (!from.is_empty()).then(|| (from.join("::"), names))
 }
 
 /// Removes names that are no longer used from plain imports.
@@ -141,9 +156,11 @@ pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
     }
     for item in source.syntax.items.clone().iter().filter(uses) {
         let Item::Use(import) = item else { continue };
-        let UseTree::Path(path) = &import.tree else { continue };
-        let from = path.ident.to_string();
-        let Some(written) = simple(&import.tree, &from) else { continue };
+        let Some((from, written)) = simple(&import.tree) else { continue };
+        // Other files may use a re-export.
+        if !matches!(import.vis, syn::Visibility::Inherited) {
+            continue;
+        }
         let is_left = |name: &&String| !names.contains(*name) || used.contains(*name);
         let left: BTreeSet<&str> = written.iter().filter(is_left).map(String::as_str).collect();
         match left.len() {

@@ -14,6 +14,7 @@ pub(super) type Address = Vec<usize>;
 pub(super) struct Index {
     /// The structs, by the byte offset of their name.
     structs: BTreeMap<usize, Address>,
+    pub(super) enums: Vec<Address>,
     /// For a module and a name, the position of the first item that declares or imports it there.
     names: BTreeMap<(Address, String), usize>,
 }
@@ -37,7 +38,10 @@ impl Index {
                     self.add(items, &address());
                     vec![ident.to_string()]
                 }
-                Item::Enum(item) => vec![item.ident.to_string()],
+                Item::Enum(item) => {
+                    self.enums.push(address());
+                    vec![item.ident.to_string()]
+                }
                 Item::Type(item) => vec![item.ident.to_string()],
                 Item::Trait(item) => vec![item.ident.to_string()],
                 Item::Use(item) => imports::leaves(item).into_iter().map(|leaf| leaf.1).collect(),

@@ -27,6 +27,14 @@ pub(super) fn folder(domain: &Path) -> PathBuf {
     }
 }
 
+/// Returns the path of a file's module, from the root of the domain.
+pub(super) fn module_path(domain: &Path, file: &Path) -> Vec<String> {
+    let folder = std::path::absolute(folder(domain)).unwrap_or_default();
+    let inside = file.strip_prefix(folder).unwrap_or(Path::new("")).with_extension("");
+    let names = inside.iter().filter(|name| *name != "mod");
+    names.map(|name| name.to_string_lossy().into_owned()).collect()
+}
+
 /// Adds `mod` lines and re-exports in the style of the existing ones.
 pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
     let items = source.syntax.items.clone();

@@ -14,7 +14,7 @@ use crate::parse::Site;
 
 /// A parsed file with its pending edits.
 pub(super) struct Source {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The byte order mark, or an empty string.
     mark: &'static str,
     pub(super) text: String,
@@ -25,12 +25,12 @@ pub(super) struct Source {
     edits: Vec<(Range<usize>, String)>,
     /// Descriptions of the changes, shown to the user.
     pub(super) changes: Vec<String>,
-    /// Names to import, by crate.
+    /// Names to import, by module.
     pub(super) needed: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// Names used by replaced types, whose imports may now be unused.
     pub(super) lost: BTreeSet<String>,
-    /// The byte offsets of the enums that were extended.
-    pub(super) extended: BTreeSet<usize>,
+    /// The byte offsets of the enums that were edited.
+    pub(super) edited_enums: BTreeSet<usize>,
 }
 
 impl Source {
@@ -57,7 +57,7 @@ impl Source {
             changes: Vec::new(),
             needed: BTreeMap::new(),
             lost: BTreeSet::new(),
-            extended: BTreeSet::new(),
+            edited_enums: BTreeSet::new(),
         })
     }
 
@@ -75,6 +75,24 @@ impl Source {
     pub(super) fn module_name(&self) -> Option<&str> {
         let named = if self.path.ends_with("mod.rs") { self.path.parent()? } else { &self.path };
         named.file_stem()?.to_str()
+    }
+
+    /// Returns the names of the inline modules that lead to `module`.
+    pub(super) fn inline_path(&self, module: &[usize]) -> impl Iterator<Item = String> {
+        (1..=module.len()).filter_map(|length| match index::item(&self.syntax, &module[..length]) {
+            Some(Item::Mod(item)) => Some(item.ident.to_string()),
+            _ => None,
+        })
+    }
+
+    /// Returns the names of the types at the top level of the file.
+    pub(super) fn type_names(&self) -> impl Iterator<Item = String> {
+        self.syntax.items.iter().filter_map(|item| match item {
+            Item::Struct(item) => Some(item.ident.to_string()),
+            Item::Enum(item) => Some(item.ident.to_string()),
+            Item::Type(item) => Some(item.ident.to_string()),
+            _ => None,
+        })
     }
 
     /// Records a required import.
@@ -105,6 +123,14 @@ impl Source {
             None => after_blanks,
         };
         self.replace(range.start..self.text.len() - left.len(), "");
+    }
+
+    /// Like [`Self::remove`], for an item of a list. The next line may have another indentation.
+    pub(super) fn remove_item(&mut self, range: Range<usize>) {
+        match self.snippet(range.end..self.text.len()).starts_with(['\r', '\n']) {
+            true => self.replace(self.snippet(0..range.start).trim_end().len()..range.end, ""),
+            false => self.remove(range),
+        }
     }
 
     fn line_start(&self, at: usize) -> usize {

@@ -30,7 +30,7 @@ pub use inspect::{Inspected, inspect};
 pub use lock::lock_status;
 pub use options::{ConnectOptions, Tls};
 pub use plan::{Planned, plan};
-pub use reverse::{inspect_for_structs, server_spelling};
+pub use reverse::{describe_declared, inspect_for_structs, server_spelling};
 pub use session::STRICT;
 pub use trial::ask;
 

@@ -5,10 +5,40 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::inspect::{Inspected, read};
 use super::{Connection, Error, foreign_keys, trial};
+use crate::declared::{self, Described};
+use crate::mysql::describe::{self, Structs};
 use crate::mysql::diff::complete;
-use crate::mysql::model::{GENERATED_KEY, Schema, Table};
+use crate::mysql::lower;
+use crate::mysql::model::{GENERATED_KEY, Mapping, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::plan::Kept;
+
+/// Describes the tables that have a struct or whose names begin with `prefix`.
+#[doc(hidden)]
+pub async fn describe_declared(
+    connection: &mut Connection,
+    declared: &[declared::Table],
+    prefix: &str,
+    mapping: Mapping,
+) -> Result<Described, Error> {
+    let lowered =
+        &Schema { tables: declared.iter().map(lower::lenient).collect(), views: Vec::new() };
+    let Inspected { schema: actual, inexpressible: mut omitted } =
+        inspect_for_structs(connection, lowered, prefix).await?;
+    let server = &connection.server().clone();
+    omitted.retain(|kept| server.has_prefix(&kept.table, prefix));
+    let describe = |understood: &[Table]| {
+        let structs = Structs { declared, lowered: Some(lowered), understood };
+        describe::describe(&structs, &actual, prefix, server, mapping)
+    };
+    let mut tables = describe(&[]);
+    let structs: BTreeMap<_, _> = declared.iter().map(|table| (&table.name, table)).collect();
+    if tables.iter().any(|table| structs.get(&table.name).is_some_and(|it| *it != table)) {
+        // The differences may be in spelling only.
+        tables = describe(&server_spelling(connection, lowered, &actual).await?);
+    }
+    Ok(Described { tables, omitted, approximate: Vec::new() })
+}
 
 /// Like [`inspect`](super::inspect()), for writing the structs of the tables that start with
 /// `prefix`. `declared` holds the structs that exist already.

@@ -3,7 +3,6 @@
 use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 
 use super::super::catalog::Actual;
-use super::super::definition::recorded_type;
 use super::super::error::{Error, conflict};
 use super::super::tokens::{clauses, identifier};
 use super::super::write::storage;
@@ -49,18 +48,14 @@ pub(super) async fn read(
             let message = format!("no type fits all values of `{name}`: {stored}");
             return Err(conflict(&actual.name, message));
         }
-        let recorded = recorded_type(&clause).filter(|ty| {
-            actual.sql.ends_with("STRICT")
-                && !matches!(ty, ColumnType::Other(_) | ColumnType::Enum(_) | ColumnType::Set(_))
-        });
         // A text default, such as `''` or `'f'`, is stored as text in a column of any type.
         let quoted = default.as_deref().and_then(|sql| sql.strip_prefix('\'')?.strip_suffix('\''));
         let will_hold_text = quoted.is_some_and(|text| text.parse::<f64>().is_err())
             || default.as_deref().is_some_and(|sql| sql.to_lowercase().starts_with("current_"));
-        let ty = recorded.unwrap_or_else(|| match infer(&declared, stored) {
+        let ty = match infer(&declared, stored) {
             ty if will_hold_text && storage(&ty) != "BLOB" => ColumnType::Text(Size::Long),
             ty => ty,
-        });
+        };
         let column = Column {
             nullable: !not_null && key_position == 0,
             default: default.and_then(|sql| default_of(&sql, &ty)),

@@ -1,6 +1,6 @@
 //! Reads keys and indexes, and fits them into the limits of the model.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::SqliteConnection;
 
@@ -9,7 +9,7 @@ use crate::mysql::model::{Action, ColumnType, ForeignKey, Index, IndexKind, Sche
 
 /// Maximum length of a name, and of all text columns of an index, in characters.
 const NAME_LENGTH: usize = 64;
-const INDEX_LENGTH: u32 = 765;
+pub(super) const INDEX_LENGTH: u32 = 765;
 
 /// Assembles a table with its primary key and its indexes.
 pub(super) async fn table(
@@ -72,9 +72,11 @@ fn indexable(ty: &ColumnType, width: usize) -> ColumnType {
 /// A row of `foreign_key_list`: id, parent, column, parent's column, `ON DELETE`, `ON UPDATE`.
 type Reference = (u32, String, String, Option<String>, String, String);
 
+/// Adds the foreign keys of the tables that are named in `foreign`.
 pub(super) async fn add_foreign_keys(
     connection: &mut SqliteConnection,
     schema: &mut Schema,
+    foreign: &BTreeSet<String>,
 ) -> sqlx::Result<()> {
     let query = "SELECT id, \"table\", \"from\", \"to\", on_delete, on_update \
                  FROM pragma_foreign_key_list(?) ORDER BY id DESC, seq";
@@ -82,6 +84,9 @@ pub(super) async fn add_foreign_keys(
     let positions: BTreeMap<_, usize> = names.zip(0..).collect();
     let mut number = 0;
     for at in 0..schema.tables.len() {
+        if !foreign.contains(&schema.tables[at].name) {
+            continue;
+        }
         let parts: Vec<Reference> =
             sqlx::query_as(query).bind(&schema.tables[at].name).fetch_all(&mut *connection).await?;
         for parts in parts.chunk_by(|one, other| one.0 == other.0) {

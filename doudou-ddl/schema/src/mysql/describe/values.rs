@@ -1,18 +1,20 @@
 //! Formats SQL values and clauses for attributes.
 
-use super::attribute::Item;
-use super::types::RustType;
-use crate::model::{ColumnType, DefaultValue};
-use crate::sql;
+use crate::declared::{self, Type};
+use crate::mysql::model::{ColumnType, DefaultValue};
+use crate::mysql::sql;
 
-/// Writes `default = …` as a Rust literal if possible, otherwise as SQL.
-pub(super) fn default(value: &DefaultValue, rust: &RustType, ty: &ColumnType) -> Item {
-    let text = match value {
-        DefaultValue::Literal(text) => match (&*rust.name, &**text) {
-            ("bool", "0") => return Item::plain("default = false"),
-            ("bool", "1") => return Item::plain("default = true"),
+/// Spells a default as a Rust literal if possible, otherwise as SQL.
+pub(super) fn default(
+    value: &DefaultValue,
+    rust: &Type,
+    ty: &ColumnType,
+) -> declared::DefaultValue {
+    declared::DefaultValue::Sql(match value {
+        DefaultValue::Literal(text) => match (rust, &**text) {
+            (Type::Bool, "0" | "1") => return declared::DefaultValue::Bool(text == "1"),
             _ if is_number(text) && is_numeric(ty) => {
-                return Item::plain(format!("default = {text}"));
+                return declared::DefaultValue::Number(text.clone());
             }
             (_, text) => sql::string(text),
         },
@@ -29,8 +31,7 @@ pub(super) fn default(value: &DefaultValue, rust: &RustType, ty: &ColumnType) ->
         }
         DefaultValue::CurrentTimestamp(digits) => current_timestamp(*digits),
         DefaultValue::Expression(expression) => format!("({expression})"),
-    };
-    Item::text("default", &text)
+    })
 }
 
 /// Writes `CURRENT_TIMESTAMP` with its fractional seconds precision.

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::{Schema, Server, Table};
+use crate::mysql::model::{Schema, Server, Table};
 
-/// Respells the table names of `actual` as the structs and the prefix spell them, so that the rest
-/// of the emitter can compare names exactly.
+/// Respells the table names of `actual` as the structs and the prefix spell them, so that names
+/// can be compared exactly.
 pub(super) fn as_declared<'a>(
     actual: &'a Schema,
     declared: &[Table],

@@ -1,0 +1,35 @@
+//! Existing tables as declarations, from which structs are written.
+
+use super::{IndexKey, IndexPart, Table};
+use crate::plan::Kept;
+
+/// The tables of a database as declarations.
+///
+/// Whatever an existing struct declares in a way that means the same keeps that spelling, so that a
+/// difference between a struct and its description needs an edit. All else has the fewest attributes.
+#[derive(Debug, Clone, Default)]
+pub struct Described {
+    /// The tables.
+    pub tables: Vec<Table>,
+    /// The tables that no struct can declare, each with the reason.
+    pub omitted: Vec<Kept>,
+    /// The names of the tables whose structs fit their rows, but would create other tables.
+    pub approximate: Vec<String>,
+}
+
+impl Table {
+    /// Returns the position from which on the indexes keep their order when they are declared on
+    /// fields. The indexes of the struct come first, then those of the fields in order.
+    #[must_use]
+    pub fn first_index_on_field(&self) -> usize {
+        let mut last = usize::MAX;
+        let on_fields = self.indexes.iter().rev().take_while(|index| {
+            let [IndexPart { key: IndexKey::Column(name), .. }] = &*index.parts else {
+                return false;
+            };
+            let at = self.columns.iter().position(|column| column.name == *name);
+            at.is_some_and(|at| at <= std::mem::replace(&mut last, at))
+        });
+        self.indexes.len() - on_fields.count()
+    }
+}

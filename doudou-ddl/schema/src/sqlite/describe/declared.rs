@@ -1,0 +1,146 @@
+//! Describes tables as declared tables, from which structs are written.
+
+use std::collections::BTreeMap;
+
+use sqlx::SqliteConnection;
+
+use super::super::error::Error;
+use super::super::write::{literal, storage};
+use super::{Found, own};
+use crate::declared::{self, Described};
+use crate::mysql::describe::fresh;
+use crate::mysql::describe::spelling::{Comparison, share_enums};
+use crate::mysql::lower;
+use crate::mysql::model::{
+    Charsets, Column, ColumnType, DefaultValue, Flavor, Index, Mapping, Server, Table,
+};
+
+/// The collation that compares as SQLite does by default.
+const BINARY: &str = "utf8mb4_bin";
+
+/// Describes the tables that have a struct or whose names begin with `prefix`.
+pub async fn describe(
+    connection: &mut SqliteConnection,
+    declared: &[declared::Table],
+    prefix: &str,
+    mapping: Mapping,
+) -> Result<Described, Error> {
+    let structs: BTreeMap<_, _> =
+        declared.iter().map(|table| (table.name.to_ascii_lowercase(), table)).collect();
+    let struct_of = |name: &str| structs.get(&name.to_ascii_lowercase()).copied();
+    let is_wanted = |name: &str| name.starts_with(prefix) || struct_of(name).is_some();
+    let Found { schema, mut omitted, foreign } = super::read(connection).await?;
+    omitted.retain(|kept| is_wanted(&kept.table));
+    let mut described = Described { omitted, ..Described::default() };
+    let server = &server();
+    for actual in schema.tables.iter().filter(|table| is_wanted(&table.name)) {
+        let is_foreign = foreign.contains(&actual.name);
+        let mut table = fresh::table(actual, server, mapping);
+        let actual = &without_set_members(actual);
+        if let Some(declared) = struct_of(&actual.name) {
+            let completed = &lower::lenient(declared);
+            let created = if is_foreign { None } else { own::as_created(completed) };
+            let (meant, actual) = &match created {
+                Some(created) => (created, actual.clone()),
+                None => loosely(completed, actual),
+            };
+            table = Comparison { declared, completed, meant, actual, server }.respell(&table);
+        }
+        match is_foreign {
+            true => described.approximate.push(table.name.clone()),
+            false => state_differences(&mut table, actual),
+        }
+        described.tables.push(table);
+    }
+    share_enums(&mut described.tables, declared);
+    Ok(described)
+}
+
+/// Structs omit the attributes that equal a server's defaults. SQLite's tables have no others.
+fn server() -> Server {
+    Server {
+        flavor: Flavor::MySql,
+        version: (8, 4, 0),
+        charset: "utf8mb4".into(),
+        collation: BINARY.into(),
+        engine: "InnoDB".into(),
+        explicit_timestamps: true,
+        lower_case_tables: false,
+        charsets: Charsets::default(),
+    }
+}
+
+fn without_set_members(table: &Table) -> Table {
+    let mut table = table.clone();
+    for column in &mut table.columns {
+        if let ColumnType::Set(members) = &mut column.ty {
+            members.clear();
+        }
+    }
+    table
+}
+
+/// States what would otherwise be created differently: the spelling of a type, which a column
+/// records, and the collation of a column that doesn't have that of the struct.
+fn state_differences(table: &mut declared::Table, actual: &Table) {
+    let Some(created) = own::as_created(&lower::lenient(table)) else { return };
+    let columns = table.columns.iter_mut().zip(created.columns.iter().zip(&actual.columns));
+    for (column, (created, actual)) in columns {
+        if created.ty != actual.ty {
+            column.sql_type = Some(actual.ty.to_string());
+        }
+        if created.collation.is_some() && actual.collation.is_none() {
+            column.collation = Some(BINARY.to_owned());
+        }
+    }
+}
+
+/// Returns a struct's table and another tool's, equal wherever the struct fits that table. The
+/// description of such a table is approximate, so the struct is trusted in all that it lacks.
+fn loosely(declared: &Table, actual: &Table) -> (Table, Table) {
+    let mut meant = Table { name: actual.name.clone(), ..Table::default() };
+    meant.columns.extend(declared.columns.iter().map(|column| {
+        actual.column(&column.name).map_or_else(|| column.clone(), |it| like(column, it))
+    }));
+    let key = |it: &Index| Index::new("PRIMARY", it.kind, it.columns());
+    meant.primary_key = declared.primary_key.as_ref().map(key);
+    // Keys are paired by their columns, since this crate would give them its own names.
+    let mut actual = actual.clone();
+    for index in &declared.indexes {
+        let plain = Index::new(&index.name, index.kind, index.columns());
+        let is_same = |it: &&mut Index| (it.kind, &it.parts) == (plain.kind, &plain.parts);
+        if let Some(found) = actual.indexes.iter_mut().find(is_same) {
+            found.name.clone_from(&plain.name);
+            meant.indexes.push(plain);
+        }
+    }
+    for key in &declared.foreign_keys {
+        if let Some(found) = actual.foreign_keys.iter_mut().find(|it| it.has_same_columns(key)) {
+            found.name.clone_from(&key.name);
+            meant.foreign_keys.push(found.clone());
+        }
+    }
+    (meant, actual)
+}
+
+/// Returns `actual`, with the properties of `declared` that contradict it.
+fn like(declared: &Column, actual: &Column) -> Column {
+    let is_number = |ty: &ColumnType| matches!(storage(ty), "INTEGER" | "REAL");
+    let fits = storage(&declared.ty) == storage(&actual.ty)
+        || matches!(declared.ty, ColumnType::Decimal { .. } | ColumnType::Float { .. })
+            && is_number(&actual.ty);
+    let has_same_default = match (&declared.default, &actual.default) {
+        (Some(DefaultValue::Literal(one)), Some(DefaultValue::Literal(other))) => {
+            literal(&declared.ty, one) == literal(&declared.ty, other)
+        }
+        (one, other) => one.is_some() == other.is_some(),
+    };
+    let is_as_generated = declared.generated.is_some() == actual.generated.is_some();
+    Column {
+        ty: if fits { actual } else { declared }.ty.clone(),
+        nullable: declared.nullable,
+        default: if has_same_default { actual } else { declared }.default.clone(),
+        generated: if is_as_generated { actual } else { declared }.generated.clone(),
+        ..actual.clone()
+    }
+}

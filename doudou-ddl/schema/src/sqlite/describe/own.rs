@@ -1,0 +1,184 @@
+//! Reads the tables that this crate created. It inverts `write`, so that writing the result gives
+//! the same statements.
+
+use super::super::catalog::Actual;
+use super::super::definition::{Definition, Kind, Rule, StoredColumn};
+use super::super::tokens::{code, has, is, list, tokens, unquote};
+use super::super::write;
+use super::keys::INDEX_LENGTH;
+use super::values::{self, between};
+use crate::mysql::model::{
+    Action, Check, Column, ColumnType, ForeignKey, Generated, Index, IndexKey, IndexKind,
+    IndexPart, Table,
+};
+
+/// The collation that stands for `NOCASE`.
+const NO_CASE: &str = "utf8mb4_general_ci";
+
+/// Returns what a declared table reads as once it is created, or `None` if SQLite can't hold it.
+pub(super) fn as_created(declared: &Table) -> Option<Table> {
+    let index = |index: Index| {
+        let sql = write::create_index(declared, &index).ok()?;
+        Some((format!("{}.{}", declared.name, index.name), sql))
+    };
+    let actual = Actual {
+        name: declared.name.clone(),
+        sql: write::create_table(&declared.name, &write::clauses(declared).ok()?, true),
+        indexes: write::indexes(declared).into_iter().map(index).collect::<Option<_>>()?,
+        ..Actual::default()
+    };
+    Some(table(&actual, &Definition::parse(&actual.sql, declared.columns.len()), &[]))
+}
+
+/// Reads a table without its handwritten rules and indexes. `inferred` has the columns that were
+/// added by hand. A `SET` has no members, since they are not recorded.
+pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Column]) -> Table {
+    let mut table = Table { name: actual.name.clone(), ..Table::default() };
+    // Expressions are read once the types of all columns are known.
+    let typed = definition.columns.iter().zip(0..).filter_map(|(stored, at)| {
+        let ty = stored.recorded.clone();
+        let own = ty.map(|ty| Column::new(unquote(stored.own[0]), ty));
+        own.or_else(|| inferred.get(at).cloned())
+    });
+    table.columns = typed.collect();
+    let columns = definition.columns.iter().zip(&table.columns);
+    table.columns = columns.map(|(stored, it)| column(it, stored, definition, &table)).collect();
+    let auto = table.columns.iter().find(|column| column.auto_increment);
+    table.primary_key = auto.map(|it| Index::new("PRIMARY", IndexKind::Primary, [&*it.name]));
+    for rule in definition.rules.iter().filter(|it| it.inline.is_none() && !it.is_handwritten) {
+        match rule.kind {
+            Kind::PrimaryKey => {
+                let columns = names(&rule.body);
+                let columns = columns.iter().map(String::as_str);
+                table.primary_key = Some(Index::new("PRIMARY", IndexKind::Primary, columns));
+            }
+            Kind::ForeignKey => table.foreign_keys.extend(foreign_key(rule)),
+            _ => table.checks.push(Check {
+                name: rule.name.clone(),
+                expression: values::expression(between(&rule.sql), &table),
+                enforced: true,
+                column: None,
+            }),
+        }
+    }
+    table.indexes =
+        actual.indexes.iter().filter_map(|(name, sql)| index(name, sql, &table)).collect();
+    remove_implied_indexes(&mut table);
+    table
+}
+
+fn column(
+    typed: &Column,
+    stored: &StoredColumn<'_>,
+    definition: &Definition<'_>,
+    table: &Table,
+) -> Column {
+    let mut column = typed.clone();
+    if stored.recorded.is_none() {
+        return column;
+    }
+    column.nullable = true;
+    let is_own =
+        |rule: &&Rule<'_>| !rule.is_handwritten && rule.inline.as_ref() == Some(&stored.key);
+    for rule in definition.rules.iter().filter(is_own) {
+        match (rule.kind, &mut column.ty) {
+            (Kind::PrimaryKey, _) => (column.auto_increment, column.nullable) = (true, false),
+            (Kind::NotNull, _) => column.nullable = false,
+            (Kind::Collation, _) => column.collation = Some(NO_CASE.to_owned()),
+            (Kind::Default, ty) => {
+                column.default =
+                    Some(values::default(rule.sql["DEFAULT".len()..].trim(), ty, table));
+            }
+            (Kind::Generated, ty) => {
+                let expression = values::expression(values::operand(between(&rule.sql), ty), table);
+                let stored = is(rule.body.last(), &["STORED"]);
+                column.generated = Some(Generated { expression, stored });
+            }
+            // `CHECK ("name" IN ('a', 'b'))`
+            (Kind::Check, ColumnType::Enum(members)) => {
+                *members = names(rule.body.get(2..).unwrap_or_default());
+            }
+            _ => {}
+        }
+    }
+    column
+}
+
+/// Returns the names or strings in the first pair of parentheses.
+fn names(tokens: &[&str]) -> Vec<String> {
+    list(tokens).iter().filter_map(|item| item.first().copied().map(unquote)).collect()
+}
+
+fn foreign_key(rule: &Rule<'_>) -> Option<ForeignKey> {
+    use Action::{Cascade, NoAction, Restrict, SetDefault, SetNull};
+    let at = rule.body.iter().position(|token| is(Some(token), &["REFERENCES"]))?;
+    let action = |event| {
+        let written = rule.action(event);
+        let mut actions = [Cascade, Restrict, SetDefault, SetNull].into_iter();
+        let found = actions.find(|action| Some(action.as_sql()) == written.as_deref());
+        found.or(has(&rule.body, &[event]).then_some(NoAction))
+    };
+    Some(ForeignKey {
+        name: rule.name.clone()?,
+        columns: names(&rule.body),
+        database: None,
+        table: unquote(rule.body.get(at + 1)?),
+        references: names(&rule.body[at..]),
+        on_delete: action("DELETE"),
+        on_update: action("UPDATE"),
+    })
+}
+
+/// Reads an index, unless it is handwritten.
+fn index(name: &str, sql: &str, table: &Table) -> Option<Index> {
+    let (owner, name) = name.split_at_checked(table.name.len())?;
+    let name = name.strip_prefix('.').filter(|_| owner.eq_ignore_ascii_case(&table.name))?;
+    let words = code(sql);
+    let kind = if is(words.get(1), &["UNIQUE"]) { IndexKind::Unique } else { IndexKind::Plain };
+    let parts = list(&tokens(sql));
+    let part = |part: &Vec<&str>| {
+        let descending = is(part.last(), &["DESC"]);
+        let (key, prefix) = match part[..part.len() - usize::from(descending)] {
+            [name] => {
+                let column = table.column(&unquote(name))?;
+                let prefix =
+                    needed_prefix(&column.ty, parts.len()).filter(|_| kind == IndexKind::Plain);
+                (IndexKey::Column(column.name.clone()), prefix)
+            }
+            ["substr", "(", name, ",", "1", ",", length, ")"] => {
+                (IndexKey::Column(unquote(name)), Some(length.parse().ok()?))
+            }
+            [open @ "(", .., close @ ")"] => {
+                let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
+                let text = &sql[offset(open) + 1..offset(close)];
+                (IndexKey::Expression(values::expression(text, table)), None)
+            }
+            _ => return None,
+        };
+        Some(IndexPart { key, prefix, descending })
+    };
+    let parts = parts.iter().map(part).collect::<Option<_>>()?;
+    (!has(&words, &["WHERE"])).then(|| Index { parts, ..Index::new(name, kind, []) })
+}
+
+/// Returns the prefix with which MySQL could index a column among `width`. SQLite ignores it.
+fn needed_prefix(ty: &ColumnType, width: usize) -> Option<u32> {
+    let longest = INDEX_LENGTH / u32::try_from(width).ok()?;
+    match ty {
+        ColumnType::Varchar(length) | ColumnType::Varbinary(length) if *length > longest => {
+            Some(longest)
+        }
+        ColumnType::Text(_) | ColumnType::Blob(_) => Some(longest.min(63)),
+        _ => None,
+    }
+}
+
+/// Removes the indexes that the foreign keys get anyway.
+fn remove_implied_indexes(table: &mut Table) {
+    let mut bare = table.clone();
+    bare.indexes.retain(|index| table.foreign_key(&index.name).is_none());
+    let created = write::indexes(&bare);
+    if created.len() == table.indexes.len() && created.iter().all(|it| table.indexes.contains(it)) {
+        *table = bare;
+    }
+}

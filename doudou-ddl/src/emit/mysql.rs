@@ -1,0 +1,71 @@
+//! Generates structs from tables in MySQL's model.
+
+use std::path::Path;
+
+use doudou_schema::mysql::describe::{Structs, describe};
+
+use super::{EmitError, File, FileEdit, emit_declared, update_declared};
+use crate::model::{Mapping, Schema, Server, Table};
+use crate::parse::{ParseError, Parsed, mapping, parse};
+
+/// Generates a file for each table whose name begins with `prefix`, and `mod.rs`.
+///
+/// Attributes that equal the server's defaults are omitted. Parsing the files gives the same
+/// tables.
+#[must_use]
+pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
+    emit_declared(prefix, &describe(&Structs::default(), actual, prefix, server, Mapping::Narrow))
+}
+
+/// Like [`emit`], for a package with `wide-columns = true`; see [`parse`](mod@crate::parse).
+#[must_use]
+pub fn emit_wide(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
+    emit_declared(prefix, &describe(&Structs::default(), actual, prefix, server, Mapping::Wide))
+}
+
+/// Plans the edits that make the structs of a domain match the tables. Writes nothing.
+///
+/// A struct that matches its table is unchanged. In other structs, new fields are inserted at the
+/// position of their columns, and types and `#[dd(…)]` items are updated. Obsolete fields and
+/// variants are marked by a comment. Imports and new files are added. Methods, derives, comments
+/// and field order are preserved. With `overwrite`, the files of all structs that have a table are
+/// regenerated as by [`emit`].
+///
+/// # Errors
+///
+/// The domain can't be read, or its structs have errors. A missing domain is generated.
+pub fn update(
+    domain: &Path,
+    prefix: &str,
+    actual: &Schema,
+    server: &Server,
+    overwrite: bool,
+) -> Result<Vec<FileEdit>, EmitError> {
+    update_understood(domain, prefix, &[], actual, server, overwrite)
+}
+
+/// Like [`update`], but uses the server's own rendering of some declared tables for the comparison.
+///
+/// # Errors
+///
+/// As [`update`].
+pub fn update_understood(
+    domain: &Path,
+    prefix: &str,
+    understood: &[Table],
+    actual: &Schema,
+    server: &Server,
+    overwrite: bool,
+) -> Result<Vec<FileEdit>, EmitError> {
+    let parsed = match parse(domain, prefix) {
+        Ok(parsed) if parsed.diagnostics.has_errors() => {
+            return Err(EmitError::Structs(Box::new(parsed.diagnostics)));
+        }
+        Err(ParseError::NotFound { .. }) => Parsed::default(),
+        parsed => parsed?,
+    };
+    let tables = |structs| describe(&structs, actual, prefix, server, mapping(domain));
+    let fresh = overwrite.then(|| tables(Structs::default()));
+    let structs = Structs { declared: &parsed.declared, lowered: Some(&parsed.schema), understood };
+    update_declared(domain, prefix, &parsed, &tables(structs), fresh.as_deref())
+}

@@ -1,0 +1,147 @@
+//! Finds the keys and checks in which a struct differs from its table, and their attributes.
+
+use doudou_schema::declared::{Check, ForeignKey, Index, IndexKind, Table};
+
+use crate::emit::attribute::Item;
+use crate::emit::keys::kind;
+use crate::parse::Site;
+
+/// The keys and checks that differ. The tables hold nothing else.
+#[derive(Debug)]
+pub(super) struct Differences {
+    /// Those whose attributes are removed.
+    wrong: Table,
+    /// Those to declare, with the columns that have a field of their own.
+    pub(super) missing: Table,
+}
+
+impl Differences {
+    pub(super) fn new(declared: &Table, actual: &Table, site: &Site) -> Self {
+        let (mut wrong, mut missing) = (Table::default(), Table::default());
+        if declared.primary_key != actual.primary_key {
+            wrong.primary_key.clone_from(&declared.primary_key);
+            missing.primary_key.clone_from(&actual.primary_key);
+        }
+        (wrong.indexes, missing.indexes) = split(&declared.indexes, &actual.indexes, |a, b| {
+            !a.is_named && !b.is_named && a.kind == b.kind && a.columns().eq(b.columns())
+        });
+        (wrong.foreign_keys, missing.foreign_keys) =
+            split(&declared.foreign_keys, &actual.foreign_keys, |a, b| {
+                !a.is_named && !b.is_named && a.columns == b.columns
+            });
+        (wrong.checks, missing.checks) = split(&declared.checks, &actual.checks, |a, b| {
+            a.name == b.name && a.column == b.column && bare(&a.expression) == bare(&b.expression)
+        });
+        (wrong.exclusions, missing.exclusions) =
+            split(&declared.exclusions, &actual.exclusions, |_, _| false);
+        let has_field = |name: &str| {
+            declared.column(name).is_none() || site.fields.iter().any(|(_, own)| own == name)
+        };
+        missing.columns = actual.columns.iter().filter(|it| has_field(&it.name)).cloned().collect();
+        Self { wrong, missing }
+    }
+
+    /// Whether an item declares a wrong key or check. `column` is set for items on fields.
+    pub(super) fn is_wrong(&self, item: &Item, column: Option<&str>, site: &Site) -> bool {
+        let Self { wrong, .. } = self;
+        let name = text(item, if item.name() == "fk" { "constraint" } else { "name" });
+        let columns = || column.map_or_else(|| columns(item, site), |it| vec![it.to_owned()]);
+        match item.name() {
+            "pk" => wrong.primary_key.is_some(),
+            "exclude" => wrong.exclusions.iter().any(|it| Some(&it.name) == name.as_ref()),
+            "references" | "fk" | "foreign_key" => {
+                wrong.foreign_keys.iter().any(|key: &ForeignKey| match &name {
+                    Some(name) => key.is_named && key.name == *name,
+                    None => !key.is_named && key.columns == columns(),
+                })
+            }
+            "check" => {
+                let sql = text(item, "expr").or_else(|| text(item, "check")).unwrap_or_default();
+                wrong.checks.iter().any(|check: &Check| {
+                    (&check.name, check.column.as_deref()) == (&name, column)
+                        && bare(&check.expression) == bare(&sql)
+                })
+            }
+            word => {
+                // `index = "name,2,desc"`
+                let short = || Some(text(item, word)?.split(',').next()?.trim().to_owned());
+                let name = name.or_else(short).filter(|name| !name.is_empty());
+                let mut indexes = wrong.indexes.iter().filter(|index| kind(index.kind) == word);
+                indexes.any(|index: &Index| match &name {
+                    Some(name) => index.name.to_lowercase() == name.to_lowercase(),
+                    None if index.is_named => {
+                        column.is_some_and(|it| index.name == format!("{it}_idx"))
+                    }
+                    None => index.columns().eq(&columns()),
+                })
+            }
+        }
+    }
+}
+
+/// Returns the declared values that are wrong, and the actual ones that are then missing.
+///
+/// If the attributes of two values are `alike`, they can't be told apart, so both are written anew.
+fn split<T: Clone + PartialEq>(
+    declared: &[T],
+    actual: &[T],
+    alike: impl Fn(&T, &T) -> bool,
+) -> (Vec<T>, Vec<T>) {
+    let differing: Vec<_> = declared.iter().filter(|it| !actual.contains(it)).collect();
+    let is_wrong = |it: &T| differing.iter().any(|other| *other == it || alike(other, it));
+    let (wrong, kept): (Vec<_>, Vec<_>) = declared.iter().cloned().partition(is_wrong);
+    (wrong, actual.iter().filter(|it| !kept.contains(it)).cloned().collect())
+}
+
+/// Returns an expression without the parentheses and spaces at its ends, which the parser may drop.
+fn bare(sql: &str) -> &str {
+    sql.trim_matches(|c: char| c.is_whitespace() || c == '(' || c == ')')
+}
+
+/// Whether an item declares a key or a check.
+pub(super) fn is_key(item: &Item) -> bool {
+    use IndexKind::{Fulltext, Plain, Primary, Spatial, Unique};
+    [Primary, Unique, Plain, Fulltext, Spatial].map(kind).contains(&item.name())
+        || matches!(item.name(), "references" | "fk" | "foreign_key" | "check" | "exclude")
+}
+
+/// Returns the string value of `name =` in an item or its options.
+fn text(item: &Item, name: &str) -> Option<String> {
+    match item {
+        Item::Plain(text) => {
+            let (word, value) = text.split_once(" = ")?;
+            let value: syn::LitStr = syn::parse_str(value).ok()?;
+            (word == name).then(|| value.value())
+        }
+        Item::List(_, options) => options.iter().find_map(|option| match option {
+            Item::Plain(_) => text(option, name),
+            Item::List(..) => None,
+        }),
+    }
+}
+
+/// Returns the columns in an item's `columns(…)`, without its expressions.
+fn columns(item: &Item, site: &Site) -> Vec<String> {
+    let Item::List(_, options) = item else { return Vec::new() };
+    let parts = options.iter().flat_map(|option| match option {
+        Item::List(name, parts) if name == "columns" => &parts[..],
+        _ => &[],
+    });
+    let parts = parts.map(Item::one_line).filter(|part| !part.starts_with("expr = "));
+    parts.filter_map(|part| column(&part, site)).collect()
+}
+
+/// Returns the column of a key part such as `a`, `a(10)`, `a desc` or `"group by"`. A part may also
+/// name the column's field.
+fn column(part: &str, site: &Site) -> Option<String> {
+    let first = part.parse::<proc_macro2::TokenStream>().ok()?.into_iter().next()?.to_string();
+    let name = match syn::parse_str::<syn::LitStr>(&first) {
+        Ok(name) => name.value(),
+        Err(_) => first.trim_start_matches("r#").to_owned(),
+    };
+    let fields = || site.fields.iter();
+    let field = fields().find(|(_, column)| *column == name).or_else(|| {
+        fields().find(|(field, column)| *field == name || column.eq_ignore_ascii_case(&name))
+    });
+    Some(field.map_or(name, |(_, column)| column.clone()))
+}

@@ -1,11 +1,13 @@
 //! Plans for any database: ordered statements, their risks, and the policy for refusing them.
 
+mod cost;
 mod error;
 mod options;
 mod policy;
 mod run;
 pub(crate) mod wording;
 
+pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::{Conflict, Options};
 pub use policy::{admit, refused};

@@ -30,6 +30,12 @@ impl Change {
             Some((_, Cause { is_new_column: true, .. })) => {
                 "add the column as an `Option` without a default first, fill it, then add the rest"
             }
+            Some((_, Cause { is_needed: true, .. })) => {
+                "drop these objects, run again, and create them anew"
+            }
+            Some((_, Cause { is_unalterable: true, .. })) => {
+                "declare it under a new name, copy the values, then remove the old one"
+            }
             _ => "fix the rows first",
         }
     }

@@ -129,6 +129,17 @@ pub(crate) fn after_adding(rows: &str, column: &str) -> String {
     format!("{rows}{AFTER_ADDING}`{column}`")
 }
 
+/// [`AtStake::what`] for a change that the database has no statement for.
+pub(crate) const UNALTERABLE: &str = "definitions that the database can't alter";
+
+const DEPENDENTS: &str = "objects that depend on it";
+
+/// Returns [`AtStake::what`] for a change that views, triggers or other objects forbid.
+#[cfg(feature = "postgres")]
+pub(crate) fn dependents(names: &[&str]) -> String {
+    format!("{DEPENDENTS} ({})", names.join(", "))
+}
+
 /// The reason why rows are at stake.
 #[derive(Clone, Copy)]
 pub(crate) struct Cause {
@@ -136,6 +147,10 @@ pub(crate) struct Cause {
     pub(crate) is_computed: bool,
     /// Whether the values come from a column that doesn't exist yet.
     pub(crate) is_new_column: bool,
+    /// Whether other objects forbid the change.
+    pub(crate) is_needed: bool,
+    /// Whether the database has no statement for the change.
+    pub(crate) is_unalterable: bool,
 }
 
 impl Cause {
@@ -143,6 +158,8 @@ impl Cause {
         Self {
             is_computed: stake.what.starts_with(COMPUTED),
             is_new_column: stake.what.contains(AFTER_ADDING),
+            is_needed: stake.what.starts_with(DEPENDENTS),
+            is_unalterable: stake.what == UNALTERABLE,
         }
     }
 }

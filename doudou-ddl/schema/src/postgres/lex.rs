@@ -77,3 +77,20 @@ fn dollar_quoted(sql: &str) -> Option<(&str, usize)> {
     let length = rest.find(tag)?;
     Some((&rest[..length], length + 2 * tag.len()))
 }
+
+#[cfg(feature = "postgres")]
+impl Token<'_> {
+    /// Whether this is the keyword, in any case.
+    pub(super) fn is_word(&self, keyword: &str) -> bool {
+        matches!(self, Self::Word(word) if word.eq_ignore_ascii_case(keyword))
+    }
+
+    /// Returns the name that the server reads: a word in lower case, or a quoted name as it is.
+    pub(super) fn name(&self) -> Option<String> {
+        match self {
+            Self::Word(word) => Some(word.to_ascii_lowercase()),
+            Self::Name(name) => Some(name.clone()),
+            Self::Text(_) | Self::Symbol(_) => None,
+        }
+    }
+}

@@ -1,7 +1,36 @@
 //! PostgreSQL: its column types and names, its catalogue, its comparison, and a session.
+//!
+//! A plan is made in four steps. `lower` and `catalog` bring the structs and the database into one
+//! `model`. `compare` pairs them, and lets the server decide which types and expressions are the
+//! same. `diff` chooses the statements and counts the rows at stake, and `run` executes them.
 
 #[cfg(feature = "postgres")]
+mod catalog;
+#[cfg(feature = "postgres")]
+mod compare;
+#[cfg(feature = "postgres")]
 pub mod connect;
+#[cfg(feature = "postgres")]
+mod connection;
+#[cfg(feature = "postgres")]
+mod describe;
+#[cfg(feature = "postgres")]
+mod diff;
+#[cfg(feature = "postgres")]
+mod expression;
 mod lex;
+#[cfg(feature = "postgres")]
+mod lock;
+#[cfg(feature = "postgres")]
+mod lower;
+#[cfg(feature = "postgres")]
+mod model;
 pub mod names;
+#[cfg(feature = "postgres")]
+mod run;
+#[cfg(feature = "postgres")]
+mod session;
 pub mod types;
+
+#[cfg(feature = "postgres")]
+pub use connection::Connection;

@@ -11,6 +11,10 @@ use crate::declared::{Check, Deferral, ForeignKey, Index, IndexKey, IndexKind, T
 /// Maximum length of a name, in bytes.
 pub const LONGEST: usize = 63;
 
+/// Starts the name of an object that a plan drops before it ends. A later run drops it otherwise.
+#[cfg(feature = "postgres")]
+pub(super) const LEFTOVER: &str = "doudou_old_";
+
 /// Quotes a name.
 #[must_use]
 pub fn identifier(name: &str) -> String {
@@ -123,21 +127,34 @@ impl<'a> Key<'a> {
 /// Returns the name of every key: for each table, in the order of [`Key::all`].
 #[must_use]
 pub fn of_keys(tables: &[Table]) -> Vec<Vec<String>> {
+    of_keys_beside(tables, None, [])
+}
+
+/// Like [`of_keys`], where `home` is the connection's namespace, and `others` are the namespaces and
+/// names of objects that no struct manages.
+pub(super) fn of_keys_beside<'a>(
+    tables: &'a [Table],
+    home: Option<&'a str>,
+    others: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Vec<Vec<String>> {
     // The tables and the stated index names of each namespace, with the number of their uses.
-    let mut relations: HashMap<(Option<&str>, String), usize> = HashMap::new();
+    let mut relations: HashMap<(Option<&str>, String), usize> =
+        others.into_iter().map(|(namespace, name)| ((Some(namespace), name.into()), 1)).collect();
     for table in tables {
         let indexes = table.primary_key.iter().chain(&table.indexes);
         let others = table.exclusions.iter().map(|it| &it.name).chain([&table.name]);
         let stated = indexes.filter_map(|index| Key::Index(index).stated());
         for name in stated.chain(others.map(|name| clip(name))) {
-            *relations.entry((table.namespace.as_deref(), name.to_owned())).or_default() += 1;
+            *relations
+                .entry((table.namespace.as_deref().or(home), name.to_owned()))
+                .or_default() += 1;
         }
     }
     let mut all = Vec::with_capacity(tables.len());
     for table in tables {
         let mut own: HashSet<_> =
             Key::all(table).filter_map(Key::stated).map(str::to_owned).collect();
-        let relation = |name: &str| (table.namespace.as_deref(), name.to_owned());
+        let relation = |name: &str| (table.namespace.as_deref().or(home), name.to_owned());
         let mut name = |key: Key<'_>| {
             let is_index = matches!(key, Key::Index(_));
             if let Some(name) = key.stated()

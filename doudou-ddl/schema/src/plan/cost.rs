@@ -1,0 +1,81 @@
+//! The effect of a statement on the sessions that use its table.
+
+use std::fmt;
+
+/// The cost of a statement, on a database that can tell it in advance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+#[non_exhaustive]
+pub struct Cost {
+    /// The strongest lock on an existing table. It lasts until the end of the transaction.
+    pub lock: Option<TableLock>,
+    /// The work on the rows.
+    pub work: Work,
+    /// The number of the statement's transaction, from 1. `None` if it runs outside of one.
+    pub transaction: Option<usize>,
+}
+
+/// A lock on a table, in ascending order of strength.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
+#[non_exhaustive]
+pub enum TableLock {
+    /// Blocks only other changes of the table's definition.
+    ShareUpdateExclusive,
+    /// Blocks writes.
+    Share,
+    /// Blocks writes, and other holders of `Share`.
+    ShareRowExclusive,
+    /// Blocks reads and writes.
+    AccessExclusive,
+}
+
+impl TableLock {
+    /// Returns the SQL keywords.
+    #[must_use]
+    pub fn as_sql(self) -> &'static str {
+        match self {
+            Self::ShareUpdateExclusive => "SHARE UPDATE EXCLUSIVE",
+            Self::Share => "SHARE",
+            Self::ShareRowExclusive => "SHARE ROW EXCLUSIVE",
+            Self::AccessExclusive => "ACCESS EXCLUSIVE",
+        }
+    }
+}
+
+/// The work that a statement does on the rows of its table, in ascending order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(rename_all = "snake_case"))]
+#[non_exhaustive]
+pub enum Work {
+    /// Only the catalogue changes.
+    #[default]
+    None,
+    /// All rows are read.
+    Scan,
+    /// All rows may be written again.
+    Rewrite,
+}
+
+impl fmt::Display for Cost {
+    /// Writes `SHARE lock, blocks writes; scans the table; transaction 1`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(lock) = self.lock {
+            let blocked = match lock {
+                TableLock::ShareUpdateExclusive => "no reads or writes",
+                TableLock::Share | TableLock::ShareRowExclusive => "writes",
+                TableLock::AccessExclusive => "reads and writes",
+            };
+            write!(f, "{} lock, blocks {blocked}; ", lock.as_sql())?;
+        }
+        match self.work {
+            Work::None => {}
+            Work::Scan => f.write_str("scans the table; ")?,
+            Work::Rewrite => f.write_str("rewrites the table; ")?,
+        }
+        match self.transaction {
+            Some(number) => write!(f, "transaction {number}"),
+            None => f.write_str("outside a transaction"),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Gives the existing tables and columns the names that they have after the plan's renames.
+
+use std::collections::HashMap;
+
+use super::Compared;
+use crate::matching::{self, Case};
+use crate::postgres::expression;
+use crate::postgres::model::{Name, PartKey, Table};
+
+/// The new name of each renamed column.
+type Renames = HashMap<String, String>;
+
+impl Compared {
+    pub(super) fn rename_tables(&mut self) {
+        let names = self.pairs.iter().filter_map(|it| Some((&it.old.as_ref()?.name, &it.new.name)));
+        let names =
+            names.filter(|(old, new)| old != new).map(|(old, new)| (old.clone(), new.clone()));
+        let renames: HashMap<Name, Name> = names.collect();
+        for table in self.existing_mut() {
+            let referenced = table.foreign_keys.iter_mut().map(|key| &mut key.link.parent);
+            for name in referenced.chain(&mut table.parents).chain([&mut table.name]) {
+                if let Some(new) = renames.get(name) {
+                    *name = new.clone();
+                }
+            }
+        }
+    }
+
+    pub(super) fn rename_columns(&mut self) {
+        let mut all: HashMap<Name, Renames> = HashMap::new();
+        for pair in &mut self.pairs {
+            let (new, Some(old)) = (&pair.new, &mut pair.old) else { continue };
+            // A parent renames the column in its children too.
+            let inherited = old.parents.iter().filter_map(|parent| all.get(parent)).flatten();
+            let mut renames: Renames = inherited.map(|(a, b)| (a.clone(), b.clone())).collect();
+            let existing: Vec<_> = (old.columns.iter())
+                .map(|column| &**renames.get(&column.name).unwrap_or(&column.name))
+                .collect();
+            let declared = new.columns.iter().map(|column| {
+                let is_own = old.column(&column.stored).is_some_and(|old| !old.is_inherited);
+                matching::Name::new(&column.name, is_own.then_some(&column.stored))
+            });
+            let (label, declared) = (new.name.label(&self.home), declared.collect::<Vec<_>>());
+            let differs = |a: usize, b: usize| {
+                let (new, old) = (&new.columns[a], &old.columns[b]);
+                (&new.ty.sql, new.is_required) != (&old.ty.sql, old.is_required)
+            };
+            match matching::Columns::pair(&label, &declared, &existing, Case::Sensitive, differs) {
+                Ok(columns) => {
+                    renames.extend(columns.renames().map(|it| (it.from.clone(), it.to.clone())));
+                    pair.renames = columns.steps("doudou_swap");
+                    self.kept.extend(columns.kept);
+                }
+                Err(conflict) => self.conflicts.push(conflict),
+            }
+            if !renames.is_empty() {
+                rename_in(old, &renames);
+                all.insert(old.name.clone(), renames);
+            }
+        }
+        for key in self.existing_mut().flat_map(|table| &mut table.foreign_keys) {
+            if let Some(renames) = all.get(&key.link.parent) {
+                key.link.references.iter_mut().for_each(|name| rename(name, renames));
+            }
+        }
+    }
+}
+
+fn rename(name: &mut String, renames: &Renames) {
+    if let Some(new) = renames.get(name) {
+        name.clone_from(new);
+    }
+}
+
+fn rename_in(table: &mut Table, renames: &Renames) {
+    let (mut names, mut expressions) = (Vec::new(), Vec::new());
+    for column in &mut table.columns {
+        names.push(&mut column.name);
+        expressions.extend(column.generated.as_mut().map(|it| &mut it.expression));
+    }
+    for shape in table.indexes.iter_mut().map(|it| &mut it.shape).chain(&mut table.partition_key) {
+        for part in &mut shape.parts {
+            match &mut part.key {
+                PartKey::Column(name) => names.push(name),
+                PartKey::Expression(sql) => expressions.push(sql),
+            }
+        }
+        names.extend(&mut shape.include);
+        expressions.extend(&mut shape.condition);
+    }
+    for key in &mut table.foreign_keys {
+        names.extend(key.link.columns.iter_mut().chain(&mut key.link.on_delete_sets));
+    }
+    names.into_iter().for_each(|name| rename(name, renames));
+    for sql in expressions.into_iter().chain(table.checks.iter_mut().map(|it| &mut it.condition)) {
+        sql.text = expression::rename(&sql.text, |name| renames.get(name).cloned());
+    }
+}

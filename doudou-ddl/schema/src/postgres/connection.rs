@@ -1,0 +1,314 @@
+//! A connection that plans and applies table changes.
+
+use std::collections::HashMap;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use sqlx::Connection as _;
+
+use super::catalog::Catalog;
+use super::compare::{self, Compared};
+use super::diff::{self, Planned};
+use super::run::{self, Framing, Run};
+use super::session::{Fault, SETTINGS, Session};
+use super::{connect, describe, lock};
+use crate::declared::{Described, Table};
+use crate::plan::{
+    ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
+};
+
+/// A connection to a PostgreSQL database.
+///
+/// No method is cancel-safe: drop the connection with the future, which ends its transaction.
+#[derive(Debug)]
+pub struct Connection {
+    /// The time for which a statement keeps trying to lock its table. Default: 30 s.
+    pub lock_wait_timeout: Duration,
+    session: Session,
+    /// The options for a second connection to the same server.
+    options: connect::Options,
+    version: u32,
+    is_read_only: bool,
+    /// The cost of each statement of the latest plan, by its SQL.
+    costs: HashMap<String, Cost>,
+    warnings: Vec<String>,
+}
+
+fn reading(fault: Fault) -> Error {
+    fault.during("reading the tables")
+}
+
+impl Connection {
+    /// Connects.
+    ///
+    /// # Errors
+    /// As [`connect::open`].
+    pub async fn open(options: &connect::Options) -> Result<Self, Error> {
+        let opened = connect::open(options).await?;
+        Ok(Self {
+            lock_wait_timeout: Duration::from_secs(30),
+            session: Session { connection: opened.connection, version: opened.version / 10_000 },
+            options: opened.server,
+            version: opened.version,
+            is_read_only: opened.is_read_only,
+            costs: HashMap::new(),
+            warnings: opened.warnings,
+        })
+    }
+
+    /// Returns the major and the minor version of the server.
+    #[must_use]
+    pub fn version(&self) -> (u32, u32) {
+        (self.version / 10_000, self.version % 10_000)
+    }
+
+    /// Returns the options, with only the host that was chosen.
+    #[must_use]
+    pub fn options(&self) -> &connect::Options {
+        &self.options
+    }
+
+    /// Returns the warnings since the last call.
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
+    }
+
+    /// Ends the session.
+    pub async fn close(self) {
+        let _ = self.session.connection.close().await;
+    }
+
+    /// Compares the database with the tables, and counts the rows at stake. It only reads.
+    ///
+    /// # Errors
+    /// The tables can't be read, or PostgreSQL can't hold a declared one.
+    pub async fn plan(&mut self, tables: &[Table], options: &Options) -> Result<Plan, Error> {
+        self.begin_reading().await?;
+        let planned = self.planned(tables, options).await;
+        self.end().await;
+        Ok(planned?.plan)
+    }
+
+    /// Returns the lock and the work of a statement of the latest plan.
+    #[must_use]
+    pub fn cost(&self, statement: &Statement) -> Option<Cost> {
+        self.costs.get(&statement.sql).copied()
+    }
+
+    /// Returns the latest plan as a script with its settings and transactions. `write` returns the
+    /// text of one statement.
+    #[must_use]
+    pub fn script(&self, plan: &Plan, write: &dyn Fn(&Statement) -> String) -> String {
+        let mut script = String::new();
+        let timeout = format!("'{}ms'", self.lock_wait_timeout.as_millis().max(1));
+        for (name, value) in SETTINGS.into_iter().chain([("lock_timeout", &*timeout)]) {
+            let _ = writeln!(script, "SET {name} = {value};");
+        }
+        let transaction = |statement: &Statement| self.cost(statement)?.transaction;
+        for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
+            let statements: String = group.iter().map(write).collect();
+            script += &match transaction(&group[0]) {
+                Some(_) => format!("\nBEGIN;\n{statements}\nCOMMIT;\n"),
+                None => statements,
+            };
+        }
+        script
+    }
+
+    /// Makes the database match the tables: takes the advisory lock, plans, and runs the statements
+    /// until one fails. A failed or killed run can be repeated.
+    ///
+    /// # Errors
+    /// As [`plan`](Self::plan), or the lock is held, or a change is refused. Nothing has changed in
+    /// these cases. A failing statement is returned in [`Report::failed`] instead.
+    pub async fn apply(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        let result = match lock::begin(&mut self.session, apply.wait).await {
+            Ok(()) => self.plan_and_run(tables, options, apply, progress).await,
+            Err(error) => Err(error),
+        };
+        self.end().await;
+        result
+    }
+
+    /// Like [`apply`](Self::apply). The caller must ensure that no other run changes the database.
+    ///
+    /// # Errors
+    /// As [`apply`](Self::apply), except for the lock.
+    pub async fn apply_without_lock(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        self.session.begin("READ COMMITTED").await.map_err(reading)?;
+        let result = self.plan_and_run(tables, options, apply, progress).await;
+        self.end().await;
+        result
+    }
+
+    /// Returns the holder of the lock that [`apply`](Self::apply) takes, or `None` if it is free.
+    ///
+    /// # Errors
+    /// The server doesn't answer.
+    pub async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
+        lock::holder(&mut self.session).await.map_err(|it| it.during("reading the advisory lock"))
+    }
+
+    /// Returns the existing tables whose names start with `prefix`, and what no struct can declare.
+    /// Whatever already means the same in `declared` has the spelling that it has there.
+    ///
+    /// # Errors
+    /// The tables can't be read.
+    pub async fn describe(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+    ) -> Result<Described, Error> {
+        self.begin_reading().await?;
+        let described = async {
+            let home = self.home().await?;
+            describe::describe(&mut self.session, declared, prefix, home).await.map_err(reading)
+        };
+        let described = described.await;
+        self.end().await;
+        described
+    }
+
+    /// Returns a script that creates the existing tables whose names start with `prefix`, and what
+    /// the script leaves out.
+    ///
+    /// # Errors
+    /// The tables can't be read.
+    pub async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
+        let Described { tables, omitted, .. } = self.describe(&[], prefix).await?;
+        self.begin_reading().await?;
+        let planned = async {
+            let (home, options) = (self.home().await?, Options::default());
+            let empty = Catalog { namespaces: [home.clone()].into(), ..Catalog::default() };
+            let compared =
+                compare::compare(&mut self.session, empty, &tables, &options, home).await;
+            diff::plan(&mut self.session, &compared.map_err(reading)?, &options).await
+        };
+        let planned = planned.await;
+        self.end().await;
+        let statements = planned?.plan.statements.into_iter().map(|it| it.sql + ";\n");
+        Ok((statements.collect::<Vec<_>>().join("\n"), omitted))
+    }
+
+    async fn begin_reading(&mut self) -> Result<(), Error> {
+        self.session.begin("REPEATABLE READ READ ONLY").await.map_err(reading)
+    }
+
+    /// Ends the open transaction, if there is one. A lost connection has ended it already.
+    async fn end(&mut self) {
+        let _ = self.session.query("ROLLBACK").await;
+    }
+
+    /// Limits the wait for locks, and returns the namespace of tables that state none.
+    async fn home(&mut self) -> Result<String, Error> {
+        let timeout = self.lock_wait_timeout.as_millis().max(1);
+        let query = format!("SET LOCAL lock_timeout = {timeout}; SELECT current_schema()");
+        let home = self.session.value(&query).await.map_err(reading)?;
+        if home.is_empty() {
+            return Err(Error::Options(
+                "no schema of the search path exists, or the role lacks USAGE on it: create one, \
+                 or set `search_path`"
+                    .to_owned(),
+            ));
+        }
+        Ok(home)
+    }
+
+    async fn compared(&mut self, tables: &[Table], options: &Options) -> Result<Compared, Error> {
+        let home = self.home().await?;
+        let scope = compare::scope(tables, &options.prefix, &home);
+        let catalog = Catalog::read(&mut self.session, &scope).await.map_err(reading)?;
+        compare::compare(&mut self.session, catalog, tables, options, home).await.map_err(reading)
+    }
+
+    async fn planned(&mut self, tables: &[Table], options: &Options) -> Result<Planned, Error> {
+        let compared = self.compared(tables, options).await?;
+        let mut planned = diff::plan(&mut self.session, &compared, options).await?;
+        self.costs = planned.steps.iter().map(|it| (it.statement.sql.clone(), it.cost)).collect();
+        self.warnings.append(&mut planned.warnings);
+        Ok(planned)
+    }
+
+    /// Plans and runs in the open transaction.
+    async fn plan_and_run(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        if apply.algorithm.is_some() || apply.lock.is_some() {
+            return Err(Error::Unsupported(
+                "PostgreSQL has no `ALGORITHM` or `LOCK`: leave them out; the plan shows the locks"
+                    .into(),
+            ));
+        }
+        // Rolling back to the savepoint releases the tables, and keeps the advisory lock.
+        self.session
+            .query("SAVEPOINT plan; SET LOCAL transaction_read_only = on")
+            .await
+            .map_err(reading)?;
+        let Planned { plan, steps, .. } = self.planned(tables, options).await?;
+        self.session.query("ROLLBACK TO plan; RELEASE plan").await.map_err(reading)?;
+        admit(&plan, apply)?;
+        if self.is_read_only && !plan.is_empty() {
+            return Err(Error::Options(
+                "the tables must change, but the server is read-only: connect to the primary"
+                    .into(),
+            ));
+        }
+        progress.planned(&plan);
+        let is_single = run::groups(&steps).count() <= 1
+            && steps.iter().all(|it| it.cost.transaction.is_some());
+        // This session's transaction must stay open to hold the advisory lock.
+        let mut second = if is_single { None } else { Some(self.second_session().await?) };
+        let (session, framing) = match &mut second {
+            Some(second) => (second, Framing::Transactions),
+            None => (&mut self.session, Framing::Savepoint),
+        };
+        let (allowed, patience) = (&*apply.allow, self.lock_wait_timeout);
+        let report = Run { session, framing, allowed, patience, progress }.all(&steps).await;
+        if let Some(second) = second {
+            let _ = second.connection.close().await;
+        }
+        report
+    }
+
+    /// Opens the session for a plan of several transactions.
+    async fn second_session(&self) -> Result<Session, Error> {
+        let opened = connect::open(&self.options).await.map_err(|error| match error {
+            Error::Connect { to, message } => Error::Connect {
+                to,
+                message: format!(
+                    "{message}; changing tables that have rows needs two connections: raise the \
+                     limit or the pool's size, or connect directly"
+                ),
+            },
+            other => other,
+        })?;
+        let mut session = Session { connection: opened.connection, version: self.session.version };
+        // Behind a pooler, settings would stay with the server's session and reach other clients.
+        if !opened.is_pooled {
+            let timeout = self.lock_wait_timeout.as_millis().max(1).to_string();
+            let settings = SETTINGS.into_iter().chain([("lock_timeout", &*timeout)]);
+            let sql: String =
+                settings.map(|(name, value)| format!("SET {name} = {value};")).collect();
+            session.query(&sql).await.map_err(|fault| fault.during("setting up the session"))?;
+            // The build of a killed run then ends too. Some systems lack the setting.
+            let _ = session.query("SET client_connection_check_interval = 1000").await;
+        }
+        Ok(session)
+    }
+}

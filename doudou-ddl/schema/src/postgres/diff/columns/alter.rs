@@ -1,0 +1,246 @@
+//! Changes the type, the default and the nullability of a column.
+
+use super::{Alter, alter_column};
+use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, TableLock, Work, wording};
+use crate::postgres::diff::Diff;
+use crate::postgres::diff::conversion::Conversion;
+use crate::postgres::diff::dependents::{Needed, forbidden};
+use crate::postgres::diff::enums::label_list;
+use crate::postgres::diff::rows::count_where;
+use crate::postgres::diff::step::{Slot, Step, change};
+use crate::postgres::expression::mentions;
+use crate::postgres::model::{Column, Sql, Table, is_same_default, write};
+use crate::postgres::names::{LEFTOVER, conventional, identifier};
+
+/// Marks a change as one that loses values if any row is at stake.
+fn lossy(change: Change, stake: AtStake) -> Change {
+    let risk = if stake.rows == Some(0) { Risk::MayFail } else { Risk::LosesData };
+    Change { risk, allow: Some(Allow::DataLoss), at_stake: Some(stake), ..change }
+}
+
+impl Diff<'_> {
+    pub(super) fn changes_type(&self, old: &Column, new: &Column) -> bool {
+        (&old.ty.sql, &old.collation) != (&new.ty.sql, &new.collation) || self.is_replaced(new)
+    }
+
+    fn is_replaced(&self, column: &Column) -> bool {
+        column.ty.enumeration.as_ref().is_some_and(|name| self.replaced_enums.contains(name))
+    }
+
+    pub(super) fn alter_column(
+        &mut self,
+        at: usize,
+        table: &Table,
+        [old, new]: [&Column; 2],
+        alter: &mut Alter,
+    ) {
+        let name = &new.name;
+        if let (Some(generated), None) = (&old.generated, &new.generated) {
+            let mut plain = change(Sign::Change, Object::Column(name), "no longer generated");
+            if !generated.is_stored {
+                plain = forbidden(plain, wording::UNALTERABLE.to_owned(), 1);
+            }
+            self.add(at, alter_column(table, name, "DROP EXPRESSION", plain));
+        }
+        self.counter(at, table, [old, new], &mut alter.after);
+        let mut required = self.nullability(at, [old, new], alter);
+        let fill = required.as_mut().and_then(|change| self.fill(table, [old, new], change));
+        let retypes = self.changes_type(old, new);
+        if let Some(fill) = fill.as_ref().filter(|_| !retypes)
+            && let Some(change) = &required
+            && self.blocked(change, Needed::ColumnType(table, old)).is_some()
+        {
+            // A rewrite would fire no triggers, but a view or a policy forbids it.
+            let (column, stored) = (identifier(name), identifier(&old.stored));
+            let sql = format!("UPDATE {} SET {column} = {fill} WHERE {column} IS NULL", table.name);
+            let filled =
+                super::change(Sign::Change, Object::Column(name), format!("NULL → {fill}"));
+            self.add(at, Step::new(Slot::Tables, sql, [filled]).work(Work::Scan));
+            self.states[at]
+                .values
+                .insert(name.clone(), Some(format!("coalesce({stored}, {fill})")));
+            self.states[at].is_locked = true;
+        } else if retypes || fill.is_some() {
+            self.retype(at, table, [old, new], fill.as_deref(), alter);
+        }
+        self.default(at, [old, new], retypes, alter);
+        alter.required.extend(required.map(|change| (name.clone(), change)));
+    }
+
+    fn retype(
+        &mut self,
+        at: usize,
+        table: &Table,
+        [old, new]: [&Column; 2],
+        fill: Option<&str>,
+        alter: &mut Alter,
+    ) {
+        let (name, conversion) = (&new.name, self.conversion(&old.ty, &new.ty));
+        let spell = |it: &Column| format!("{}{}", it.ty.sql, write::collate(it.collation.as_ref()));
+        let changed =
+            change(Sign::Change, Object::Column(name), format!("{} → {}", spell(old), spell(new)));
+        let blocked = self.blocked(&changed, Needed::ColumnType(table, old));
+        let changed = match conversion.is_exact {
+            true => changed,
+            false => self.losses(at, table, [old, new], &conversion, changed),
+        };
+        let changes = self.changes_type(old, new).then_some(changed);
+        let value = |column: &str| match (conversion.value(&identifier(column)), fill) {
+            (value, Some(fill)) => format!("coalesce({value}, ({fill})::{})", new.ty.sql),
+            (value, None) => value,
+        };
+        let mut clause = format!("ALTER COLUMN {} TYPE {}", identifier(name), spell(new));
+        let is_retyped = old.ty.plain != new.ty.plain || self.is_replaced(new);
+        let reindexes = is_retyped || old.collation != new.collation;
+        if conversion.rewrites || fill.is_some() {
+            clause += &format!(" USING {}", value(name));
+            alter.work = Work::Rewrite;
+        } else if table.checks.iter().any(|check| mentions(&check.condition.text, name))
+            || reindexes && table.indexes.iter().any(|index| index.shape.uses(name))
+        {
+            alter.work = alter.work.max(Work::Scan);
+        }
+        alter.push(clause, changes.into_iter().chain(blocked));
+        let is_known = fill.is_none_or(|fill| !self.is_volatile(&Sql::new(fill)));
+        let state = &mut self.states[at];
+        state.values.insert(name.clone(), is_known.then(|| value(&old.stored)));
+        state.retyped.extend(is_retyped.then(|| name.clone()));
+        state.converted.extend((!conversion.is_exact || fill.is_some()).then(|| name.clone()));
+    }
+
+    /// Returns `changed` with the rows that a conversion refuses, or else with those that it changes.
+    fn losses(
+        &mut self,
+        at: usize,
+        table: &Table,
+        [old, new]: [&Column; 2],
+        conversion: &Conversion,
+        changed: Change,
+    ) -> Change {
+        let column = identifier(&old.stored);
+        if let Some(labels) = new.ty.enumeration.as_ref().and_then(|it| self.compared.enums.get(it))
+        {
+            let labels = label_list(labels);
+            let query = count_where(
+                table,
+                &format!("NOT {} <@ ARRAY[{labels}]::text[]", conversion.labels(&column)),
+            );
+            return self.violated(at, changed, Some(query), "rows with a value that is no label");
+        }
+        let query =
+            format!("SELECT 0 * count({}) FROM {}", conversion.value(&column), table.stored);
+        let refused =
+            self.violated(at, changed.clone(), Some(query), "rows that can't be converted");
+        if refused.is_refused(&[]) {
+            return refused;
+        }
+        let query = count_where(table, &conversion.changes(&column));
+        lossy(changed, self.stake(&table.name, query, "rows whose value changes"))
+    }
+
+    /// Adds the rows with `NULL` to a change to `NOT NULL`. Returns the value that replaces it.
+    fn fill(
+        &mut self,
+        table: &Table,
+        [old, new]: [&Column; 2],
+        change: &mut Change,
+    ) -> Option<String> {
+        let query = count_where(table, &format!("num_nulls({}) = 1", identifier(&old.stored)));
+        let stake = self.stake(&table.name, query, "rows with NULL");
+        let default = new.default.as_ref().filter(|it| !is_same_default(None, Some(it)));
+        let fill = default.map(|it| it.text.clone()).or_else(|| self.zero(new));
+        let is_fillable = stake.rows? > 0 && new.generated.is_none() && new.counter.is_none();
+        let fill = fill.filter(|_| is_fillable);
+        *change = match &fill {
+            Some(fill) => lossy(
+                Change { reason: format!("NOT NULL; NULL becomes {fill}"), ..change.clone() },
+                stake,
+            ),
+            None => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change.clone() },
+        };
+        fill
+    }
+
+    /// Drops `NOT NULL`, or returns the change that sets it.
+    pub(super) fn nullability(
+        &mut self,
+        at: usize,
+        [old, new]: [&Column; 2],
+        alter: &mut Alter,
+    ) -> Option<Change> {
+        if old.is_required == new.is_required {
+            return None;
+        }
+        self.states[at].passed_on.insert(new.name.clone(), new.clone());
+        let changed = |reason| change(Sign::Change, Object::Column(&new.name), reason);
+        if !new.is_required {
+            alter.push(
+                format!("ALTER COLUMN {} DROP NOT NULL", identifier(&new.name)),
+                [changed("nullable")],
+            );
+        }
+        new.is_required.then(|| changed("NOT NULL"))
+    }
+
+    /// Sets `NOT NULL`. A validated check spares the scan under the strong lock.
+    pub(super) fn require(&mut self, at: usize, column: &str, required: Change, alter: &mut Alter) {
+        let ((table, _), name) = (self.pair(at), identifier(column));
+        let set = format!("ALTER COLUMN {name} SET NOT NULL");
+        let is_counter = table.column(column).is_some_and(|it| it.counter.is_some());
+        if is_counter || !self.is_online(at) {
+            alter.work = alter.work.max(Work::Scan);
+            return alter.push(set, [required]);
+        }
+        let position = table.columns.iter().position(|it| it.name == column).unwrap_or_default();
+        let check = conventional(&format!("{LEFTOVER}null_{position}"), &table.name.name, "check");
+        let check = identifier(&check);
+        alter.push(
+            format!("ADD CONSTRAINT {check} CHECK ({name} IS NOT NULL) NOT VALID"),
+            [required],
+        );
+        let step = |slot, clause: &str, reason| {
+            let changed = change(Sign::Change, Object::Column(column), reason);
+            Step::new(slot, format!("ALTER TABLE {} {clause}", table.name), [changed])
+        };
+        let validate =
+            step(Slot::ValidateChecks, &format!("VALIDATE CONSTRAINT {check}"), "checked for NULL");
+        alter.after.extend([
+            validate.lock(TableLock::ShareUpdateExclusive).work(Work::Scan),
+            step(Slot::Require, &set, "NOT NULL, as its check proves"),
+            step(
+                Slot::Require,
+                &format!("DROP CONSTRAINT {check}"),
+                "its check is no longer needed",
+            ),
+        ]);
+    }
+
+    /// Changes the default. A new type needs it set again, because the server doesn't convert it.
+    pub(super) fn default(
+        &mut self,
+        at: usize,
+        [old, new]: [&Column; 2],
+        retypes: bool,
+        alter: &mut Alter,
+    ) {
+        let (was, is) = (old.default.as_ref(), new.default.as_ref());
+        let differs = !is_same_default(was, is);
+        if new.generated.is_some() || !differs && !retypes {
+            return;
+        }
+        let column = format!("ALTER COLUMN {}", identifier(&new.name));
+        if was.is_some() && (retypes || is.is_none()) {
+            alter.clauses.push(format!("{column} DROP DEFAULT"));
+        }
+        alter.clauses.extend(is.map(|default| format!("{column} SET DEFAULT {default}")));
+        if differs {
+            let [was, is] = [was, is].map(|it| it.map_or("none", |it| &it.text));
+            alter.changes.push(change(
+                Sign::Change,
+                Object::Column(&new.name),
+                format!("default {was} → {is}"),
+            ));
+        }
+        self.states[at].passed_on.insert(new.name.clone(), new.clone());
+    }
+}

@@ -1,0 +1,236 @@
+//! Adds, validates, renames and drops checks and foreign keys.
+//!
+//! On a table with rows, a constraint is added as `NOT VALID` and validated after the commit.
+
+use super::step::{Slot, Step, change};
+use super::{Diff, pair_keys};
+use crate::plan::{Change, Kept, Object, Sign, TableLock, Work};
+use crate::postgres::expression::mentions;
+use crate::postgres::model::{Check, ForeignKey, Link, Oid, Table, write};
+use crate::postgres::names::{LEFTOVER, identifier, range_check};
+
+const FAILING: &str = "rows that fail the check";
+const ORPHANS: &str = "rows that refer to no row";
+
+fn alter(table: &Table, slot: Slot, clause: &str, change: Change) -> Step {
+    Step::new(slot, format!("ALTER TABLE {} {clause}", table.name), [change])
+}
+
+fn validate(table: &Table, slot: Slot, name: &str, change: Change) -> Step {
+    let step = alter(table, slot, &format!("VALIDATE CONSTRAINT {}", identifier(name)), change);
+    step.lock(TableLock::ShareUpdateExclusive).work(Work::Scan)
+}
+
+fn add_clause(name: &str, definition: &str, is_valid: bool) -> String {
+    format!(
+        "ADD CONSTRAINT {} {definition}{}",
+        identifier(name),
+        if is_valid { "" } else { " NOT VALID" }
+    )
+}
+
+fn check_object(name: &str) -> String {
+    format!("check `{name}`")
+}
+
+/// Whether a wanted check or foreign key has the name.
+fn is_wanted(table: &Table, name: &str) -> bool {
+    table.checks.iter().any(|it| it.name == name)
+        || table.foreign_keys.iter().any(|it| it.name == name)
+}
+
+impl Diff<'_> {
+    fn rename_constraint(&mut self, at: usize, object: &str, oid: Oid, [from, to]: [&str; 2]) {
+        let (table, spare) = (self.pair(at).0, format!("{LEFTOVER}{oid}"));
+        let renames = match is_wanted(table, from) {
+            _ if from == to => vec![],
+            true => vec![(Slot::MoveAway, from, &*spare), (Slot::RenameKeys, &*spare, to)],
+            false => vec![(Slot::RenameKeys, from, to)],
+        };
+        for (slot, from, to) in renames {
+            let clause = format!("RENAME CONSTRAINT {} TO {}", identifier(from), identifier(to));
+            self.add(
+                at,
+                alter(
+                    table,
+                    slot,
+                    &clause,
+                    change(Sign::Change, object, format!("`{from}` → `{to}`")),
+                ),
+            );
+        }
+    }
+
+    pub(super) fn checks(&mut self, at: usize) {
+        let (new, old) = self.pair(at);
+        let existing = old.map_or(&[][..], |old| &old.checks);
+        let state = &self.states[at];
+        let alike = |new: &Check, old: &Check| {
+            let mut changed = state.gone.iter().chain(&state.converted);
+            new.is_like(old) && !changed.any(|name| mentions(&old.condition.text, name))
+        };
+        let named = |new: &Check, old: &Check| new.name == old.name && alike(new, old);
+        let sources = pair_keys(&new.checks, existing, &[&named, &alike]);
+        for (_, check) in
+            existing.iter().enumerate().filter(|(it, _)| !sources.contains(&Some(*it)))
+        {
+            self.drop_check(at, check);
+        }
+        for (check, source) in new.checks.iter().zip(sources) {
+            let (name, object) = (&check.name, check_object(&check.name));
+            let mut validated = change(Sign::Add, &object, "validated");
+            if let Some(source) = source.map(|it| &existing[it]) {
+                self.rename_constraint(at, &object, source.oid, [&source.name, name]);
+                if source.is_valid || !check.is_valid {
+                    continue;
+                }
+                validated = self.violated(at, validated, self.failing_check(at, check), FAILING);
+            } else if old.is_none() && check.is_valid {
+                continue;
+            } else {
+                let query = self.failing_check(at, check).filter(|_| check.is_valid);
+                let added = self.violated(
+                    at,
+                    change(Sign::Add, &object, &check.condition.text),
+                    query,
+                    FAILING,
+                );
+                let at_once = check.is_valid && !self.is_online(at);
+                let step = alter(
+                    new,
+                    Slot::Tables,
+                    &add_clause(name, &write::check(check), at_once),
+                    added,
+                );
+                self.add(at, step.work(if at_once { Work::Scan } else { Work::None }));
+                if at_once || !check.is_valid {
+                    continue;
+                }
+            }
+            self.add(at, validate(new, Slot::ValidateChecks, name, validated));
+        }
+    }
+
+    fn drop_check(&mut self, at: usize, check: &Check) {
+        let ((new, Some(old)), name) = (self.pair(at), &check.name) else { return };
+        let is_own = name.starts_with(LEFTOVER)
+            || old.columns.iter().any(|it| *name == range_check(&old.stored.name, &it.stored));
+        let loses_column =
+            self.states[at].gone.iter().any(|it| mentions(&check.condition.text, it));
+        if self.options.keep_undeclared && !is_own && !loses_column && !is_wanted(new, name) {
+            return self.keep(&new.name, Kept::undeclared("check", name));
+        }
+        let removed = change(Sign::Remove, check_object(name), &check.condition.text);
+        self.add(
+            at,
+            alter(new, Slot::DropKeys, &format!("DROP CONSTRAINT {}", identifier(name)), removed),
+        );
+    }
+
+    /// Whether a column on either side of a key is dropped or gets other values.
+    fn is_disturbed(&self, at: usize, link: &Link) -> bool {
+        let changes = |at: usize, names: &[String]| {
+            let state = &self.states[at];
+            [&state.gone, &state.retyped, &state.converted]
+                .iter()
+                .any(|set| names.iter().any(|it| set.contains(it)))
+        };
+        changes(at, &link.columns)
+            || self
+                .positions
+                .get(&link.parent)
+                .is_some_and(|parent| changes(*parent, &link.references))
+    }
+
+    /// Whether a key must wait for the unique indexes of its parent.
+    fn is_late(&self, link: &Link) -> bool {
+        self.positions.get(&link.parent).is_some_and(|parent| self.states[*parent].has_late_keys)
+    }
+
+    pub(super) fn foreign_keys(&mut self, at: usize) {
+        let (new, old) = self.pair(at);
+        let existing = old.map_or(&[][..], |old| &old.foreign_keys);
+        let alike = |new: &ForeignKey, old: &ForeignKey| {
+            new.link == old.link
+                && !self.is_disturbed(at, &old.link)
+                && !self.dropped_indexes.contains_key(&old.index)
+        };
+        let named = |new: &ForeignKey, old: &ForeignKey| new.name == old.name && alike(new, old);
+        let sources = pair_keys(&new.foreign_keys, existing, &[&named, &alike]);
+        let added =
+            || new.foreign_keys.iter().zip(&sources).filter(|it| it.1.is_none()).map(|it| it.0);
+        for (_, key) in existing.iter().enumerate().filter(|(it, _)| !sources.contains(&Some(*it)))
+        {
+            let (link, is_wanted) = (&key.link, is_wanted(new, &key.name));
+            let successor = added().find(|it| it.link.columns == link.columns);
+            let loses_column = link.columns.iter().any(|name| self.states[at].gone.contains(name));
+            if self.options.keep_undeclared && !loses_column && !is_wanted && successor.is_none() {
+                self.keep(&new.name, Kept::undeclared("foreign key", &key.name));
+                continue;
+            }
+            // It holds until its successor does.
+            let waits = successor
+                .is_some_and(|it| self.is_late(&it.link) && (it.name == key.name || !is_wanted))
+                && self.positions.contains_key(&link.parent)
+                && !self.is_disturbed(at, link)
+                && self.dropped_indexes.get(&key.index) != Some(&Slot::DropKeys);
+            let slot = if waits { Slot::LateDropForeignKeys } else { Slot::DropForeignKeys };
+            self.drop_foreign_key(old.unwrap_or(new), key, slot);
+        }
+        for (key, source) in new.foreign_keys.iter().zip(&sources) {
+            let Some(source) = source.map(|it| &existing[it]) else {
+                self.add_foreign_key(at, key);
+                continue;
+            };
+            let object = Object::ForeignKey(&key.name).to_string();
+            self.rename_constraint(at, &object, source.oid, [&source.name, &key.name]);
+            if key.is_valid && !source.is_valid {
+                let validated = change(Sign::Add, object, "validated");
+                let validated = self.violated(at, validated, self.orphans(at, &key.link), ORPHANS);
+                self.add(at, validate(new, Slot::ValidateForeignKeys, &key.name, validated));
+            }
+        }
+    }
+
+    pub(super) fn drop_foreign_key(&mut self, table: &Table, key: &ForeignKey, slot: Slot) {
+        let reason = format!("to `{}`", self.label(&key.link.parent));
+        let removed = change(Sign::Remove, Object::ForeignKey(&key.name), reason);
+        let mut step =
+            alter(table, slot, &format!("DROP CONSTRAINT {}", identifier(&key.name)), removed);
+        step.tables.extend(self.existing(&key.link.parent));
+        self.add_on(table, step);
+    }
+
+    fn add_foreign_key(&mut self, at: usize, key: &ForeignKey) {
+        let ((table, old), link) = (self.pair(at), &key.link);
+        let object = Object::ForeignKey(&key.name);
+        let added = change(Sign::Add, object, format!("to `{}`", self.label(&link.parent)));
+        let added =
+            self.violated(at, added, self.orphans(at, link).filter(|_| key.is_valid), ORPHANS);
+        let is_late = self.is_late(link);
+        let can_wait = table.partition_key.is_none() || self.compared.version >= 18;
+        let waits = can_wait
+            && if is_late { old.is_some_and(|old| self.has_rows(old)) } else { self.is_online(at) };
+        let at_once = key.is_valid && !waits;
+        let slot = if is_late { Slot::LateForeignKeys } else { Slot::ForeignKeys };
+        let step = alter(table, slot, &add_clause(&key.name, &write::link(link), at_once), added);
+        let mut step = step.lock(TableLock::ShareRowExclusive).work(if at_once {
+            Work::Scan
+        } else {
+            Work::None
+        });
+        step.tables.extend(self.existing(&link.parent));
+        self.add(at, step);
+        if key.is_valid && waits {
+            self.add(
+                at,
+                validate(
+                    table,
+                    Slot::ValidateForeignKeys,
+                    &key.name,
+                    change(Sign::Add, object, "validated"),
+                ),
+            );
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Converts values from one type to another, and finds those that don't survive it.
+//!
+//! The server rounds and cuts without an error. A value survives if converting it back restores it,
+//! which needs no knowledge of the two types.
+
+use super::Diff;
+use crate::declared::Type as Rust;
+use crate::postgres::model::Type;
+use crate::postgres::types::{Spelling, rust_type};
+
+pub(super) struct Conversion {
+    old: Type,
+    new: Type,
+    /// Whether a single value becomes an array of one. `old` is then the array type.
+    wraps: bool,
+    /// The casts to the new type and back: `::text::uuid`.
+    casts: [String; 2],
+    /// Whether every value stays as it is.
+    pub(super) is_exact: bool,
+    pub(super) rewrites: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Family {
+    Bool,
+    Number,
+    Text,
+    Moment,
+    Json,
+    Bytes,
+    Other,
+}
+
+fn element(ty: &Type) -> &str {
+    ty.base.trim_end_matches("[]")
+}
+
+fn family(ty: &Type) -> Family {
+    match rust_type(element(ty)) {
+        Rust::Bool => Family::Bool,
+        Rust::Int { .. } | Rust::Decimal | Rust::BigDecimal | Rust::Float | Rust::Double => {
+            Family::Number
+        }
+        Rust::Text => Family::Text,
+        Rust::DateTime | Rust::Instant => Family::Moment,
+        Rust::Json => Family::Json,
+        Rust::Bytes => Family::Bytes,
+        _ if matches!(ty.category, 'S' | 'E') || ty.enumeration.is_some() => Family::Text,
+        _ => Family::Other,
+    }
+}
+
+/// Returns `Some` if `new` holds every value of `old`, with whether the stored bytes stay the same.
+fn widens(old: &Type, new: &Type) -> Option<bool> {
+    if new.is_domain || new.enumeration.is_some() || old.is_array() != new.is_array() {
+        return None;
+    }
+    let [from, to] = [old, new].map(|ty| Spelling::of(element(ty)));
+    let size =
+        |it: &Spelling, at: usize| it.arguments.get(at).and_then(|it| it.parse::<i32>().ok());
+    let grows = |most| size(&to, 0).unwrap_or(most) >= size(&from, 0).unwrap_or(most);
+    let is_varying = |it: &Spelling| matches!(&*it.name, "text" | "character varying");
+    let in_place = match (rust_type(element(old)), rust_type(element(new))) {
+        _ if old.base == new.base => true,
+        _ if is_varying(&from) && is_varying(&to) && grows(i32::MAX) => true,
+        _ if old.enumeration.is_some() && is_varying(&to) && to.arguments.is_empty() => false,
+        (Rust::Int { bits: old, .. }, Rust::Int { bits: new, .. }) if new > old => false,
+        (Rust::Int { .. }, Rust::Decimal) if to.arguments.is_empty() => false,
+        (Rust::Decimal | Rust::BigDecimal, Rust::Decimal | Rust::BigDecimal)
+            if to.arguments.is_empty() || grows(i32::MAX) && size(&from, 1) == size(&to, 1) =>
+        {
+            true
+        }
+        // The session's zone is UTC, in which both types store the same number.
+        (Rust::DateTime | Rust::Instant, Rust::DateTime | Rust::Instant) if grows(6) => {
+            from.name == to.name || size(&to, 0).is_none_or(|digits| digits == 6)
+        }
+        (Rust::Time | Rust::Duration, _) if from.name == to.name && grows(6) => true,
+        _ => return None,
+    };
+    Some(in_place && (!old.is_array() || old.base == new.base))
+}
+
+impl Diff<'_> {
+    pub(super) fn conversion(&mut self, old: &Type, new: &Type) -> Conversion {
+        let wraps = new.is_array() && !old.is_array();
+        let mut old = old.clone();
+        if wraps {
+            old = Type { sql: old.sql + "[]", base: old.base + "[]", category: 'A', ..old };
+        }
+        let stays = old.sql == new.sql
+            && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
+        let widens = if stays { Some(true) } else { widens(&old, new) };
+        Conversion {
+            casts: [self.casts(&old, new), self.casts(new, &old)],
+            is_exact: widens.is_some(),
+            rewrites: wraps || widens != Some(true),
+            wraps,
+            new: new.clone(),
+            old,
+        }
+    }
+
+    fn casts(&mut self, from: &Type, to: &Type) -> String {
+        let through = match (rust_type(element(from)), rust_type(element(to))) {
+            _ if from.enumeration.is_some() || to.enumeration.is_some() => "text",
+            _ if from.plain == to.plain => "",
+            (Rust::Bool, _) if family(to) == Family::Number => "integer",
+            (_, Rust::Bool) if family(from) == Family::Number => "integer",
+            // The direct casts add digits to a `real`, and drop some of a `double precision`.
+            (Rust::Float | Rust::Double, Rust::Double | Rust::Decimal | Rust::BigDecimal) => "text",
+            _ => match self.facts.ask(&format!("EXPLAIN SELECT NULL::{}::{}", from.sql, to.sql)) {
+                Some(Err(_)) => "text",
+                _ => "",
+            },
+        };
+        let array = if from.is_array() && to.is_array() { "[]" } else { "" };
+        if through.is_empty() {
+            format!("::{}", to.sql)
+        } else {
+            format!("::{through}{array}::{}", to.sql)
+        }
+    }
+}
+
+impl Conversion {
+    fn source(&self, column: &str) -> String {
+        match self.wraps {
+            true => format!("(CASE WHEN {column} IS NOT NULL THEN ARRAY[{column}] END)"),
+            false => column.to_owned(),
+        }
+    }
+
+    /// Returns the converted value of a column.
+    pub(super) fn value(&self, column: &str) -> String {
+        self.source(column) + &self.casts[0]
+    }
+
+    /// Returns the value of a column as an array of labels.
+    pub(super) fn labels(&self, column: &str) -> String {
+        let source = self.source(column);
+        let all = if self.new.is_array() {
+            format!("{source}::text[]")
+        } else {
+            format!("ARRAY[{source}::text]")
+        };
+        format!("ARRAY(SELECT label FROM unnest({all}) AS label WHERE label IS NOT NULL)")
+    }
+
+    /// Returns the condition under which the value of a column changes.
+    pub(super) fn changes(&self, column: &str) -> String {
+        use Family::{Bool, Bytes, Json, Moment, Number, Text};
+        let (source, value) = (self.source(column), self.value(column));
+        let back = format!("{value}{}", self.casts[1]);
+        let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
+        let has_value = format!("num_nulls({column}) = 0");
+        match (family(&self.old), family(&self.new)) {
+            _ if self.old.is_array() != self.new.is_array() => has_value,
+            // Converting back would restore the padding of `character(n)`.
+            (Text, Text) => differ(&value),
+            (Json, Json) | (Bytes, Bytes) => differ(&back),
+            // Readers get another kind of value, even if it could be converted back.
+            (Json | Bytes, _)
+            | (_, Json | Bytes)
+            | (Text, Bool | Moment)
+            | (Bool | Moment, Text) => has_value,
+            (Number, _) => format!("{source} <> {back}"),
+            _ => differ(&back),
+        }
+    }
+}
+
+/// Returns zero, an empty text or the like, as SQL. Dates and documents have no such value.
+pub(super) fn zero(ty: &Type) -> Option<&'static str> {
+    Some(match rust_type(&ty.base) {
+        _ if ty.is_array() => "'{}'",
+        _ if family(ty) == Family::Number => "0",
+        Rust::Bool => "false",
+        Rust::Time | Rust::Duration => "'00:00'",
+        Rust::Bytes => "''",
+        _ if ty.category == 'S' => "''",
+        _ => return None,
+    })
+}

@@ -1,0 +1,100 @@
+//! Creates and changes enum types.
+
+use super::Diff;
+use super::dependents::Needed;
+use super::step::{Slot, Step, change};
+use crate::plan::Sign;
+use crate::postgres::model::Name;
+use crate::postgres::names::{LEFTOVER, identifier, string};
+
+/// Whether `all` has the labels of `some`, in the same order.
+fn includes(all: &[String], some: &[String]) -> bool {
+    let mut all = all.iter();
+    some.iter().all(|label| all.any(|it| it == label))
+}
+
+pub(super) fn label_list(labels: &[String]) -> String {
+    labels.iter().map(|label| string(label)).collect::<Vec<_>>().join(", ")
+}
+
+impl<'a> Diff<'a> {
+    pub(super) fn enums(&mut self) {
+        for (name, labels) in &self.compared.enums {
+            match self.compared.catalog.enums.get(name) {
+                Some(old) if old == labels => continue,
+                Some(old) if includes(labels, old) => self.add_labels(name, labels, old),
+                // The previous version of a service must start beside the next one.
+                Some(old) if self.options.keep_undeclared && includes(old, labels) => {
+                    let reason = "the type has labels that its enum lacks; `doudou-ddl sync` \
+                                  would remove them";
+                    self.keep(name, reason.to_owned());
+                    continue;
+                }
+                Some(old) => self.replace_enum(name, labels, old),
+                None => self.create_enum(name, labels),
+            }
+            self.unsettled_enums.insert(name);
+        }
+    }
+
+    fn add_on_type(&mut self, name: &Name, mut step: Step) {
+        // A plan is read table by table, so the type is listed with the first one that uses it.
+        let mut tables = self.compared.pairs.iter().map(|pair| &pair.new);
+        let user =
+            tables.find(|it| it.columns.iter().any(|it| it.ty.enumeration.as_ref() == Some(name)));
+        step.statement.table = self.label(user.map_or(name, |table| &table.name));
+        self.steps.push(step.unlocked());
+    }
+
+    fn object(&self, name: &Name) -> String {
+        format!("type `{}`", self.label(name))
+    }
+
+    fn create_enum(&mut self, name: &Name, labels: &[String]) {
+        let sql = format!("CREATE TYPE {name} AS ENUM ({})", label_list(labels));
+        let added = change(Sign::Add, self.object(name), label_list(labels));
+        self.add_on_type(name, Step::new(Slot::Types, sql, [added]));
+    }
+
+    fn add_labels(&mut self, name: &Name, labels: &[String], old: &[String]) {
+        for (at, label) in labels.iter().enumerate().filter(|(_, label)| !old.contains(label)) {
+            let next = labels[at..].iter().find(|label| old.contains(label));
+            let place = next.map(|next| format!(" BEFORE {}", string(next))).unwrap_or_default();
+            let sql = format!("ALTER TYPE {name} ADD VALUE {}{place}", string(label));
+            let added =
+                change(Sign::Change, self.object(name), format!("new label {}", string(label)));
+            self.add_on_type(name, Step::new(Slot::Labels, sql, [added]));
+        }
+    }
+
+    /// Labels can't be removed or moved, so all columns are converted to a new type.
+    fn replace_enum(&mut self, name: &'a Name, labels: &[String], old: &[String]) {
+        let spare = name.beside(&format!("{LEFTOVER}type_{}", self.replaced_enums.len()));
+        self.replaced_enums.insert(name);
+        let reason = format!("{} → {}", label_list(old), label_list(labels));
+        let replaced = change(Sign::Change, self.object(name), reason);
+        let replaced = self.blocked(&replaced, Needed::Enum(name)).unwrap_or(replaced);
+        let sql = format!("ALTER TYPE {name} RENAME TO {}", identifier(&spare.name));
+        self.add_on_type(name, Step::new(Slot::Types, sql, [replaced]));
+        self.create_enum(name, labels);
+        let dropped = change(Sign::Remove, self.object(name), "the previous version");
+        self.add_on_type(name, Step::new(Slot::DropTypes, format!("DROP TYPE {spare}"), [dropped]));
+    }
+
+    /// Moves new labels into the main transaction, unless one of its statements may use them.
+    pub(super) fn join_unused_labels(&mut self) {
+        let uses = |step: &Step, name: &Name, labels: &[String]| {
+            let (sql, old) = (&step.statement.sql, self.compared.catalog.enums.get(name));
+            let mut added = labels.iter().filter(|it| old.is_some_and(|old| !old.contains(it)));
+            added.any(|label| {
+                sql.contains(&label.replace('\'', "''")) || sql.contains(&name.to_string())
+            })
+        };
+        let mut others = self.steps.iter().filter(|step| step.slot != Slot::Labels);
+        let enums = || self.compared.enums.iter().filter(|it| !self.replaced_enums.contains(it.0));
+        if !others.any(|step| enums().any(|(name, labels)| uses(step, name, labels))) {
+            let labels = self.steps.iter_mut().filter(|step| step.slot == Slot::Labels);
+            labels.for_each(|step| step.slot = Slot::Types);
+        }
+    }
+}

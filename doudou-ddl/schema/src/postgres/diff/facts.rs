@@ -1,0 +1,53 @@
+//! The answers of the server on which a plan depends.
+//!
+//! Planning doesn't wait for the server. It notes its questions and assumes the best, and is
+//! repeated with the answers until it has no new question.
+
+use std::collections::{BTreeSet, HashMap};
+use std::mem::take;
+
+use crate::postgres::session::{Fault, Row, Session};
+
+type Answer = Result<Vec<Row>, Fault>;
+
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    answers: HashMap<String, Answer>,
+    questions: BTreeSet<String>,
+    /// Questions that scan a table. They wait until the others can no longer change them.
+    counts: BTreeSet<String>,
+}
+
+impl Facts {
+    /// Returns the answer to a cheap query, or `None` if it is yet to be asked.
+    pub(super) fn ask(&mut self, query: &str) -> Option<&Answer> {
+        if !self.answers.contains_key(query) {
+            self.questions.insert(query.to_owned());
+        }
+        self.answers.get(query)
+    }
+
+    /// Returns the result of a query that counts rows, or 0 if it is yet to be asked.
+    pub(super) fn count(&mut self, query: &str) -> Result<u64, Fault> {
+        match self.answers.get(query) {
+            Some(Ok(rows)) => {
+                Ok(rows.first().and_then(|row| row.value().parse().ok()).unwrap_or(0))
+            }
+            Some(Err(fault)) => Err(fault.clone()),
+            None => {
+                self.counts.insert(query.to_owned());
+                Ok(0)
+            }
+        }
+    }
+
+    /// Asks the open questions. Returns whether there were any.
+    pub(super) async fn learn(&mut self, session: &mut Session) -> Result<bool, Fault> {
+        let (questions, counts) = (take(&mut self.questions), take(&mut self.counts));
+        let queries = Vec::from_iter(if questions.is_empty() { counts } else { questions });
+        let answers = session.try_all(&queries).await?;
+        let any = !queries.is_empty();
+        self.answers.extend(queries.into_iter().zip(answers));
+        Ok(any)
+    }
+}

@@ -1,0 +1,276 @@
+//! Creates, renames and drops indexes and the constraints that are made of one.
+//!
+//! An index that is replaced serves until its successor is built. It only frees its name.
+
+use super::dependents::Needed;
+use super::step::{Slot, Step, change};
+use super::{Diff, pair_keys};
+use crate::declared::Deferral;
+use crate::plan::{Conflict, Kept, Object, Sign, TableLock, Work};
+use crate::postgres::expression::mentions;
+use crate::postgres::model::{Index, Role, Shape, Table, write};
+use crate::postgres::names::{LEFTOVER, identifier};
+
+fn object(index: &Index) -> String {
+    match index.role {
+        Role::Primary => "primary key".to_owned(),
+        Role::Exclusion => format!("exclusion `{}`", index.name),
+        _ => Object::Index(&index.name).into(),
+    }
+}
+
+fn definition(index: &Index) -> String {
+    let unique = matches!(index.role, Role::Unique | Role::UniqueConstraint);
+    format!("{}{}", if unique { "unique " } else { "" }, write::shape(&index.shape))
+}
+
+/// Whether the constraint `new` can take over the index `old`.
+fn can_adopt(new: &Index, old: &Index) -> bool {
+    matches!(new.role, Role::UniqueConstraint | Role::Primary)
+        && old.role == Role::Unique
+        && old.parent.is_none()
+        && old.shape == Shape { deferral: Deferral::Never, ..new.shape.clone() }
+}
+
+impl Diff<'_> {
+    pub(super) fn indexes(&mut self, at: usize) {
+        let (new, old) = self.pair(at);
+        let existing = old.map_or(&[][..], |old| &old.indexes);
+        let usable = |old: &Index| self.is_usable(at, old);
+        let named =
+            |new: &Index, old: &Index| new.name == old.name && new.is_like(old) && usable(old);
+        let alike = |new: &Index, old: &Index| new.is_like(old) && usable(old);
+        let adopts = |it: &Index, old: &Index| {
+            new.partition_key.is_none() && can_adopt(it, old) && usable(old)
+        };
+        let sources = pair_keys(&new.indexes, existing, &[&named, &alike, &adopts]);
+
+        let unpaired = (0..existing.len()).filter(|it| !sources.contains(&Some(*it)));
+        let unpaired: Vec<_> = unpaired.map(|it| &existing[it]).collect();
+        let builds_unique =
+            new.indexes.iter().zip(&sources).any(|(it, old)| it.role.is_unique() && old.is_none());
+        // No duplicate may get in between the end of a unique index and its successor.
+        if builds_unique && unpaired.iter().any(|it| it.role.is_unique() && self.hinders(at, it)) {
+            self.states[at].is_locked = true;
+        }
+        if let Some(old) = old {
+            unpaired.iter().for_each(|index| self.drop_index(at, old, index));
+        }
+        for (index, source) in new.indexes.iter().zip(sources) {
+            let source = source.map(|it| &existing[it]);
+            let slot = match source {
+                Some(source) => self.reuse_index(at, index, source),
+                None => self.create_index(at, index),
+            };
+            let name = new.name.beside(&index.name);
+            if !index.is_inherited {
+                let comments = [source.map_or("", |it| &it.comment), &index.comment];
+                self.comment(
+                    at,
+                    slot,
+                    &format!("INDEX {name}"),
+                    &format!("comment of `{}`", index.name),
+                    comments,
+                );
+            }
+            if let Some(previous) =
+                unpaired.iter().find(|it| source.is_none() && it.name == index.name)
+            {
+                self.pass_duties(at, slot, previous);
+            }
+        }
+    }
+
+    /// Whether an existing index can stay through the plan's changes.
+    fn is_usable(&self, at: usize, index: &Index) -> bool {
+        let (state, shape) = (&self.states[at], &index.shape);
+        let in_expression =
+            |name: &String| shape.expressions().any(|sql| mentions(&sql.text, name));
+        index.is_valid
+            && index.parent.is_none_or(|parent| !self.dropped_indexes.contains_key(&parent))
+            && !state.gone.iter().any(|name| shape.uses(name))
+            // Building it again counts the duplicates first.
+            && !state.converted.iter().any(|name| index.role.is_unique() && shape.uses(name) || in_expression(name))
+    }
+
+    /// Whether an index must be gone before the columns change.
+    fn hinders(&self, at: usize, index: &Index) -> bool {
+        let (state, table) = (&self.states[at], self.pair(at).0);
+        let mut nullable = table.columns.iter().filter(|column| !column.is_required);
+        state.retyped.iter().chain(&state.converted).any(|name| index.shape.uses(name))
+            || index.role == Role::Primary && nullable.any(|column| index.shape.uses(&column.name))
+    }
+
+    fn drop_index(&mut self, at: usize, table: &Table, index: &Index) {
+        let (new, _) = self.pair(at);
+        let name = table.name.beside(&index.name);
+        let is_wanted = self.wanted_names.contains(&name);
+        if let Some(parent) = index.parent {
+            // It goes with the index of the partitioned table.
+            let Some(slot) = self.dropped_indexes.get(&parent).copied() else { return };
+            self.dropped_indexes.insert(index.oid, slot);
+            if is_wanted && slot > Slot::MoveAway {
+                self.move_index_away(at, index);
+            }
+            return;
+        }
+        let loses_column = self.states[at].gone.iter().any(|name| index.shape.uses(name));
+        let succeeds =
+            |it: &Index| it.name == index.name || it.role == Role::Primary && index.role == it.role;
+        let is_replaced = new.indexes.iter().any(succeeds) || index.name.starts_with(LEFTOVER);
+        if self.options.keep_undeclared && !loses_column && !is_replaced {
+            if is_wanted {
+                let message = format!(
+                    "its index `{}` has the name of a declared one: run `doudou-ddl sync`",
+                    index.name
+                );
+                self.conflicts.push(Conflict { table: self.label(&table.name), message });
+            }
+            return self.keep(&table.name, Kept::undeclared("index", &index.name));
+        }
+        let slot = if loses_column
+            || index.role == Role::Exclusion
+            || self.hinders(at, index)
+            || !self.is_online(at)
+        {
+            Slot::DropKeys
+        } else if index.role != Role::Plain && index.is_valid || table.partition_key.is_some() {
+            Slot::LateDropKeys
+        } else {
+            Slot::Sweep
+        };
+        self.dropped_indexes.insert(index.oid, slot);
+        self.states[at].has_late_keys |= slot == Slot::LateDropKeys;
+        let name = match is_wanted && slot != Slot::DropKeys {
+            true => table.name.beside(&self.move_index_away(at, index)),
+            false => name,
+        };
+        let reason = if index.is_valid {
+            definition(index)
+        } else {
+            "left invalid by an unfinished build".into()
+        };
+        let removed = change(Sign::Remove, object(index), reason);
+        let blocked = index.role.is_unique().then(|| self.blocked(&removed, Needed::Index(index)));
+        let step = |sql| Step::new(slot, sql, [blocked.flatten().unwrap_or(removed)]);
+        let step = match slot {
+            Slot::Sweep if !index.role.is_constraint() => {
+                step(format!("DROP INDEX CONCURRENTLY {name}"))
+                    .lock(TableLock::ShareUpdateExclusive)
+            }
+            _ if !index.role.is_constraint() => step(format!("DROP INDEX {name}")),
+            _ => step(format!(
+                "ALTER TABLE {} DROP CONSTRAINT {}",
+                table.name,
+                identifier(&name.name)
+            )),
+        };
+        self.add(at, step);
+    }
+
+    fn rename_index(&mut self, at: usize, slot: Slot, [from, to]: [&str; 2]) {
+        let sql = format!(
+            "ALTER INDEX {} RENAME TO {}",
+            self.pair(at).0.name.beside(from),
+            identifier(to)
+        );
+        let renamed = change(Sign::Change, Object::Index(to), format!("renamed from `{from}`"));
+        self.add(at, Step::new(slot, sql, [renamed]).unlocked());
+    }
+
+    /// Frees the name of an index, and returns its new one.
+    fn move_index_away(&mut self, at: usize, index: &Index) -> String {
+        let spare = format!("{LEFTOVER}{}", index.oid);
+        self.rename_index(at, Slot::MoveAway, [&index.name, &spare]);
+        spare
+    }
+
+    /// Returns the slot from which the index is complete.
+    fn reuse_index(&mut self, at: usize, new: &Index, old: &Index) -> Slot {
+        let is_wanted = self.wanted_names.contains(&self.pair(at).0.name.beside(&old.name));
+        let keeps_name = new.is_inherited
+            && new.role == old.role
+            && !is_wanted
+            && !old.name.starts_with(LEFTOVER);
+        if new.name != old.name && !keeps_name {
+            let from = if is_wanted { self.move_index_away(at, old) } else { old.name.clone() };
+            self.rename_index(at, Slot::RenameKeys, [&from, &new.name]);
+        }
+        if new.role == old.role {
+            return Slot::Indexes;
+        }
+        let slot = if self.is_online(at) { Slot::LateIndexes } else { Slot::Indexes };
+        self.adopt(at, slot, new);
+        slot
+    }
+
+    fn adopt(&mut self, at: usize, slot: Slot, index: &Index) {
+        let sql =
+            format!("ALTER TABLE {} ADD {}", self.pair(at).0.name, write::constraint(index, true));
+        let adopted = change(Sign::Add, object(index), "the index becomes a constraint");
+        self.add_index_step(at, Step::new(slot, sql, [adopted]));
+    }
+
+    /// A partitioned table attaches the indexes that its partitions have, so these come first.
+    fn add_index_step(&mut self, at: usize, step: Step) {
+        self.add(at, Step { rank: -self.states[at].depth, ..step });
+    }
+
+    /// Returns the slot from which the index is complete.
+    fn create_index(&mut self, at: usize, index: &Index) -> Slot {
+        let (table, old) = self.pair(at);
+        if old.is_none() && index.role == Role::Primary {
+            return Slot::Indexes;
+        }
+        let mut added = change(Sign::Add, object(index), definition(index));
+        if index.role.is_unique() && !index.is_inherited {
+            added =
+                self.violated(at, added, self.duplicates(at, index), "rows with a duplicate value");
+        }
+        let is_online = index.role != Role::Exclusion && self.is_online(at);
+        self.states[at].has_late_keys |= is_online && index.role.is_unique();
+        if is_online && table.partition_key.is_none() {
+            let sql = write::create_index(&table.name, index, "CONCURRENTLY ");
+            let step = Step::new(Slot::Build, sql, [added]).lock(TableLock::ShareUpdateExclusive);
+            let cleanup =
+                format!("DROP INDEX CONCURRENTLY IF EXISTS {}", table.name.beside(&index.name));
+            self.add(at, Step { cleanup: Some(cleanup), ..step.work(Work::Scan) });
+            if index.role.is_constraint() {
+                self.adopt(at, Slot::LateIndexes, index);
+            }
+            return Slot::LateIndexes;
+        }
+        let (slot, work) =
+            if is_online { (Slot::LateIndexes, Work::None) } else { (Slot::Indexes, Work::Scan) };
+        let step = match index.role.is_constraint() {
+            true => Step::new(
+                slot,
+                format!("ALTER TABLE {} ADD {}", table.name, write::constraint(index, false)),
+                [added],
+            ),
+            false => Step::new(slot, write::create_index(&table.name, index, ""), [added])
+                .lock(TableLock::Share),
+        };
+        self.add_index_step(at, step.work(work));
+        slot
+    }
+
+    /// Lets the successor of an index identify rows for replication, and order the table.
+    fn pass_duties(&mut self, at: usize, slot: Slot, previous: &Index) {
+        let duties = [
+            (previous.is_replica_identity, "REPLICA IDENTITY USING INDEX"),
+            (previous.is_clustered, "CLUSTER ON"),
+        ];
+        for (_, duty) in duties.into_iter().filter(|it| it.0) {
+            let sql = format!(
+                "ALTER TABLE {} {duty} {}",
+                self.pair(at).0.name,
+                identifier(&previous.name)
+            );
+            self.add(
+                at,
+                Step::new(slot, sql, [change(Sign::Change, object(previous), duty.to_lowercase())]),
+            );
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Counts the rows that block a change or lose values through it.
+//!
+//! All counts run before the first statement, so they read each table through a subquery that shows
+//! its columns as the plan will leave them.
+
+use std::collections::BTreeSet;
+
+use super::Diff;
+use crate::plan::{AtStake, Change, Refusal, Risk};
+use crate::postgres::expression;
+use crate::postgres::model::{Check, Index, Link, Name, Table, write};
+use crate::postgres::names::identifier;
+
+/// Returns a query for the number of rows of an existing table that meet a condition.
+pub(super) fn count_where(table: &Table, condition: &str) -> String {
+    format!("SELECT count(*) FROM {} WHERE {condition}", table.stored)
+}
+
+impl Diff<'_> {
+    pub(super) fn has_rows(&mut self, table: &Table) -> bool {
+        match self.facts.ask(&format!("SELECT FROM {} LIMIT 1", table.stored)) {
+            Some(Ok(rows)) => !rows.is_empty(),
+            _ => true,
+        }
+    }
+
+    /// Whether keys are built and validated after the first transaction, without blocking.
+    pub(super) fn is_online(&mut self, at: usize) -> bool {
+        let (new, Some(old)) = self.pair(at) else { return false };
+        let parent = self.parents(at).next().filter(|_| new.bound.is_some());
+        !self.states[at].is_locked
+            && match parent {
+                Some(parent) => self.is_online(parent),
+                None => self.has_rows(old),
+            }
+    }
+
+    /// Counts rows. A value that makes the query fail counts as one row.
+    pub(super) fn stake(&mut self, table: &Name, query: String, what: &str) -> AtStake {
+        let (mut what, table) = (what.to_owned(), self.label(table));
+        let rows = match self.facts.count(&query) {
+            Ok(rows) => Some(rows),
+            Err(fault) if fault.is_about_rows() => {
+                what += &format!(" ({}), at least", fault.message);
+                Some(1)
+            }
+            Err(fault) if fault.is_about_sql() => {
+                self.refusals.push(Refusal { table, message: fault.message });
+                None
+            }
+            Err(fault) => {
+                self.warnings.push(format!("`{table}`: can't count the {what}: {}", fault.message));
+                None
+            }
+        };
+        AtStake { query, what, rows }
+    }
+
+    /// Adds the rows that violate a new rule to its change. The server checks the rule too, so rows
+    /// that can't be counted don't block it.
+    pub(super) fn violated(
+        &mut self,
+        at: usize,
+        change: Change,
+        query: Option<String>,
+        what: &str,
+    ) -> Change {
+        let stake = query.map(|query| self.stake(&self.pair(at).0.name, query, what));
+        match stake.filter(|stake| stake.rows.is_some()) {
+            Some(stake) => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change },
+            None => change,
+        }
+    }
+
+    /// Returns a subquery with the future values of those `names` that are columns. Returns `None`
+    /// if the table is new or a value is unknown.
+    fn future(&self, at: usize, names: Vec<String>, with_children: bool) -> Option<String> {
+        let ((new, old), mut values) = (self.pair(at), Vec::new());
+        let old = old?;
+        for column in BTreeSet::from_iter(names).iter().filter_map(|name| new.column(name)) {
+            if column.ty.enumeration.as_ref().is_some_and(|it| self.unsettled_enums.contains(it)) {
+                return None;
+            }
+            let value = match self.states[at].values.get(&column.name) {
+                Some(value) => {
+                    format!("({}){}", value.as_ref()?, write::collate(column.collation.as_ref()))
+                }
+                None => identifier(&old.column(&column.name)?.stored),
+            };
+            values.push(format!("{value} AS {}", identifier(&column.name)));
+        }
+        let only = if with_children || old.partition_key.is_some() { "" } else { "ONLY " };
+        Some(format!("(SELECT {} FROM {only}{})", values.join(", "), old.stored))
+    }
+
+    pub(super) fn failing_check(&self, at: usize, check: &Check) -> Option<String> {
+        let rows =
+            self.future(at, expression::columns(&check.condition.text), !check.no_inherit)?;
+        let alias = identifier(&self.pair(at).0.name.name);
+        Some(format!("SELECT count(*) FROM {rows} AS {alias} WHERE NOT ({})", check.condition))
+    }
+
+    pub(super) fn duplicates(&self, at: usize, index: &Index) -> Option<String> {
+        let shape = &index.shape;
+        let keys = shape
+            .parts
+            .iter()
+            .map(|it| write::key(&it.key) + &write::collate(it.collation.as_ref()));
+        let keys: Vec<_> = keys.collect();
+        let filled = keys.iter().filter(|_| !shape.nulls_not_distinct);
+        let conditions = (shape.condition.iter().map(|condition| format!("({condition})")))
+            .chain(filled.map(|key| format!("{key} IS NOT NULL")));
+        let condition = conditions.reduce(|all, one| format!("{all} AND {one}"));
+        let (keys, condition) = (keys.join(", "), condition.unwrap_or("true".into()));
+        let rows = self.future(at, expression::columns(&format!("{keys}, {condition}")), false)?;
+        let alias = identifier(&self.pair(at).0.name.name);
+        Some(format!(
+            "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {rows} AS {alias} \
+             WHERE {condition} GROUP BY {keys} HAVING count(*) > 1) AS duplicates"
+        ))
+    }
+
+    pub(super) fn orphans(&self, at: usize, link: &Link) -> Option<String> {
+        let rows = self.future(at, link.columns.clone(), false)?;
+        let own: Vec<_> =
+            link.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
+        let (least, list) = (if link.match_full { 1 } else { own.len() }, own.join(", "));
+        let query =
+            format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
+        let parents = match self.positions.get(&link.parent) {
+            Some(parent) if self.pair(*parent).1.is_none() => return Some(query),
+            Some(parent) => self.future(*parent, link.references.clone(), false)?,
+            None => link.parent.to_string(),
+        };
+        let pairs = link.references.iter().zip(&own);
+        let equal = pairs.map(|(name, own)| format!("parent.{} = {own}", identifier(name)));
+        let equal = equal.collect::<Vec<_>>().join(" AND ");
+        Some(format!("{query} AND NOT EXISTS (SELECT FROM {parents} AS parent WHERE {equal})"))
+    }
+}

@@ -1,0 +1,222 @@
+//! Creates, renames, drops and attaches tables, and changes their own properties.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::Diff;
+use super::dependents::{Needed, forbidden};
+use super::rows::count_where;
+use super::step::{Slot, Step, change};
+use crate::plan::{Allow, Kept, Object, Risk, Sign, TableLock, Work, wording};
+use crate::postgres::model::{Name, Oid, Parameters, Role, Table, write};
+use crate::postgres::names::{identifier, string};
+
+/// The properties that a new partition copies from its parent.
+const COPIED: &str = "INCLUDING COMPRESSION INCLUDING CONSTRAINTS INCLUDING DEFAULTS \
+                      INCLUDING GENERATED INCLUDING STORAGE";
+
+impl Diff<'_> {
+    pub(super) fn namespaces(&mut self) {
+        let (compared, mut created) = (self.compared, BTreeSet::new());
+        for name in compared.pairs.iter().map(|pair| &pair.new.name).chain(compared.enums.keys()) {
+            let namespace = &name.namespace;
+            if !compared.catalog.namespaces.contains(namespace) && created.insert(namespace) {
+                let added = change(Sign::Add, format!("schema `{namespace}`"), "");
+                let sql = format!("CREATE SCHEMA {}", identifier(namespace));
+                let table = Table { name: name.clone(), ..Table::default() };
+                self.add_on(&table, Step::new(Slot::Namespaces, sql, [added]));
+            }
+        }
+    }
+
+    pub(super) fn rename_tables(&mut self) {
+        let existing = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
+        let by_label: HashMap<_, _> = existing.map(|old| (self.label(&old.stored), old)).collect();
+        for rename in &self.compared.matched.renames {
+            let old = by_label[&rename.from];
+            let sql =
+                format!("ALTER TABLE {} RENAME TO {}", old.stored, identifier(&old.name.name));
+            let renamed =
+                change(Sign::Change, Object::Table, format!("renamed from `{}`", rename.from));
+            self.add_on(old, Step::new(Slot::Renames, sql, [renamed]));
+        }
+    }
+
+    pub(super) fn drop_tables(&mut self) {
+        let dropped: HashMap<&Name, &Table> =
+            self.compared.dropped.iter().map(|it| (&it.name, it)).collect();
+        for table in &self.compared.dropped {
+            // Without the keys between them, the tables can go in any order.
+            for key in table.foreign_keys.iter().filter(|key| key.link.parent != table.name) {
+                if dropped.contains_key(&key.link.parent) {
+                    self.drop_foreign_key(table, key, Slot::DropForeignKeys);
+                }
+            }
+            let mut removed = change(Sign::Remove, Object::Table, "");
+            let blocked = self.blocked(&removed, Needed::Table(table));
+            removed.at_stake = Some(self.stake(&table.name, count_where(table, "true"), "rows"));
+            (removed.risk, removed.allow) = (Risk::LosesData, Some(Allow::Drop));
+            let changes = Vec::from_iter([removed].into_iter().chain(blocked));
+            let mut step =
+                Step::new(Slot::DropTables, format!("DROP TABLE {}", table.name), changes);
+            let parent = |table: &&Table| dropped.get(table.parents.first()?).copied();
+            step.rank = -(std::iter::successors(Some(table), parent).count() as isize);
+            let related =
+                table.foreign_keys.iter().map(|key| &key.link.parent).chain(&table.parents);
+            step.tables.extend(related.filter_map(|name| self.existing(name)));
+            self.add_on(table, step);
+        }
+    }
+
+    /// Returns the identifier of the table that has `name` after the renames, unless it is new.
+    pub(super) fn existing(&self, name: &Name) -> Option<Oid> {
+        match self.positions.get(name) {
+            Some(at) => self.pair(*at).1.map(|old| old.oid),
+            None => self.compared.catalog.relations.get(name).copied(),
+        }
+    }
+
+    pub(super) fn table(&mut self, at: usize) {
+        let (new, old) = self.pair(at);
+        match old {
+            Some(old) => self.properties(at, old),
+            None => self.create(at),
+        }
+        self.columns(at);
+        self.family(at);
+        let comments = [old.map_or("", |old| &old.comment), &new.comment];
+        self.comment(at, Slot::Tables, &format!("TABLE {}", new.name), "comment", comments);
+    }
+
+    /// Changes the comment of `target` from the first text to the second.
+    pub(super) fn comment(
+        &mut self,
+        at: usize,
+        slot: Slot,
+        target: &str,
+        object: &str,
+        texts: [&str; 2],
+    ) {
+        let (sign, text) = match texts {
+            [old, new] if old == new => return,
+            [_, ""] => (Sign::Remove, "NULL".to_owned()),
+            [old, new] => (if old.is_empty() { Sign::Add } else { Sign::Change }, string(new)),
+        };
+        let step =
+            Step::new(slot, format!("COMMENT ON {target} IS {text}"), [change(sign, object, "")]);
+        self.add(at, step.lock(TableLock::ShareUpdateExclusive));
+    }
+
+    /// Creates a table with its primary key and its checks. A partition is attached later, so that
+    /// its indexes can have their own names, and its parent needs no strong lock.
+    fn create(&mut self, at: usize) {
+        let (table, _) = self.pair(at);
+        let parents = table.parents.iter().map(Name::to_string).collect::<Vec<_>>().join(", ");
+        let mut clauses =
+            Vec::from_iter(table.bound.iter().map(|_| format!("LIKE {parents} {COPIED}")));
+        let mut after = Vec::new();
+        for column in table.columns.iter().filter(|column| !column.is_inherited) {
+            clauses.push(write::column(&self.with_sequence(at, column, &mut after)));
+        }
+        let key = table.indexes.iter().find(|index| index.role == Role::Primary);
+        clauses.extend(key.map(|key| write::constraint(key, false)));
+        for check in table.checks.iter().filter(|check| check.is_valid) {
+            clauses.push(format!("CONSTRAINT {} {}", identifier(&check.name), write::check(check)));
+        }
+        let kind = if table.is_unlogged { "UNLOGGED TABLE" } else { "TABLE" };
+        let mut sql = format!("CREATE {kind} {} (\n  {}\n)", table.name, clauses.join(",\n  "));
+        if table.bound.is_none() && !parents.is_empty() {
+            sql += &format!(" INHERITS ({parents})");
+        }
+        if let Some(key) = &table.partition_key {
+            sql += &format!(" PARTITION BY {}", write::partition_key(key));
+        }
+        if !table.parameters.is_empty() {
+            sql += &format!(" WITH ({})", write::parameters(&table.parameters));
+        }
+        let count = table.columns.len();
+        let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
+        self.add(at, Step::new(Slot::Tables, sql, [change(Sign::Add, Object::Table, reason)]));
+        after.into_iter().for_each(|step| self.add(at, step));
+    }
+
+    fn properties(&mut self, at: usize, old: &Table) {
+        let (new, _) = self.pair(at);
+        let alter = |clause: &str, change| {
+            Step::new(Slot::Tables, format!("ALTER TABLE {} {clause}", new.name), [change])
+        };
+        if new.partition_key != old.partition_key {
+            let [from, to] = [old, new]
+                .map(|it| it.partition_key.as_ref().map_or("none".into(), write::partition_key));
+            let changed = change(Sign::Change, Object::Partitions, format!("{from} → {to}"));
+            let refused = forbidden(changed, wording::UNALTERABLE.to_owned(), 1);
+            self.add(at, alter(&format!("PARTITION BY {to}"), refused));
+        }
+        if new.is_unlogged != old.is_unlogged {
+            let mode = if new.is_unlogged { "UNLOGGED" } else { "LOGGED" };
+            let changed = change(Sign::Change, Object::Option, mode.to_lowercase());
+            self.add(at, alter(&format!("SET {mode}"), changed).work(Work::Rewrite));
+        }
+        let set: Parameters =
+            new.parameters.iter().filter(|it| !old.parameters.contains(it)).cloned().collect();
+        if !set.is_empty() {
+            let set = write::parameters(&set);
+            let step = alter(&format!("SET ({set})"), change(Sign::Change, Object::Option, set));
+            self.add(at, step.lock(TableLock::ShareUpdateExclusive));
+        }
+        for (name, _) in
+            old.parameters.iter().filter(|old| new.parameters.iter().all(|new| new.0 != old.0))
+        {
+            if self.options.keep_undeclared {
+                self.keep(&new.name, Kept::undeclared("option", name));
+            } else {
+                let step =
+                    alter(&format!("RESET ({name})"), change(Sign::Remove, Object::Option, name));
+                self.add(at, step.lock(TableLock::ShareUpdateExclusive));
+            }
+        }
+    }
+
+    /// Detaches the table from the parents that it loses, and attaches it to those that it gains.
+    fn family(&mut self, at: usize) {
+        let ((new, existing), none) = (self.pair(at), Table::default());
+        let (name, old) = (&new.name, existing.unwrap_or(&none));
+        let differs = |parent: &Name, other: &Table| {
+            new.bound != old.bound || !other.parents.contains(parent)
+        };
+        for parent in old.parents.iter().filter(|it| differs(it, new)) {
+            let sql = match old.bound {
+                Some(_) => format!("ALTER TABLE {parent} DETACH PARTITION {name}"),
+                None => format!("ALTER TABLE {name} NO INHERIT {parent}"),
+            };
+            let mut left = change(Sign::Remove, "parent", format!("`{}`", self.label(parent)));
+            // The rows stay, but the readers of the parent lose them.
+            if !new.parents.contains(parent) {
+                left.at_stake =
+                    Some(self.stake(name, count_where(old, "true"), "rows that leave the parent"));
+                (left.risk, left.allow) = (Risk::MayFail, Some(Allow::DataLoss));
+            }
+            let mut step = Step::new(Slot::Detach, sql, [left]);
+            step.tables.extend(self.existing(parent));
+            self.add(at, step);
+        }
+        for parent in new.parents.iter().filter(|it| differs(it, old)) {
+            let sql = match new.bound.as_ref().map(|bound| &bound.text) {
+                Some(text) if text.eq_ignore_ascii_case("default") => {
+                    format!("ALTER TABLE {parent} ATTACH PARTITION {name} DEFAULT")
+                }
+                Some(text) => {
+                    format!("ALTER TABLE {parent} ATTACH PARTITION {name} FOR VALUES {text}")
+                }
+                None if existing.is_none() => continue,
+                None => format!("ALTER TABLE {name} INHERIT {parent}"),
+            };
+            let added = change(Sign::Add, "parent", format!("`{}`", self.label(parent)));
+            let mut step = Step::new(Slot::Attach, sql, [added]).work(Work::Scan);
+            if existing.is_none() {
+                step = step.lock(TableLock::ShareUpdateExclusive);
+                step.tables.extend(self.existing(parent));
+            }
+            self.add(at, step);
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! Converts indexes and constraints.
+
+use super::Lower;
+use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls};
+use crate::postgres::model::{
+    Check, ForeignKey, Index, Link, Name, Part, PartKey, Role, Shape, Sql, Table, read,
+};
+use crate::postgres::names::{Key, clip, identifier, range_check};
+use crate::postgres::types::{ColumnType, column_type};
+
+fn clipped(names: &[String]) -> Vec<String> {
+    names.iter().map(|name| clip(name).to_owned()).collect()
+}
+
+/// Returns the condition that keeps a column in the range of its field, if its type doesn't.
+pub(crate) fn range_condition(column: &str, ty: &ColumnType) -> Option<String> {
+    let name = identifier(column);
+    let value = if ty.sql.ends_with("[]") { format!("ALL ({name})") } else { name };
+    let mut condition = format!("{} <= {value}", ty.least?);
+    condition.extend(ty.greatest.map(|greatest| format!(" AND {greatest} >= {value}")));
+    Some(condition)
+}
+
+impl Lower<'_> {
+    pub(super) fn keys(&mut self, table: &mut Table, names: Vec<String>) {
+        for (key, name) in Key::all(self.table).zip(names) {
+            match key {
+                Key::Index(index) => {
+                    let index = self.index(index, name, table);
+                    table.indexes.extend(index);
+                }
+                Key::Foreign(key) => table.foreign_keys.extend(self.foreign_key(key, name)),
+                Key::Check(check) => table.checks.extend(self.check(check, name)),
+            }
+        }
+        for declared::Exclusion { name, definition } in &self.table.exclusions {
+            let shape = read::shape(self.clause(definition)).ok_or_else(|| {
+                format!("exclusion `{name}`: write it as `USING gist (a WITH =, b WITH &&)`")
+            });
+            let (name, shape) = (clip(name).to_owned(), self.or_refuse(shape));
+            table.indexes.push(Index { name, role: Role::Exclusion, shape, ..Index::default() });
+        }
+        table.checks.extend(self.table.columns.iter().filter_map(|column| self.range(column)));
+    }
+
+    fn range(&self, column: &declared::Column) -> Option<Check> {
+        let condition = range_condition(&column.name, &column_type(self.table, column))?;
+        Some(Check {
+            name: range_check(&self.name.name, clip(&column.name)),
+            condition: Sql::new(condition),
+            is_valid: true,
+            is_enforced: true,
+            ..Check::default()
+        })
+    }
+
+    /// Refuses `attribute` on servers before `version`.
+    fn require(&mut self, version: u32, name: &str, attribute: &str) {
+        if self.version < version {
+            self.refuse(format!("`{name}`: `{attribute}` needs PostgreSQL {version} or later"));
+        }
+    }
+
+    /// Whether a constraint is left out, because the server would have to enforce it.
+    fn skips(&mut self, name: &str, not_enforced: bool) -> bool {
+        let skips = not_enforced && self.version < 18;
+        if skips {
+            self.ignore(&format!("before version 18, `{name}` with `not_enforced`"));
+        }
+        skips
+    }
+
+    fn index(&mut self, declared: &declared::Index, name: String, table: &Table) -> Option<Index> {
+        let is_constraint = declared.is_constraint || declared.deferral != Deferral::Never;
+        let role = match declared.kind {
+            IndexKind::Primary => Role::Primary,
+            IndexKind::Unique if is_constraint => Role::UniqueConstraint,
+            IndexKind::Unique => Role::Unique,
+            IndexKind::Plain => Role::Plain,
+            IndexKind::Fulltext | IndexKind::Spatial => {
+                self.ignore(&format!("the full-text or spatial index `{}`", declared.name));
+                return None;
+            }
+        };
+        let has_prefix = declared.parts.iter().any(|part| part.prefix.is_some());
+        let unused = [
+            ("`invisible`", declared.invisible),
+            ("`key_block_size`", declared.key_block_size.is_some()),
+            ("the prefix", has_prefix && role == Role::Plain),
+            ("`desc`", role.is_constraint() && declared.parts.iter().any(|it| it.descending)),
+        ];
+        for (property, _) in unused.iter().filter(|it| it.1) {
+            self.ignore(&format!("{property} of the index `{name}`"));
+        }
+        if declared.nulls_not_distinct {
+            self.require(15, &name, "nulls_not_distinct");
+        }
+        let method = declared.method.as_ref().filter(|_| role == Role::Plain);
+        let shape = Shape {
+            method: self.clause(method.map_or("btree", |it| it)).to_ascii_lowercase(),
+            parts: declared.parts.iter().map(|part| self.part(part, role, table)).collect(),
+            include: clipped(&declared.include),
+            nulls_not_distinct: declared.nulls_not_distinct,
+            parameters: read::parameters(self.clause(declared.options.as_deref().unwrap_or(""))),
+            condition: declared.condition.as_ref().map(|sql| Sql::new(self.expression(sql))),
+            deferral: declared.deferral,
+        };
+        let is_plain = |part: &Part| part.ops.is_none() && part.collation.is_none();
+        if role.is_constraint()
+            && (shape.expressions().next().is_some() || !shape.parts.iter().all(is_plain))
+        {
+            self.refuse(format!(
+                "`{name}`: a constraint holds only whole columns: declare a `unique` index instead"
+            ));
+        }
+        Some(Index { name, role, shape, comment: declared.comment.clone(), ..Index::default() })
+    }
+
+    fn part(&mut self, declared: &IndexPart, role: Role, table: &Table) -> Part {
+        let mut part = match (&declared.key, declared.prefix) {
+            (IndexKey::Column(name), Some(length)) if role.is_unique() => {
+                read::index_part(&format!("substr({}, 1, {length})", identifier(name)))
+            }
+            (IndexKey::Column(name), _) => Part::new(PartKey::Column(clip(name).to_owned())),
+            (IndexKey::Expression(sql), _) => {
+                read::index_part(&format!("({})", self.expression(sql)))
+            }
+        };
+        let (IndexKey::Column(key) | IndexKey::Expression(key)) = &declared.key;
+        let implied = table.column(key).map(|it| it.collation.as_deref().unwrap_or("default"));
+        let collation = declared.collation.as_ref().and_then(|name| self.collation(name, key));
+        part.collation = collation.filter(|name| Some(&**name) != implied);
+        part.ops = declared.ops.as_ref().map(|sql| read::operator_class(self.clause(sql)));
+        if !role.is_constraint() {
+            part.descending = declared.descending;
+            part.nulls_first = declared.nulls.map_or(part.descending, |it| it == Nulls::First);
+        }
+        part
+    }
+
+    fn foreign_key(&mut self, key: &declared::ForeignKey, name: String) -> Option<ForeignKey> {
+        if !key.on_delete_sets.is_empty() {
+            self.require(15, &name, "on_delete_sets");
+        }
+        let link = Link {
+            columns: clipped(&key.columns),
+            parent: Name::of(&key.parent, self.home),
+            references: clipped(&key.references),
+            on_delete: key.on_delete.unwrap_or(Action::NoAction),
+            on_delete_sets: clipped(&key.on_delete_sets),
+            on_update: key.on_update.unwrap_or(Action::NoAction),
+            match_full: key.match_full,
+            deferral: key.deferral,
+            is_enforced: !key.not_enforced,
+        };
+        let is_valid = !key.not_valid && !key.not_enforced;
+        (!self.skips(&name, key.not_enforced)).then_some(ForeignKey {
+            oid: 0,
+            name,
+            link,
+            is_valid,
+            index: 0,
+        })
+    }
+
+    fn check(&mut self, check: &declared::Check, name: String) -> Option<Check> {
+        (!self.skips(&name, check.not_enforced)).then(|| Check {
+            oid: 0,
+            name,
+            condition: Sql::new(self.expression(&check.expression)),
+            is_valid: !check.not_valid && !check.not_enforced,
+            no_inherit: check.no_inherit,
+            is_enforced: !check.not_enforced,
+        })
+    }
+}

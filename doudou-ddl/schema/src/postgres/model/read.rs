@@ -1,0 +1,240 @@
+//! Reads the clauses that the catalogue prints, and that attributes state, as SQL.
+
+use super::{Bound, Parameters, Part, PartKey, Shape, Sql};
+use crate::declared::Deferral;
+use crate::postgres::lex::{Spanned, Token, tokens};
+use crate::postgres::names::{clip, identifier};
+
+/// The unread tokens of a text.
+#[derive(Clone, Copy)]
+struct Cursor<'a> {
+    sql: &'a str,
+    rest: &'a [Spanned<'a>],
+}
+
+impl<'a> Cursor<'a> {
+    fn take(&mut self, count: usize) -> Self {
+        let (taken, rest) = self.rest.split_at(count.min(self.rest.len()));
+        self.rest = rest;
+        Self { sql: self.sql, rest: taken }
+    }
+
+    fn text(self) -> &'a str {
+        self.rest.first().zip(self.rest.last()).map_or("", |(a, z)| &self.sql[a.start..z.end])
+    }
+
+    fn is_at(self, token: &Token<'_>) -> bool {
+        self.rest.first().is_some_and(|it| it.token == *token)
+    }
+
+    /// Skips the keywords if they all come next.
+    fn eat(&mut self, keywords: &[&str]) -> bool {
+        let found = self.rest.len() >= keywords.len()
+            && keywords.iter().zip(self.rest).all(|(word, it)| it.token.is_word(word));
+        self.take(if found { keywords.len() } else { 0 });
+        found
+    }
+
+    /// Takes the tokens before the first one outside brackets that `ends` accepts.
+    fn until(&mut self, ends: impl Fn(&Token<'_>) -> bool) -> Self {
+        let mut depth = 0;
+        let end = self.rest.iter().position(|it| {
+            let is_end = depth == 0 && ends(&it.token);
+            match it.token {
+                Token::Symbol('(' | '[') => depth += 1,
+                Token::Symbol(')' | ']') => depth -= 1,
+                _ => {}
+            }
+            is_end
+        });
+        self.take(end.unwrap_or(self.rest.len()))
+    }
+
+    /// Takes a pair of brackets, and returns its content.
+    fn group(&mut self) -> Option<Self> {
+        self.is_at(&Token::Symbol('(')).then(|| {
+            self.take(1);
+            let inside = self.until(|token| *token == Token::Symbol(')'));
+            self.take(1);
+            inside
+        })
+    }
+
+    /// Takes a name with or without its namespace.
+    fn path(&mut self) -> Self {
+        let is_qualified = self.rest.get(1).is_some_and(|it| it.token == Token::Symbol('.'));
+        self.take(if is_qualified { 3 } else { 1 })
+    }
+
+    fn names(self) -> Vec<String> {
+        self.rest.iter().filter_map(|it| it.token.name()).collect()
+    }
+
+    /// Splits at the commas outside brackets.
+    fn items(mut self) -> impl Iterator<Item = Self> {
+        std::iter::from_fn(move || {
+            let item = self.until(|token| *token == Token::Symbol(','));
+            self.take(1);
+            (!item.rest.is_empty()).then_some(item)
+        })
+    }
+
+    fn without_brackets(self) -> Self {
+        let mut after = self;
+        after.group().filter(|_| after.rest.is_empty()).map_or(self, Self::without_brackets)
+    }
+}
+
+fn read<T>(sql: &str, read: impl FnOnce(Cursor<'_>) -> T) -> T {
+    read(Cursor { sql, rest: &tokens(sql) })
+}
+
+/// Removes the brackets that enclose all of an expression.
+pub(crate) fn without_brackets(sql: &str) -> String {
+    read(sql, |cursor| cursor.without_brackets().text().to_owned())
+}
+
+/// Reads `method (parts)` and the clauses after it. Returns `None` for anything else.
+pub(crate) fn shape(sql: &str) -> Option<Shape> {
+    read(sql, |mut cursor| {
+        cursor.eat(&["using"]);
+        shape_at(cursor)
+    })
+}
+
+/// Reads the output of `pg_get_indexdef`, or of `pg_get_constraintdef` for an exclusion.
+pub(crate) fn definition(sql: &str) -> Option<Shape> {
+    read(sql, |mut cursor| {
+        cursor.until(|token| *token == Token::Word("USING"));
+        cursor.take(1);
+        shape_at(cursor)
+    })
+}
+
+fn shape_at(mut cursor: Cursor<'_>) -> Option<Shape> {
+    let method = match cursor.is_at(&Token::Symbol('(')) {
+        true => "btree".to_owned(),
+        false => cursor.take(1).names().pop()?,
+    };
+    let parts = cursor.group()?.items().map(part).collect();
+    let mut shape = Shape { method, parts, ..Shape::default() };
+    while !cursor.rest.is_empty() {
+        if cursor.eat(&["include"]) {
+            shape.include = cursor.group()?.names();
+        } else if cursor.eat(&["nulls", "not", "distinct"]) {
+            shape.nulls_not_distinct = true;
+        } else if cursor.eat(&["with"]) {
+            shape.parameters = parameters(cursor.group()?.text());
+        } else if cursor.eat(&["where"]) {
+            let condition = cursor.until(|it| it.is_word("deferrable") || it.is_word("initially"));
+            shape.condition = Some(Sql::new(condition.without_brackets().text()));
+        } else if cursor.eat(&["initially", "deferred"]) {
+            shape.deferral = Deferral::Deferred;
+        } else if cursor.eat(&["deferrable"]) {
+            shape.deferral = Deferral::Deferrable;
+        } else if !cursor.eat(&["initially", "immediate"]) {
+            return None;
+        }
+    }
+    Some(shape)
+}
+
+/// Reads one part of an index: a column or an expression, and its options.
+pub(crate) fn index_part(sql: &str) -> Part {
+    read(sql, part)
+}
+
+fn part(mut cursor: Cursor<'_>) -> Part {
+    let mut whole = cursor;
+    if cursor.group().is_none() {
+        cursor.path();
+        cursor.group();
+    }
+    let key = whole.take(whole.rest.len() - cursor.rest.len()).without_brackets();
+    let mut part = Part::new(match key.rest {
+        [only] if let Some(name) = only.token.name() => PartKey::Column(clip(&name).to_owned()),
+        _ => PartKey::Expression(Sql::new(key.text())),
+    });
+    if cursor.eat(&["collate"]) {
+        part.collation = collation_at(cursor.path());
+    }
+    let ops = cursor.until(|it| ["asc", "desc", "nulls", "with"].iter().any(|end| it.is_word(end)));
+    part.ops = (!ops.rest.is_empty()).then(|| operator_class(ops.text()));
+    part.descending = !cursor.eat(&["asc"]) && cursor.eat(&["desc"]);
+    part.nulls_first =
+        cursor.eat(&["nulls", "first"]) || !cursor.eat(&["nulls", "last"]) && part.descending;
+    part.operator = cursor.eat(&["with"]).then(|| cursor.text().replace("!=", "<>"));
+    part
+}
+
+/// Reads an operator class. Its meaning is its name and its parameters, without the namespace.
+pub(crate) fn operator_class(sql: &str) -> Sql {
+    let meaning = read(sql, |mut cursor| {
+        let name = cursor.path().names().pop().unwrap_or_default();
+        let all = cursor.group().map(|it| parameters(it.text())).unwrap_or_default();
+        all.iter().fold(name, |text, (name, value)| format!("{text} {name}={value}"))
+    });
+    Sql { text: sql.to_owned(), meaning: Some(meaning) }
+}
+
+/// Reads a collation as SQL, into the form of [`Column::collation`](super::Column::collation).
+pub(crate) fn collation(sql: &str) -> Option<String> {
+    read(sql, collation_at)
+}
+
+fn collation_at(cursor: Cursor<'_>) -> Option<String> {
+    match &*cursor.names() {
+        [namespace, name] if namespace != "pg_catalog" => {
+            Some(format!("{}.{}", identifier(namespace), identifier(name)))
+        }
+        names => names.last().cloned(),
+    }
+}
+
+/// Reads `name = value, …`. A name alone is set to `true`.
+pub(crate) fn parameters(sql: &str) -> Parameters {
+    let parameter = |mut item: Cursor<'_>| {
+        let name = item.until(|token| *token == Token::Symbol('=')).names().join(".");
+        item.take(1);
+        let value = match item.rest {
+            [] => "true".to_owned(),
+            [Spanned { token: Token::Text(text) | Token::Name(text), .. }] => text.clone(),
+            _ => item.text().to_ascii_lowercase(),
+        };
+        (name, value)
+    };
+    read(sql, |cursor| cursor.items().map(parameter).collect())
+}
+
+/// Reads the values of a partition: `FROM (1) TO (9)`, `IN ('a')`, `WITH (…)` or `DEFAULT`.
+pub(crate) fn bound(sql: &str) -> Bound {
+    read(sql, |mut cursor| {
+        cursor.eat(&["for", "values"]);
+        let (text, mut values) = (cursor.text().to_owned(), Vec::new());
+        while !cursor.rest.is_empty() {
+            cursor.take(1);
+            for value in cursor.group().into_iter().flat_map(Cursor::items) {
+                let words = value.names();
+                let is_keywords = words.len() == value.rest.len();
+                values.push(Sql::new(if is_keywords {
+                    words.join(" ")
+                } else {
+                    value.text().into()
+                }));
+            }
+        }
+        Bound { text, values }
+    })
+}
+
+/// Splits `value::type` at its cast, if the value is one token or one pair of brackets.
+pub(crate) fn cast(sql: &str) -> Option<(String, String)> {
+    read(sql, |mut cursor| {
+        let mut start = cursor;
+        if cursor.group().is_none() {
+            cursor.take(1);
+        }
+        let value = start.take(start.rest.len() - cursor.rest.len());
+        (cursor.take(2).text() == "::").then(|| (value.text().into(), cursor.text().into()))
+    })
+}

@@ -1,0 +1,250 @@
+//! Runs the steps of a plan, one transaction after another.
+//!
+//! A statement that waits for a lock makes all later requests wait behind it. So each transaction
+//! takes its locks first, gives up after [`ATTEMPT`], lets the requests pass, and tries again.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use super::catalog::list;
+use super::diff::Step;
+use super::session::{Fault, Session};
+use crate::plan::{
+    Allow, AtStake, Change, Done, Error, Failed, Progress, RefusedChange, Report, Risk, TableLock,
+    wording,
+};
+
+/// The longest time for which a waiting statement blocks requests. It is below the default of
+/// `deadlock_timeout`, so that a request never fails as the victim of a deadlock.
+const ATTEMPT: Duration = Duration::from_millis(500);
+
+/// The commands that begin, commit and roll back a group of steps.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Framing {
+    /// Each group is a transaction.
+    Transactions,
+    /// The only group runs in the session's open transaction, and leaves another one open.
+    Savepoint,
+}
+
+pub(super) struct Run<'a> {
+    pub(super) session: &'a mut Session,
+    pub(super) framing: Framing,
+    pub(super) allowed: &'a [Allow],
+    /// The time for which a transaction keeps trying to get its locks.
+    pub(super) patience: Duration,
+    pub(super) progress: &'a mut dyn Progress,
+}
+
+/// The reason why a group of steps has not run.
+enum Stop {
+    Interrupted,
+    /// The step at this position in its group has failed.
+    Failed(usize, Fault),
+    /// Rows that would lose values have been written since the plan was made.
+    Outdated(Box<RefusedChange>),
+}
+
+/// Splits the steps into transactions and single statements.
+pub(super) fn groups(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
+    steps.chunk_by(|a, b| a.cost.transaction.is_some() && a.cost.transaction == b.cost.transaction)
+}
+
+impl Run<'_> {
+    /// Runs the steps until one fails.
+    ///
+    /// # Errors
+    /// The rows or other objects forbid a change, and nothing has been committed.
+    pub(super) async fn all(&mut self, steps: &[Step]) -> Result<Report, Error> {
+        let mut report = Report::default();
+        for group in groups(steps) {
+            let first = report.done.len();
+            let stop = match self.with_retries(group, first).await {
+                Ok(times) => {
+                    for ((step, took), number) in group.iter().zip(times).zip(first..) {
+                        self.progress.done(number, &step.statement, took);
+                        report.done.push(Done { statement: step.statement.clone(), took });
+                    }
+                    continue;
+                }
+                Err(stop) => stop,
+            };
+            report.not_tried.extend(steps[first..].iter().map(|step| step.statement.clone()));
+            let (at, mut message) = match stop {
+                Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
+                Stop::Outdated(refused) if first == 0 => {
+                    return Err(Error::Refused(vec![*refused]));
+                }
+                Stop::Outdated(refused) => (0, Error::Refused(vec![*refused]).to_string()),
+                Stop::Failed(at, fault) if first == 0 && fault.is_refusal() => {
+                    return Err(Error::Refused(vec![refused(&group[at], &fault)]));
+                }
+                Stop::Failed(at, fault) => (at, fault.message),
+            };
+            if group.len() > 1 {
+                message += "; its whole transaction was rolled back";
+            }
+            report.failed = Some(Failed { statement: report.not_tried.remove(at), message });
+            break;
+        }
+        Ok(report)
+    }
+
+    /// Runs a group whose first step has the number `first`. Returns the time of each step.
+    async fn with_retries(&mut self, group: &[Step], first: usize) -> Result<Vec<Duration>, Stop> {
+        let (deadline, mut attempts) = (Instant::now() + self.patience, 0);
+        loop {
+            let result = match group {
+                [step] if step.cost.transaction.is_none() => self.concurrently(step, first).await,
+                _ => self.transaction(group, first, attempts).await,
+            };
+            match result {
+                Err(Stop::Failed(_, fault))
+                    if fault.is_about_locks() && Instant::now() < deadline =>
+                {
+                    attempts += 1;
+                    tokio::time::sleep(ATTEMPT / 2 * attempts.min(8)).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn step(&mut self, step: &Step, first: usize, at: usize) -> Result<Duration, Stop> {
+        if self.progress.interrupted() {
+            return Err(Stop::Interrupted);
+        }
+        self.progress.started(first + at, &step.statement);
+        let start = Instant::now();
+        self.session.query(&step.statement.sql).await.map_err(|fault| Stop::Failed(at, fault))?;
+        Ok(start.elapsed())
+    }
+
+    async fn concurrently(&mut self, step: &Step, number: usize) -> Result<Vec<Duration>, Stop> {
+        let result = self.step(step, number, 0).await;
+        if let (Err(Stop::Failed(_, fault)), Some(cleanup)) = (&result, &step.cleanup) {
+            // An object that had the name before isn't this step's. The next run drops what is left.
+            if fault.code != "42P07" {
+                let _ = self.session.query(cleanup).await;
+            }
+        }
+        result.map(|took| vec![took])
+    }
+
+    async fn transaction(
+        &mut self,
+        group: &[Step],
+        first: usize,
+        attempts: u32,
+    ) -> Result<Vec<Duration>, Stop> {
+        let failed = |fault| Stop::Failed(0, fault);
+        let (begun, commit, rollback) = match self.framing {
+            Framing::Transactions => {
+                (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK")
+            }
+            Framing::Savepoint => (
+                self.session.query("SAVEPOINT run").await.map(drop),
+                "COMMIT AND CHAIN",
+                "ROLLBACK TO run",
+            ),
+        };
+        let result = async {
+            begun.map_err(failed)?;
+            if self.progress.interrupted() {
+                return Err(Stop::Interrupted);
+            }
+            self.lock_tables(group, attempts).await.map_err(failed)?;
+            self.count_again(group).await?;
+            let mut times = Vec::with_capacity(group.len());
+            for (at, step) in group.iter().enumerate() {
+                times.push(self.step(step, first, at).await?);
+            }
+            self.session.query(commit).await.map_err(failed)?;
+            Ok(times)
+        }
+        .await;
+        if result.is_err() {
+            // If this fails too, the connection is lost, which rolls back as well.
+            let _ = self.session.query(rollback).await;
+        }
+        result
+    }
+
+    /// Takes the locks of a transaction within one [`ATTEMPT`].
+    async fn lock_tables(&mut self, group: &[Step], attempts: u32) -> Result<(), Fault> {
+        let mut wanted = BTreeMap::new();
+        for step in group {
+            for table in &step.tables {
+                let lock = wanted.entry(*table).or_insert(None);
+                *lock = step.cost.lock.max(*lock);
+            }
+        }
+        let query = format!(
+            "SELECT oid::regclass, oid FROM pg_class \
+             WHERE oid IN {} AND pg_has_role(relowner, 'USAGE') ORDER BY oid",
+            list(wanted.keys())
+        );
+        let rows = self.session.query(&query).await?;
+        let locks = rows.iter().filter_map(|row| Some((row.value(), wanted[&row.number("oid")]?)));
+        let mut locks: Vec<_> = locks.collect();
+        // Requests may take the same locks in the other order.
+        if attempts % 2 == 1 {
+            locks.reverse();
+        }
+        let (patience, attempt) =
+            (self.patience.as_millis().max(1), ATTEMPT.min(self.patience).as_millis().max(1));
+        if !locks.is_empty() {
+            let lock =
+                |name: &str, lock: TableLock| format!("LOCK {name} IN {} MODE;", lock.as_sql());
+            // This lock blocks no request, and only a long wait for it cancels an autovacuum.
+            let weak: String =
+                locks.iter().map(|it| lock(it.0, TableLock::ShareUpdateExclusive)).collect();
+            self.session.query(&format!("SET LOCAL lock_timeout = {patience}; {weak}")).await?;
+            let deadline = Instant::now() + ATTEMPT.min(self.patience);
+            for (name, strong) in locks.iter().filter(|it| it.1 > TableLock::ShareUpdateExclusive) {
+                let left = deadline.saturating_duration_since(Instant::now()).as_millis().max(1);
+                self.session
+                    .query(&format!("SET LOCAL lock_timeout = {left}; {}", lock(name, *strong)))
+                    .await?;
+            }
+        }
+        self.session.query(&format!("SET LOCAL lock_timeout = {attempt}")).await.map(drop)
+    }
+
+    /// Repeats, under the locks, each count that admitted a lossy change because it found no rows.
+    async fn count_again(&mut self, group: &[Step]) -> Result<(), Stop> {
+        for (at, Step { statement, .. }) in group.iter().enumerate() {
+            for change in &statement.changes {
+                let is_forbidden = change.allow.is_some_and(|it| !self.allowed.contains(&it));
+                let Some(stake) = change.at_stake.as_ref().filter(|_| is_forbidden) else {
+                    continue;
+                };
+                let count = self.session.value(&stake.query).await;
+                let rows = count.map_err(|fault| Stop::Failed(at, fault))?.parse().ok();
+                if rows != Some(0) {
+                    let change = Change {
+                        at_stake: Some(AtStake { rows, ..stake.clone() }),
+                        ..change.clone()
+                    };
+                    return Err(Stop::Outdated(Box::new(RefusedChange {
+                        table: statement.table.clone(),
+                        change,
+                    })));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Describes a refusal that no count has foreseen.
+fn refused(step: &Step, fault: &Fault) -> RefusedChange {
+    let what = match fault.is_about_rows() {
+        true => format!("rows that the server refuses ({}), at least", fault.message),
+        false => wording::dependents(&[&fault.message]),
+    };
+    let at_stake = Some(AtStake { query: "SELECT 1".to_owned(), what, rows: Some(1) });
+    let change =
+        Change { risk: Risk::MayFail, allow: None, at_stake, ..step.statement.changes[0].clone() };
+    RefusedChange { table: step.statement.table.clone(), change }
+}

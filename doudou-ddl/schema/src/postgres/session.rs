@@ -1,0 +1,186 @@
+//! A connection that sends only simple queries.
+//!
+//! Without prepared statements, and with all settings local to a transaction, the session works
+//! through a pooler. All values arrive as text.
+
+use std::str::FromStr;
+
+use futures_util::TryStreamExt as _;
+use sqlx::postgres::{PgDatabaseError, PgRow};
+use sqlx::{AssertSqlSafe, Either, Executor as _, PgConnection, Row as _};
+
+use super::connect;
+use crate::plan::Error;
+
+/// The settings under which SQL is read, printed and run.
+pub(super) const SETTINGS: [(&str, &str); 7] = [
+    ("TimeZone", "'UTC'"),
+    ("DateStyle", "'ISO, MDY'"),
+    ("IntervalStyle", "postgres"),
+    ("extra_float_digits", "3"),
+    ("bytea_output", "hex"),
+    ("standard_conforming_strings", "on"),
+    ("statement_timeout", "0"),
+];
+
+#[derive(Debug)]
+pub(super) struct Session {
+    pub(super) connection: PgConnection,
+    /// The server's major version.
+    pub(super) version: u32,
+}
+
+/// A row of a result.
+#[derive(Debug)]
+pub(super) struct Row(PgRow);
+
+impl Row {
+    pub(super) fn optional(&self, column: &str) -> Option<&str> {
+        self.0.try_get_unchecked(column).expect("the query has the column")
+    }
+
+    pub(super) fn text(&self, column: &str) -> &str {
+        self.optional(column).unwrap_or_default()
+    }
+
+    pub(super) fn flag(&self, column: &str) -> bool {
+        self.text(column) == "t"
+    }
+
+    pub(super) fn number<T: FromStr + Default>(&self, column: &str) -> T {
+        self.text(column).parse().unwrap_or_default()
+    }
+
+    /// Returns the first column.
+    pub(super) fn value(&self) -> &str {
+        self.0.try_get_unchecked(0).unwrap_or_default()
+    }
+}
+
+/// A failed query.
+#[derive(Debug, Clone)]
+pub(super) struct Fault {
+    /// The SQLSTATE. Empty if the connection failed.
+    pub(super) code: String,
+    pub(super) message: String,
+}
+
+impl Fault {
+    /// Whether a value or a row is the cause.
+    pub(super) fn is_about_rows(&self) -> bool {
+        self.code.starts_with("22") || self.code.starts_with("23")
+    }
+
+    /// Whether the rows, or objects that depend on the changed one, forbid a statement.
+    pub(super) fn is_refusal(&self) -> bool {
+        self.is_about_rows() || self.code == "2BP01"
+    }
+
+    /// Whether the SQL itself is wrong.
+    pub(super) fn is_about_sql(&self) -> bool {
+        self.code.starts_with("42") && self.code != "42501"
+    }
+
+    /// Whether another session's lock is the cause.
+    pub(super) fn is_about_locks(&self) -> bool {
+        matches!(&*self.code, "55P03" | "40P01")
+    }
+
+    pub(super) fn during(self, doing: &str) -> Error {
+        Error::Server { doing: doing.to_owned(), code: None, message: self.message }
+    }
+}
+
+impl From<sqlx::Error> for Fault {
+    fn from(error: sqlx::Error) -> Self {
+        let found =
+            error.as_database_error().and_then(|it| it.try_downcast_ref::<PgDatabaseError>());
+        let Some(error) = found else {
+            return Self { code: String::new(), message: connect::describe(&error) };
+        };
+        let mut message = error.message().to_owned();
+        message.extend(error.detail().map(|detail| format!(" ({})", detail.replace('\n', "; "))));
+        message += match error.code() {
+            "25006" => "; connect to the primary server to change tables",
+            "42501" => "; connect as the owner of the tables, or grant the missing right",
+            "42704" | "42883" => "; if it belongs to an extension, run `CREATE EXTENSION` first",
+            "53200" => "; raise `max_locks_per_transaction`, or change fewer tables at once",
+            "55P03" => "; end the long transaction that uses the table, or raise the timeout",
+            _ => "",
+        };
+        Self { code: error.code().to_owned(), message }
+    }
+}
+
+impl Session {
+    pub(super) async fn query(&mut self, sql: &str) -> Result<Vec<Row>, Fault> {
+        let rows = self.connection.fetch_all(AssertSqlSafe(sql)).await?;
+        Ok(rows.into_iter().map(Row).collect())
+    }
+
+    /// Returns the first value of a query.
+    pub(super) async fn value(&mut self, sql: &str) -> Result<String, Fault> {
+        Ok(self.query(sql).await?.first().map(Row::value).unwrap_or_default().to_owned())
+    }
+
+    /// Begins a transaction with [`SETTINGS`].
+    pub(super) async fn begin(&mut self, isolation: &str) -> Result<(), Fault> {
+        // With row security off, a query fails where it would otherwise miss rows.
+        let mut settings = vec![
+            ("row_security", "off"),
+            ("jit", "off"),
+            ("client_min_messages", "error"),
+            ("idle_in_transaction_session_timeout", "0"),
+        ];
+        settings.extend(SETTINGS);
+        settings.extend((self.version >= 17).then_some(("transaction_timeout", "0")));
+        let mut sql = format!("BEGIN ISOLATION LEVEL {isolation}");
+        sql.extend(settings.iter().map(|(name, value)| format!("; SET LOCAL {name} = {value}")));
+        self.query(&sql).await.map(drop)
+    }
+
+    /// Runs queries that may fail, many in each round trip. Needs a transaction.
+    ///
+    /// # Errors
+    /// The connection has failed, or a table stays locked.
+    pub(super) async fn try_all(
+        &mut self,
+        queries: &[String],
+    ) -> Result<Vec<Result<Vec<Row>, Fault>>, Fault> {
+        const BATCH: usize = 200;
+        let mut results = Vec::with_capacity(queries.len());
+        if queries.is_empty() {
+            return Ok(results);
+        }
+        self.query("SAVEPOINT attempt").await?;
+        // A syntax error fails a batch before its first query, so it must be searched for.
+        let mut size = BATCH;
+        while results.len() < queries.len() {
+            let (done, mut rows) = (results.len(), Vec::new());
+            let batch = &queries[done..queries.len().min(done + size)];
+            let mut stream = self.connection.fetch_many(AssertSqlSafe(batch.join(";\n")));
+            let fault = loop {
+                match stream.try_next().await {
+                    Ok(Some(Either::Right(row))) => rows.push(Row(row)),
+                    Ok(Some(Either::Left(_))) => results.push(Ok(std::mem::take(&mut rows))),
+                    Ok(None) => break None,
+                    Err(error) => break Some(Fault::from(error)),
+                }
+            };
+            drop(stream);
+            let Some(fault) = fault else { continue };
+            if fault.is_about_locks() {
+                return Err(fault);
+            }
+            self.query("ROLLBACK TO attempt").await.map_err(|_| fault.clone())?;
+            if fault.code == "42601" && results.len() == done && batch.len() > 1 {
+                size = batch.len() / 2;
+            } else {
+                results.push(Err(fault));
+                size = BATCH;
+            }
+        }
+        self.query("RELEASE attempt").await?;
+        Ok(results)
+    }
+}

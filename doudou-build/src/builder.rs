@@ -6,9 +6,9 @@ use crate::cargo;
 use crate::emit::OpenApiVersion;
 use crate::error::Error;
 use crate::generate::{self, Output, Settings};
+use crate::model::identifiers::escape;
 use crate::model::{Case, ExternType};
 use crate::parse::RouteStyle;
-use crate::parse::modules::escape;
 
 /// Selects what is generated and how. Created by [`configure`](crate::configure).
 #[derive(Debug, Clone, Default)]

@@ -41,12 +41,13 @@ pub use source::Span;
 pub mod syntax {
     pub use crate::emit::code::Code;
     pub use crate::handover::{Inclusion, inclusion, take};
+    pub use crate::model::identifiers::{escape, identifier, is_identifier};
     pub use crate::model::names::{Suggestions, closest, ident_text};
     pub use crate::parse::attribute_table;
-    pub use crate::parse::attributes::docs;
     pub use crate::parse::cfg::hold;
     pub use crate::parse::contract::{check, strip_attributes};
     pub use crate::parse::finding::Finding;
+    pub use crate::parse::inspect::docs;
     pub use crate::parse::modules::{
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
     };

@@ -3,8 +3,9 @@
 use crate::compat::Change;
 pub use crate::compat::summarise;
 use crate::diagnostics::Diagnostic;
-pub use crate::document::{DocumentError, read_document, read_value, yaml_documents};
+pub use crate::document::{DocumentError, read_document, read_value, yaml_documents, yaml_events};
 use crate::model::Service;
+pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 
 /// Returns the path of a module, such as `["crate", "svc"]`.

@@ -1,36 +1,36 @@
-//! Compares the constraints of two shapes.
+//! Compares the constraints of two alternatives.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use super::graph::Graph;
-use super::normal::{IN_BOTH_VERSIONS, Limit, Shape, Types, is_standard_format};
+use super::normal::{Alternative, IN_BOTH_VERSIONS, Limit, Types, is_standard_format};
 use super::pair::{Context, Medium, Outcome, Pair, Usage};
 use super::schema::type_change;
 use super::{ChangeKind, Effect};
 
 pub(super) fn compare<'a>(
     graph: &mut Graph<'a>,
-    old: &Shape<'a>,
-    new: &Shape<'a>,
+    old: &Alternative<'a>,
+    new: &Alternative<'a>,
     context: &Context,
 ) -> Outcome {
     graph.old.spend((old.size() + new.size()) / 16);
-    let mut shapes = Shapes { graph, context, old, new, outcome: Outcome::default() };
-    shapes.compare();
-    shapes.outcome
+    let mut alternatives = Alternatives { graph, context, old, new, outcome: Outcome::default() };
+    alternatives.compare();
+    alternatives.outcome
 }
 
-/// Two shapes that are compared.
-pub(super) struct Shapes<'s, 'a> {
+/// Two alternatives that are compared.
+pub(super) struct Alternatives<'s, 'a> {
     pub(super) graph: &'s mut Graph<'a>,
     pub(super) context: &'s Context,
-    pub(super) old: &'s Shape<'a>,
-    pub(super) new: &'s Shape<'a>,
+    pub(super) old: &'s Alternative<'a>,
+    pub(super) new: &'s Alternative<'a>,
     pub(super) outcome: Outcome,
 }
 
-impl<'a> Shapes<'_, 'a> {
+impl<'a> Alternatives<'_, 'a> {
     fn compare(&mut self) {
         let (old, new) = (self.old, self.new);
         // A keyword matters only for the types that it applies to.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::document::{Document, Node};
-use super::normal::{Types, shape, unwrap};
+use super::normal::{Types, common_constraints, unwrap};
 use super::pair::Medium;
 use super::{ChangeKind, Comparison, Direction, Impact, style};
 
@@ -94,8 +94,8 @@ fn event_data<'a>(document: &Document<'a>, schema: Node<'a>) -> Node<'a> {
 /// Whether content is described as raw bytes, or not at all.
 fn is_bytes<'a>(document: &Document<'a>, content: &Node<'a>) -> bool {
     let Some(schema) = content.get("schema") else { return true };
-    let shape = shape(document, std::slice::from_ref(&schema));
-    shape.formats.contains("binary")
+    let alternative = common_constraints(document, std::slice::from_ref(&schema));
+    alternative.formats.contains("binary")
         || schema.get("contentMediaType").is_some()
         || style::types(document, &[schema]) == Types::ALL
 }

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::constraints::Shapes;
+use super::constraints::Alternatives;
 use super::document::{Document, Node, Pointer};
-use super::normal::{STRING, Shape, Unknown, is_null, unwrap};
+use super::normal::{Alternative, STRING, Unknown, is_null, unwrap};
 use super::pair::{Medium, Usage};
 use super::{ChangeKind, Direction, Effect};
 
 pub(super) const NOW_OPTIONAL: &str = "it is now optional";
 
-impl<'a> Shapes<'_, 'a> {
+impl<'a> Alternatives<'_, 'a> {
     pub(super) fn objects(&mut self) {
         let names = [self.old, self.new]
             .map(|it| it.fields.keys().chain(&it.required).chain(it.tags.keys()));
@@ -26,7 +26,8 @@ impl<'a> Shapes<'_, 'a> {
         let medium = if is_form { Medium::Text } else { Medium::Json };
         let a = Field::of(&self.graph.old, old, name, direction, &context.at[0]);
         let b = Field::of(&self.graph.new, new, name, direction, &context.at[1]);
-        let is_closed = |shape: &Shape<'_>| matches!(shape.unknown, Unknown::Closed);
+        let is_closed =
+            |alternative: &Alternative<'_>| matches!(alternative.unknown, Unknown::Closed);
         let is_request = direction == Direction::Request;
         let (kind, effect, text) = match (a.usage, b.usage) {
             (Some(usage), None) => {
@@ -104,14 +105,14 @@ struct Field<'a> {
 impl<'a> Field<'a> {
     fn of(
         document: &Document<'a>,
-        shape: &Shape<'a>,
+        alternative: &Alternative<'a>,
         name: &str,
         direction: Direction,
         object: &Pointer,
     ) -> Self {
-        let nodes = shape.fields.get(name).cloned().unwrap_or_default();
-        let values = shape.tags.get(name).cloned().unwrap_or_default();
-        let required = shape.required.contains(name) || !values.is_empty();
+        let nodes = alternative.fields.get(name).cloned().unwrap_or_default();
+        let values = alternative.tags.get(name).cloned().unwrap_or_default();
+        let required = alternative.required.contains(name) || !values.is_empty();
         let is_hidden = |node| {
             let found = unwrap(document, node);
             let [hidden, _] = direction.order([found.read_only, found.write_only]);

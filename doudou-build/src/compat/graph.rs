@@ -83,7 +83,7 @@ impl<'a> Graph<'a> {
             _ if !self.old.spend(0) => Outcome::default(),
             Pair::Usages(usages) => schema::compare_usages(self, usages, context),
             Pair::Schemas(normals) => schema::compare(self, normals, context),
-            Pair::Shapes([old, new]) => constraints::compare(self, old, new, context),
+            Pair::Alternatives([old, new]) => constraints::compare(self, old, new, context),
         };
         Rc::clone(self.vertices[id].outcome.insert(Rc::new(outcome)))
     }

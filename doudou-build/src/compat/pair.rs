@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::document::{Node, Pointer};
 use super::graph::PairId;
-use super::normal::{Normal, Shape};
+use super::normal::{Alternative, Normal};
 use super::variants::Sent;
 use super::{ChangeKind, Direction, Effect, Impact};
 
@@ -15,7 +15,7 @@ pub(super) enum Pair<'a> {
     Usages([Usage<'a>; 2]),
     Schemas([Rc<Normal<'a>>; 2]),
     /// One alternative of each schema.
-    Shapes([Rc<Shape<'a>>; 2]),
+    Alternatives([Rc<Alternative<'a>>; 2]),
 }
 
 /// The schema of a body, parameter, field or item as it is written there.

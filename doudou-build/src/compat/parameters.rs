@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::document::{Document, Node};
 use super::endpoint::Operation;
-use super::normal::{Types, shape, unwrap, value_text};
+use super::normal::{Types, common_constraints, unwrap, value_text};
 use super::pair::Medium;
 use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content, style};
 
@@ -32,7 +32,7 @@ impl<'a> Parameter<'a> {
     /// Returns the fields of an object that is sent as one query parameter per field, or else the
     /// parameter itself.
     fn exploded(self, document: &Document<'a>) -> Vec<Self> {
-        let object = shape(document, self.schema.as_slice());
+        let object = common_constraints(document, self.schema.as_slice());
         if object.fields.is_empty() || style::of(self.node.value, Types::OBJECT) != ("form", true) {
             return vec![self];
         }

@@ -60,7 +60,8 @@ pub(super) fn compare_usages<'a>(
     let mut outcome = Outcome::default();
     let [was, is] = [&old, &new].map(|it| it.adds_null || it.normal.null);
     // An untyped schema allows `null` anyway, so that isn't reported separately.
-    let is_typed = |it: &Resolved<'_>| it.normal.shapes.iter().all(|it| it.types != Types::ALL);
+    let is_typed =
+        |it: &Resolved<'_>| it.normal.alternatives.iter().all(|it| it.types != Types::ALL);
     if was != is && context.medium == Medium::Json && is_typed(&old) && is_typed(&new) {
         let (effect, text) = match is {
             true => (Effect::WIDER, "`null` is now allowed"),
@@ -79,8 +80,8 @@ pub(super) fn compare<'a>(
     [old, new]: &[Rc<Normal<'a>>; 2],
     context: &Context,
 ) -> Outcome {
-    let is_untyped = |it: &Normal<'_>| it.shapes.len() == 1 && it.is_any();
-    match (&old.shapes[..], &new.shapes[..]) {
+    let is_untyped = |it: &Normal<'_>| it.alternatives.len() == 1 && it.is_any();
+    match (&old.alternatives[..], &new.alternatives[..]) {
         ([old], [new]) => constraints::compare(graph, old, new, context),
         _ if (is_untyped(old) || is_untyped(new)) && old.types() != new.types()
             || !old.types().has(new.types()) =>

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::document::{Document, Node};
-use super::normal::{Normal, Types, shape};
+use super::normal::{Normal, Types, common_constraints};
 use super::{ChangeKind, Comparison, Impact};
 
 pub(super) const CHANGED: &str = "has a different serialisation style";
@@ -37,8 +37,8 @@ pub(super) fn compare_form<'a>(
     forms: [&Node<'a>; 2],
     owner: &str,
 ) {
-    let old = shape(&comparison.old, forms[0].get("schema").as_slice());
-    let new = shape(&comparison.new, forms[1].get("schema").as_slice());
+    let old = common_constraints(&comparison.old, forms[0].get("schema").as_slice());
+    let new = common_constraints(&comparison.new, forms[1].get("schema").as_slice());
     for (name, a) in old.fields {
         let Some(b) = new.fields.get(name) else { continue };
         let types = types(&comparison.old, &a).and(types(&comparison.new, b));

@@ -6,11 +6,11 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::document::Document;
-use super::normal::{Shape, shape, value_text};
+use super::normal::{Alternative, common_constraints, value_text};
 
 #[derive(Clone)]
 pub(super) struct Variant<'a> {
-    pub(super) shape: Rc<Shape<'a>>,
+    pub(super) alternative: Rc<Alternative<'a>>,
     /// The fields that list their values, with the values by their JSON text.
     pub(super) enums: BTreeMap<&'a str, BTreeMap<String, Value>>,
 }
@@ -26,17 +26,23 @@ pub(super) struct Similarity {
 
 impl<'a> Variant<'a> {
     /// Returns the alternatives of a schema as variants, each with one JSON type.
-    pub(super) fn all(document: &Document<'a>, shapes: &[Rc<Shape<'a>>]) -> Vec<Self> {
-        let variant = |own: Rc<Shape<'a>>| {
+    pub(super) fn all(document: &Document<'a>, alternatives: &[Rc<Alternative<'a>>]) -> Vec<Self> {
+        let variant = |own: Rc<Alternative<'a>>| {
             let fields = own.fields.iter();
-            let listed = fields.filter_map(|(name, it)| Some((*name, shape(document, it).values?)));
+            let listed = fields
+                .filter_map(|(name, it)| Some((*name, common_constraints(document, it).values?)));
             let tags = own.tags.iter().map(|(name, values)| {
                 (*name, values.iter().map(|value| (value_text(value), value.clone())).collect())
             });
             let enums = listed.filter(|(_, values)| !values.is_empty()).chain(tags).collect();
-            Self { enums, shape: own }
+            Self { enums, alternative: own }
         };
-        shapes.iter().flat_map(Shape::by_type).flat_map(Shape::by_pattern).map(variant).collect()
+        alternatives
+            .iter()
+            .flat_map(Alternative::by_type)
+            .flat_map(Alternative::by_pattern)
+            .map(variant)
+            .collect()
     }
 
     /// Returns one variant for each value of a field.
@@ -44,7 +50,7 @@ impl<'a> Variant<'a> {
         let values = self.enums.remove(tag).into_iter().flatten();
         let narrowed = |(text, value): (String, Value)| {
             let mut variant = self.clone();
-            Rc::make_mut(&mut variant.shape).tags.insert(tag, vec![value.clone()]);
+            Rc::make_mut(&mut variant.alternative).tags.insert(tag, vec![value.clone()]);
             variant.enums.insert(tag, [(text, value)].into());
             variant
         };
@@ -60,18 +66,18 @@ impl<'a> Variant<'a> {
     }
 
     fn only_field(&self) -> Option<&'a str> {
-        let Shape { fields, required, tags, .. } = &*self.shape;
+        let Alternative { fields, required, tags, .. } = &*self.alternative;
         let first = fields.keys().next().copied();
         first.filter(|name| fields.len() == 1 && tags.is_empty() && required.contains(name))
     }
 
     fn name(&self) -> Option<&str> {
-        self.shape.variant.as_ref()?.1.schema_name()
+        self.alternative.variant.as_ref()?.1.schema_name()
     }
 
     /// Returns `None` if no value can belong to both variants.
     pub(super) fn similarity(&self, other: &Self) -> Option<Similarity> {
-        let (a, b) = (&self.shape, &other.shape);
+        let (a, b) = (&self.alternative, &other.alternative);
         let enums = self.enums.iter().filter_map(|(name, it)| Some((it, other.enums.get(name)?)));
         let mut lists = enums.clone().chain(a.values.as_ref().zip(b.values.as_ref()));
         if !a.types.has(b.types)
@@ -99,12 +105,12 @@ impl<'a> Variant<'a> {
         };
         let tag = tag.and_then(|tag| self.enums.get_key_value(tag));
         let tag = tag.or_else(|| self.enums.iter().find(|(_, values)| values.len() == 1));
-        match (tag, &self.shape.values, self.only_field(), self.name()) {
+        match (tag, &self.alternative.values, self.only_field(), self.name()) {
             (Some((field, values)), ..) => format!("`{}` of `{field}`", list(values)),
             (_, Some(values), ..) => format!("the value `{}`", list(values)),
             (_, _, Some(field), _) => format!("the field `{field}`"),
             (.., Some(name)) => format!("`{name}`"),
-            _ => self.shape.types.words(),
+            _ => self.alternative.types.words(),
         }
     }
 }

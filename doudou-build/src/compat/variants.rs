@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use super::graph::{Graph, PairId};
-use super::normal::Shape;
+use super::normal::Alternative;
 use super::pair::{Context, Finding, Outcome, Pair};
 use super::variant::{Similarity, Variant};
 use super::{ChangeKind, Effect, Side};
@@ -28,7 +28,7 @@ pub(super) struct Candidate {
 /// Finds the candidates for each variant of the sender.
 pub(super) fn compare<'a>(
     graph: &mut Graph<'a>,
-    [old, new]: [&[Rc<Shape<'a>>]; 2],
+    [old, new]: [&[Rc<Alternative<'a>>]; 2],
     context: &Context,
 ) -> Outcome {
     let direction = context.direction;
@@ -40,7 +40,7 @@ pub(super) fn compare<'a>(
     let mut outcome = Outcome { received: received.collect(), ..Outcome::default() };
     for (position, sender) in senders.into_iter().flat_map(|it| index.split(it)).enumerate() {
         let mut ranked: Vec<(Similarity, usize)> = (index.candidates(&sender).into_iter())
-            .take_while(|_| graph.old.spend(1 + sender.shape.size() / 16))
+            .take_while(|_| graph.old.spend(1 + sender.alternative.size() / 16))
             .filter_map(|at| Some((sender.similarity(&receivers[at])?, at)))
             .collect();
         ranked.sort_by_key(|(similarity, at)| (Reverse(*similarity), at.abs_diff(position)));
@@ -48,13 +48,13 @@ pub(super) fn compare<'a>(
         let best = ranked.first().map(|(similarity, _)| similarity.shared);
         ranked.retain(|(similarity, _)| Some(similarity.shared) == best);
         let candidates = ranked.into_iter().map(|(similarity, receiver)| {
-            let shapes =
-                direction.order([&sender, &receivers[receiver]]).map(|it| it.shape.clone());
+            let alternatives =
+                direction.order([&sender, &receivers[receiver]]).map(|it| it.alternative.clone());
             let at = [0, 1].map(|side| {
-                shapes[side].variant.as_ref().map_or(&context.at[side], |it| &it.1).clone()
+                alternatives[side].variant.as_ref().map_or(&context.at[side], |it| &it.1).clone()
             });
             Candidate {
-                pair: graph.add(Pair::Shapes(shapes), context.moved(at)),
+                pair: graph.add(Pair::Alternatives(alternatives), context.moved(at)),
                 receiver,
                 similarity,
             }
@@ -103,7 +103,7 @@ fn unmatched(variant: &Variant<'_>, side: Side, tag: Option<&str>, context: &Con
             &format!("{name} is a variant now"),
         );
     }
-    if let Some((listed, _)) = &variant.shape.variant {
+    if let Some((listed, _)) = &variant.alternative.variant {
         context.at[0] = listed.clone();
     }
     context.finding(

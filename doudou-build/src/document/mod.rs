@@ -10,7 +10,7 @@ use std::fmt;
 use doudou_text::encoding;
 use serde_json::Value;
 
-pub use yaml::yaml_documents;
+pub use yaml::{yaml_documents, yaml_events};
 
 /// The reason why a text can't be read as an OpenAPI document.
 #[derive(Debug)]

@@ -20,10 +20,36 @@ const FREE_COPIES: usize = 8 << 20;
 /// # Errors
 /// The syntax is invalid, a key has two values, or the nesting or the aliases exceed their limits.
 pub fn yaml_documents(text: &str) -> Result<Vec<Value>, String> {
-    // The parser panics on a block scalar without a final line break, and on `[!tag, …]`.
+    guarded(text, load)
+}
+
+/// Parses a YAML text into its events, whose marks have byte offsets.
+///
+/// # Errors
+/// The syntax is invalid.
+pub fn yaml_events(text: &str) -> Result<Vec<Event>, String> {
+    guarded(text, |text| {
+        let mut parser = Parser::new();
+        parser.set_input(text.as_bytes());
+        let next = || match next_event(&mut parser) {
+            Ok(Event { data: EventData::StreamEnd, .. }) => None,
+            event => Some(event),
+        };
+        std::iter::from_fn(next).collect()
+    })
+}
+
+/// Runs a parser, which panics on a block scalar without a final line break, and on `[!tag, …]`.
+fn guarded<T>(text: &str, parse: fn(&str) -> Result<T, String>) -> Result<T, String> {
     let text = format!("{}\n", text.strip_suffix('\n').unwrap_or(text));
-    std::panic::catch_unwind(|| load(&text))
+    std::panic::catch_unwind(|| parse(&text))
         .unwrap_or_else(|_| Err("the parser failed; quote the values that start with `!`".into()))
+}
+
+fn next_event(parser: &mut Parser<&[u8]>) -> Result<Event, String> {
+    parser.parse().map_err(|error| {
+        error.to_string().trim_start_matches(&format!("{} error: ", error.kind())).to_owned()
+    })
 }
 
 fn load(text: &str) -> Result<Vec<Value>, String> {
@@ -35,7 +61,7 @@ fn load(text: &str) -> Result<Vec<Value>, String> {
     loader.parser.set_input(text.as_bytes());
     let mut documents = Vec::new();
     loop {
-        match loader.event()?.data {
+        match next_event(&mut loader.parser)?.data {
             EventData::StreamEnd => return Ok(documents),
             EventData::DocumentStart { .. } => documents.extend(loader.next_value(0)?),
             _ => {}
@@ -51,14 +77,8 @@ struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    fn event(&mut self) -> Result<Event, String> {
-        self.parser.parse().map_err(|error| {
-            error.to_string().trim_start_matches(&format!("{} error: ", error.kind())).to_owned()
-        })
-    }
-
     fn next_value(&mut self, depth: usize) -> Result<Option<Value>, String> {
-        let event = self.event()?;
+        let event = next_event(&mut self.parser)?;
         self.value(event, depth)
     }
 
@@ -96,7 +116,7 @@ impl Loader<'_> {
     fn mapping(&mut self, depth: usize) -> Result<Value, String> {
         let (mut members, mut merged) = (Map::new(), Vec::new());
         loop {
-            let event = self.event()?;
+            let event = next_event(&mut self.parser)?;
             let at = event.start_mark;
             // A key such as `200` or `1.10` keeps its spelling.
             let plain = match &event.data {

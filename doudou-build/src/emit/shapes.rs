@@ -87,7 +87,7 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
         mod json_shapes {
             use ::doudou_rt::codec::Shape;\n\n",
     );
-    let mut shapes = Shapes { service, pending };
+    let mut shapes = ShapeWriter { service, pending };
     let mut written = BTreeSet::new();
     while let Some(ty) = shapes.pending.pop() {
         let name = name(service, ty);
@@ -155,13 +155,13 @@ fn close(shape: String, is_closed: bool) -> String {
     if is_closed { format!("Shape::Closed(&{shape})") } else { shape }
 }
 
-struct Shapes<'s> {
+struct ShapeWriter<'s> {
     service: &'s Service,
     /// Types that are referenced and may still lack a static.
     pending: Vec<&'s Type>,
 }
 
-impl<'s> Shapes<'s> {
+impl<'s> ShapeWriter<'s> {
     fn refer(&mut self, ty: &'s Type) -> String {
         self.pending.push(ty);
         format!("&{}", name(self.service, ty))

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
 use super::rules;
-use crate::model::types::{OpenField, Openings};
-use crate::model::{Param, Rule, RuleKind, Service, Type, TypeId};
+use crate::model::{OpenField, Openings, Param, Rule, RuleKind, Service, Type, TypeId};
 
 /// Maximum nesting of generic types, which have no function and are visited in place.
 const MAX_INLINED: usize = 4;

@@ -1,5 +1,30 @@
-//! Patterns for the string formats that most tools don't know. Such a tool would otherwise take
-//! any string for valid.
+//! String formats: their Rust types, their other names, and patterns for those that most tools don't
+//! know. Such a tool would otherwise take any string for valid.
+
+/// The formats that have a Rust type, with the path of that type.
+pub const FORMAT_TYPES: [(&str, &str); 9] = [
+    ("byte", "doudou_rt::Base64"),
+    ("date", "chrono::NaiveDate"),
+    ("date-time", "chrono::DateTime"),
+    ("date-time-local", "chrono::NaiveDateTime"),
+    ("ipv4", "std::net::Ipv4Addr"),
+    ("ipv6", "std::net::Ipv6Addr"),
+    ("time-local", "chrono::NaiveTime"),
+    ("uri", "url::Url"),
+    ("uuid", "uuid::Uuid"),
+];
+
+/// The names that other generators give to formats, with the usual names.
+pub const FORMAT_ALIASES: [(&str, &str); 8] = [
+    ("base64", "byte"),
+    ("dateTime", "date-time"),
+    ("datetime", "date-time"),
+    ("guid", "uuid"),
+    ("partial-date-time", "date-time-local"),
+    ("partial-time", "time-local"),
+    ("url", "uri"),
+    ("uuid4", "uuid"),
+];
 
 /// The pattern of garde's `alphanumeric`.
 pub(crate) const ALPHANUMERIC: &str = r"^[\p{L}\p{N}]*$";

@@ -5,8 +5,12 @@
 pub(crate) mod annotation;
 pub(crate) mod buffering;
 mod credentials;
+mod definitions;
+mod enums;
+mod externs;
 pub(crate) mod formats;
 pub(crate) mod graph;
+pub(crate) mod identifiers;
 pub(crate) mod names;
 mod path;
 mod replies;
@@ -17,19 +21,20 @@ pub(crate) mod types;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+pub use definitions::{Field, Fields, TypeDef, TypeKind};
+pub(crate) use definitions::{GardeOptions, OpenField, Openings};
+pub use enums::{Data, Enum, Tagging, Variant};
+pub use externs::ExternType;
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
 pub(crate) use path::{PathError, Piece};
 pub use path::{PathTemplate, Segment};
 pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
-pub(crate) use request::is_scalar_union;
+pub(crate) use request::{body_type, is_bytes, is_scalar_union};
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
-pub use types::{
-    Data, Enum, ExternType, Field, Fields, Integer, Tagging, Type, TypeDef, TypeId, TypeKind,
-    TypeRef, Variant,
-};
-pub(crate) use types::{Direction, GardeOptions, Wrapper};
+pub(crate) use types::{Direction, Wrapper};
+pub use types::{Integer, Type, TypeId, TypeRef};
 
 use crate::diagnostics::Span;
 

@@ -1,7 +1,7 @@
 //! Properties of parameters that several emitters need.
 
 use super::types::is_text;
-use super::{Data, Param, Place, Tagging, Type, TypeDef, TypeKind};
+use super::{Data, Param, Place, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper};
 
 impl Param {
     /// Whether the parameter is the whole body of the request.
@@ -26,4 +26,18 @@ pub(crate) fn is_scalar_union(ty: &Type, defs: &[TypeDef]) -> bool {
     let TypeKind::Enum(item) = &defs[id.0].kind else { return false };
     let is_scalar = |data: &Data| matches!(data, Data::Value(value) if is_text(&value.ty, defs));
     item.tagging == Tagging::Untagged && item.variants.iter().all(|it| is_scalar(&it.data))
+}
+
+/// Returns the type and the wrappers of a body, without the `Option` that makes it optional.
+pub(crate) fn body_type(ty: &TypeRef) -> (&Type, &[Wrapper]) {
+    match &ty.wrappers[..] {
+        [Wrapper::Option, inner @ ..] => (ty.ty.item(), inner),
+        all => (&ty.ty, all),
+    }
+}
+
+/// Whether a body of this type can be raw bytes.
+pub(crate) fn is_bytes(ty: &TypeRef) -> bool {
+    let (ty, wrappers) = body_type(ty);
+    *ty == Type::Bytes || (wrappers == [Wrapper::Vec] && *ty.item() == Type::BYTE)
 }

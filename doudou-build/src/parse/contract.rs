@@ -10,9 +10,9 @@ use syn::{
     ReturnType, TraitItem, TraitItemFn, Type,
 };
 
-use super::attributes::{self, Route, Target};
+use super::attributes::operation::{self, OperationSyntax};
+use super::attributes::{self, Route, Target, body, separator, statuses};
 use super::finding::Finding;
-use super::operation::{self, OperationSyntax};
 use crate::model::{Verb, closest, ident_text};
 
 /// A method's syntax with its attributes parsed.
@@ -49,11 +49,11 @@ pub(crate) struct PlaceSyntax {
 impl PlaceSyntax {
     fn read(kind: &'static str, attribute: &Attribute) -> Result<Self, Finding> {
         if kind == "body" {
-            let super::body::BodySyntax { kind, media_types } = super::body::read(attribute)?;
+            let body::BodySyntax { kind, media_types } = body::read(attribute)?;
             return Ok(Self { kind, name: None, separator: None, media_types });
         }
         let mut attribute = attribute.clone();
-        let separator = super::separator::take(&mut attribute)?;
+        let separator = separator::take(&mut attribute)?;
         let name = attributes::wire_name(&attribute)?;
         Ok(Self { kind, name, separator, media_types: Vec::new() })
     }
@@ -222,7 +222,7 @@ fn read_method_attributes(
             }
         }
         if name == "status" {
-            match attributes::status(attribute, super::status::RESULTS) {
+            match attributes::status(attribute, statuses::RESULTS) {
                 Ok(read) => status = Some(read),
                 Err(finding) => findings.push(finding),
             }

@@ -4,9 +4,10 @@ use serde_json::{Map, Value};
 use syn::punctuated::Punctuated;
 use syn::{Expr, Item, Stmt, UnOp};
 
-use super::example::{literal_value, negative};
+use super::attributes::example::{literal_value, negative};
+use super::inspect::derives;
 use super::modules::{ModuleId, segments_of};
-use super::types::{Types, derives};
+use super::state::{DefaultImpl, DefaultSource, Types};
 use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper};
 
 /// Maximum depth of constants that refer to other constants.
@@ -14,25 +15,6 @@ const MAX_DEPTH: usize = 16;
 
 /// Maximum number of values in a default. Larger defaults are not documented.
 const MAX_LENGTH: usize = 100;
-
-/// The source of a type's `Default` implementation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum DefaultImpl {
-    /// Derived on a struct.
-    Derived,
-    /// Derived on an enum, with the `#[default]` variant.
-    Variant(String),
-    /// Implemented manually or not at all.
-    Unknown,
-}
-
-/// The source of a field's default value.
-pub(crate) enum DefaultSource {
-    /// The value comes from the type's `Default` implementation.
-    Type(Type),
-    /// The value comes from an expression, which is evaluated in the given module.
-    Expression(Type, ModuleId, Box<Expr>),
-}
 
 /// Returns the source of an item's `Default` implementation.
 pub(super) fn of_item(item: &Item) -> DefaultImpl {

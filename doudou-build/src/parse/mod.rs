@@ -1,43 +1,20 @@
 //! Parses svc.rs into the model and collects all errors.
 
-mod aliases;
 pub mod attribute_table;
-pub(crate) mod attributes;
-mod body;
+mod attributes;
 pub(crate) mod cfg;
 pub(crate) mod contract;
 mod defaults;
-mod dives;
-mod enums;
-mod envelope;
-mod errors;
-pub(crate) mod example;
-mod extern_check;
-mod extern_paths;
-mod externs;
-mod fields;
+mod definitions;
 pub(crate) mod finding;
-mod garde;
-mod generics;
+pub(crate) mod inspect;
 pub(crate) mod links;
 pub(crate) mod modules;
-mod numeric;
-mod operation;
-mod param_rules;
-mod pattern;
-mod places;
-mod presence;
-mod reply;
-mod schema;
-mod separator;
-mod serde;
+mod rules;
 mod service;
-mod settle;
-mod status;
-mod survey;
+mod state;
 mod traits;
 mod types;
-mod unknown;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -48,7 +25,7 @@ pub use attributes::{ATTRIBUTES, AttributeSpec, Target};
 
 use crate::model::{Case, ExternType, Package, Service, ident_text};
 use modules::{ModuleId, Modules};
-use types::Types;
+use state::Types;
 
 /// The builder options that affect parsing.
 #[derive(Debug, Clone, Default)]
@@ -99,7 +76,7 @@ pub(crate) fn parse(
             rust,
             span: types.modules.span(root, item.ident.span()),
             extent: types.modules.span(root, item.span()),
-            docs: attributes::docs(&item.attrs),
+            docs: inspect::docs(&item.attrs),
             description,
             package,
             methods,

@@ -7,9 +7,9 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Ident, Item};
 
 use super::cfg;
-use super::generics::types_of;
+use super::inspect::{derives, last_name, types_of};
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
-use super::types::{Impls, Types, derives, last_name};
+use super::state::{Impls, Types};
 use crate::diagnostics::Diagnostic;
 use crate::model::{Type, TypeId, TypeRef, Wrapper, ident_text};
 
@@ -43,7 +43,7 @@ impl Types<'_> {
     /// certainly has none.
     pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<(String, bool)> {
         let owner = self.origins[id.0].item;
-        let path = super::garde::context(type_attributes(&self.modules.item(owner))?)?;
+        let path = super::attributes::garde::context(type_attributes(&self.modules.item(owner))?)?;
         let name = last_name(&path);
         let Some(Resolved::Item(context)) = self.modules.resolve(owner.0, &segments_of(&path))
         else {

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use super::files;
 use super::manifest::Manifest;
 use crate::error::Error;
+use crate::model::identifiers::escape;
 use crate::parse::cfg::Cfg;
-use crate::parse::modules::{ModuleId, Modules, encoding, escape};
+use crate::parse::modules::{ModuleId, Modules, encoding};
 use crate::source::{Sources, Unreadable, same_file};
 
 /// The inputs of the search.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 
+use doudou_build::syntax::escape;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
 use super::model::{Api, Field, Kind};
@@ -85,9 +86,7 @@ impl Scope {
         if ["self", "super", "crate"].contains(&&*name) {
             name.push('_');
         }
-        let name = self.take(&name, Some(format!("{}_", name.trim_end_matches('_'))));
-        let is_keyword = name == "gen" || syn::parse_str::<syn::Ident>(&name).is_err();
-        if is_keyword { format!("r#{name}") } else { name }
+        escape(&self.take(&name, Some(format!("{}_", name.trim_end_matches('_')))))
     }
 }
 

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use yaml_rust2::ScanError;
-use yaml_rust2::parser::{Event, Parser};
-use yaml_rust2::scanner::Marker;
+use doudou_build::tooling::yaml_events;
+use libyaml_safer::{EventData, Mark};
 
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Result, failure};
@@ -13,7 +12,8 @@ use crate::outcome::{Context, Result, failure};
 /// A scalar and its position. For an alias, the position is that of the anchored value.
 struct Scalar {
     text: String,
-    start: Marker,
+    start: Mark,
+    end: Mark,
 }
 
 struct Container {
@@ -53,7 +53,7 @@ pub(super) fn replace_image(file: &mut TextFile, name: &str, image: &str) -> Res
     for Container { image: old, .. } in &containers {
         if repository(&old.text) == repository(&own.image.text) {
             let start = offset(&file.text, old).ok_or_else(|| {
-                failure!("{path}:{}: can't replace this image", old.start.line())
+                failure!("{path}:{}: can't replace this image", old.start.line + 1)
                     .help("write it as `image: NAME:TAG`, on one line and without escapes")
             })?;
             ranges.insert(start, start + old.text.trim().len());
@@ -69,33 +69,33 @@ fn repository(image: &str) -> &str {
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
-/// Returns the byte offset of a scalar's value. The parser counts columns in characters.
+/// Returns the byte offset of a scalar's value, which follows its anchor, tag and quote.
 fn offset(text: &str, scalar: &Scalar) -> Option<usize> {
-    let line: usize = text.split_inclusive('\n').take(scalar.start.line() - 1).map(str::len).sum();
-    let start = line + text[line..].char_indices().nth(scalar.start.col())?.0;
-    let (rest, value) = (text[start..].trim_start_matches(['"', '\'']), scalar.text.trim());
-    (!value.is_empty() && rest.starts_with(value)).then_some(text.len() - rest.len())
+    let (start, end) = (scalar.start.index as usize, scalar.end.index as usize);
+    let written = text.get(start..end.min(text.len()))?.trim_end().trim_end_matches(['"', '\'']);
+    let value = Some(scalar.text.trim()).filter(|value| !value.is_empty())?;
+    let before = written.trim_end().strip_suffix(value)?;
+    // Otherwise the value begins with an escape.
+    (before.is_empty() || before.ends_with(['"', '\'', ' ', '\t'])).then_some(start + before.len())
 }
 
-fn containers(text: &str) -> Result<Vec<Container>, ScanError> {
-    let mut parser = Parser::new_from_str(text);
+fn containers(text: &str) -> Result<Vec<Container>, String> {
     let (mut containers, mut anchors) = (Vec::new(), HashMap::new());
     let mut open: Vec<Collection> = Vec::new();
-    loop {
-        let child = match parser.next_token()? {
-            (Event::StreamEnd, _) => return Ok(containers),
-            (Event::Scalar(text, _, anchor, _), start) => {
-                let scalar = Rc::new(Scalar { text, start });
-                anchors.insert(anchor, Rc::clone(&scalar));
+    for event in yaml_events(text)? {
+        let child = match event.data {
+            EventData::Scalar { value: text, anchor, .. } => {
+                let scalar = Rc::new(Scalar { text, start: event.start_mark, end: event.end_mark });
+                anchors.extend(anchor.map(|anchor| (anchor, Rc::clone(&scalar))));
                 Some(scalar)
             }
-            (Event::Alias(anchor), _) => anchors.get(&anchor).cloned(),
-            (Event::MappingStart(..) | Event::SequenceStart(..), _) => {
+            EventData::Alias { anchor } => anchors.get(&anchor).cloned(),
+            EventData::MappingStart { .. } | EventData::SequenceStart { .. } => {
                 let key = open.last().and_then(|parent| parent.children.last()?.clone());
                 open.push(Collection { key, children: Vec::new() });
                 continue;
             }
-            (Event::MappingEnd | Event::SequenceEnd, _) => {
+            EventData::MappingEnd | EventData::SequenceEnd => {
                 containers.extend(open.pop().and_then(|closed| closed.container(open.last()?)));
                 None
             }
@@ -105,6 +105,7 @@ fn containers(text: &str) -> Result<Vec<Container>, ScanError> {
             parent.children.push(child);
         }
     }
+    Ok(containers)
 }
 
 impl Collection {

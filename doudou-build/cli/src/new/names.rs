@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use doudou_build::syntax::is_identifier;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
 use crate::files::TextFile;
@@ -11,7 +12,7 @@ use crate::outcome::{Context, Failure, Result, failure};
 #[rustfmt::skip]
 const RESERVED: &[&str] = &[
     "api", "dao", "domain", "svc", "lib", "main", "serde", "thiserror", "tokio", "doudou_rt",
-    "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "gen", "build",
+    "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "build",
     "deps", "examples", "incremental", "bigdecimal", "chrono", "rust_decimal", "serde_json",
 ];
 
@@ -81,7 +82,7 @@ fn validate(name: &str) -> Result<String> {
         )));
     }
     let module = name.to_snake_case();
-    if RESERVED.contains(&&*module) || syn::parse_str::<syn::Ident>(&module).is_err() {
+    if RESERVED.contains(&&*module) || !is_identifier(&module) {
         return Err(reserved(name));
     }
     Ok(if name.contains(char::is_uppercase) { module } else { name.to_owned() })

@@ -102,6 +102,8 @@ fn only_the_image_of_a_manifest_changes() {
         "---\nnote: |\n  书书 image: old/x:1\n  ---\n---\n# image: old/x:1\ncontainers:\n- image: proxy\n- image: IMAGE\t# é\n  name: shop\n",
         "containers: [{ name: größe, image: 'IMAGE' }]\ninitContainers: [{ image: \"IMAGE\" }, { image: busybox }]",
         "x: &own IMAGE\ncontainers:\n- image: *own\n",
+        "containers:\n- image: !!str &own \"IMAGE\"\n",
+        "containers:\n- image: |\n    IMAGE",
         "containers:\n- image: >-\n    IMAGE\n  name: app\n",
     ] {
         for text in [text.to_owned(), format!("\u{feff}{}", text.replace('\n', "\r\n"))] {
@@ -114,9 +116,11 @@ fn only_the_image_of_a_manifest_changes() {
         }
     }
     folder.calls();
-    for (text, error) in
-        [("containers: [{image: a}, {image: b}]", "which container"), ("a: [", "not valid YAML")]
-    {
+    for (text, error) in [
+        ("containers: [{image: a}, {image: b}]", "which container"),
+        ("a: [", "not valid YAML"),
+        ("\ncontainers: [{image: \"\\x61\"}]", ":2: can't replace this image"),
+    ] {
         folder.write("shop_deployment.yaml", text);
         folder.expect(2, PUSH, &[error]);
         assert!(folder.calls().is_empty());

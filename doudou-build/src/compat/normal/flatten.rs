@@ -1,13 +1,13 @@
-//! Merges the references and the `allOf` of a schema into one shape.
+//! Merges the references and the `allOf` of a schema into one alternative.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use serde_json::Value;
 
+use super::alternative::{Alternative, Types, Unknown, value_text};
 use super::keywords::{self, STRING};
 use super::limits::Number;
-use super::shape::{Shape, Types, Unknown, value_text};
 use super::union::Union;
 use super::wrappers::{adds_null, exact, is_null_variant};
 use super::{formats, pattern};
@@ -15,14 +15,17 @@ use crate::compat::document::{Document, Node, is_empty};
 use crate::model::formats::ALPHANUMERIC;
 
 /// Returns the constraints that all variants of the intersection of schemas share.
-pub(in crate::compat) fn shape<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Shape<'a> {
+pub(in crate::compat) fn common_constraints<'a>(
+    document: &Document<'a>,
+    nodes: &[Node<'a>],
+) -> Alternative<'a> {
     Flattening::of(document, nodes).finish()
 }
 
-/// A shape under construction.
+/// An alternative under construction.
 #[derive(Clone, Default)]
 pub(super) struct Flattening<'a> {
-    pub(super) shape: Shape<'a>,
+    pub(super) alternative: Alternative<'a>,
     /// The unions whose variant is still to be chosen.
     pub(super) unions: VecDeque<Rc<Union<'a>>>,
     pub(super) forbids_null: bool,
@@ -49,29 +52,29 @@ impl<'a> Flattening<'a> {
         }
     }
 
-    pub(super) fn finish(self) -> Shape<'a> {
-        let mut shape = self.shape;
-        if shape.types == Types::ALL {
+    pub(super) fn finish(self) -> Alternative<'a> {
+        let mut alternative = self.alternative;
+        if alternative.types == Types::ALL {
             // Documents often omit a type that the other keywords imply.
-            if !shape.fields.is_empty() || !matches!(shape.unknown, Unknown::Open) {
-                shape.types = Types::OBJECT;
-            } else if !shape.items.is_empty() || !shape.first_items.is_empty() {
-                shape.types = Types::ARRAY;
-            } else if shape.formats.iter().any(|format| formats::is_standard_format(format)) {
-                shape.types = Types::STRING;
+            if !alternative.fields.is_empty() || !matches!(alternative.unknown, Unknown::Open) {
+                alternative.types = Types::OBJECT;
+            } else if !alternative.items.is_empty() || !alternative.first_items.is_empty() {
+                alternative.types = Types::ARRAY;
+            } else if alternative.formats.iter().any(|format| formats::is_standard_format(format)) {
+                alternative.types = Types::STRING;
             }
         }
-        if shape.types.and(Types::NUMBER) == Types::INTEGER {
-            shape.limits.settle_whole();
+        if alternative.types.and(Types::NUMBER) == Types::INTEGER {
+            alternative.limits.settle_whole();
         }
-        if shape.formats.contains("float") {
-            shape.limits.remove_float_range();
+        if alternative.formats.contains("float") {
+            alternative.limits.remove_float_range();
         }
-        if formats::WITH_PATTERN.iter().any(|format| shape.formats.contains(format)) {
-            shape.patterns.clear();
+        if formats::WITH_PATTERN.iter().any(|format| alternative.formats.contains(format)) {
+            alternative.patterns.clear();
         }
-        shape.settle_values();
-        shape
+        alternative.settle_values();
+        alternative
     }
 
     /// Merges the keywords of one node. Returns the other schemas that it includes.
@@ -83,7 +86,7 @@ impl<'a> Flattening<'a> {
         if let Some(reference) = node.text("$ref") {
             match document.find(reference) {
                 Some(found) => parts.push(found),
-                None => self.shape.keywords.extend([("$ref", reference.into())]),
+                None => self.alternative.keywords.extend([("$ref", reference.into())]),
             }
             if !document.lists_types {
                 return parts;
@@ -94,7 +97,7 @@ impl<'a> Flattening<'a> {
         }
         let mut forbids_null = node.value == false;
         if forbids_null {
-            self.shape.types = Types::NONE;
+            self.alternative.types = Types::NONE;
         }
         for (keyword, value) in node.value.as_object().into_iter().flatten() {
             let child = || Node { value, at: node.at.join(keyword) };
@@ -104,45 +107,47 @@ impl<'a> Flattening<'a> {
                 &**keyword,
                 "properties" | "items" | "additionalProperties" | "format" | "contentMediaType"
             );
-            let shape = &mut self.shape;
+            let alternative = &mut self.alternative;
             match &**keyword {
                 "allOf" => parts.extend(child().items()),
                 "oneOf" | "anyOf" => parts.extend(self.add_union(node, &child(), nullable)),
                 "type" => {
                     let types = listed.iter().map(|name| Types::named(name.as_str().unwrap_or("")));
-                    shape.types = shape.types.and(types.fold(Types::NONE, Types::or));
+                    alternative.types = alternative.types.and(types.fold(Types::NONE, Types::or));
                     forbids_null = true;
                 }
                 "const" => forbids_null |= self.add_values(std::slice::from_ref(value)),
                 "enum" if !listed.is_empty() => forbids_null |= self.add_values(listed),
-                "pattern" => shape.patterns.extend(value.as_str().map(|it| (pattern::key(it), it))),
+                "pattern" => {
+                    alternative.patterns.extend(value.as_str().map(|it| (pattern::key(it), it)));
+                }
                 // Older documents state this rule only in words.
                 "description" if value.as_str().is_some_and(formats::describes_alphanumeric) => {
-                    shape.patterns.extend([(pattern::key(ALPHANUMERIC), ALPHANUMERIC)]);
+                    alternative.patterns.extend([(pattern::key(ALPHANUMERIC), ALPHANUMERIC)]);
                 }
-                "multipleOf" => shape.steps = Number::of(value).or(shape.steps),
-                "uniqueItems" => shape.unique |= value == true,
-                "items" if !value.is_array() => shape.items.push(child()),
-                "items" | "prefixItems" => shape.first_items = child().items().collect(),
+                "multipleOf" => alternative.steps = Number::of(value).or(alternative.steps),
+                "uniqueItems" => alternative.unique |= value == true,
+                "items" if !value.is_array() => alternative.items.push(child()),
+                "items" | "prefixItems" => alternative.first_items = child().items().collect(),
                 "properties" => self.add_fields(node, &child()),
-                "required" => shape.required.extend(listed.iter().filter_map(Value::as_str)),
+                "required" => alternative.required.extend(listed.iter().filter_map(Value::as_str)),
                 "additionalProperties" | "unevaluatedProperties" => self.add_unknown(child()),
-                "propertyNames" => shape.keys.push(child()),
+                "propertyNames" => alternative.keys.push(child()),
                 other
                     if matches!(other.get(..3), Some("min" | "max" | "exc"))
                         && !other.ends_with("Contains") =>
                 {
-                    shape.limits.add(node);
+                    alternative.limits.add(node);
                 }
                 other if keywords::OPAQUE.contains(&other) => {
-                    shape.keywords.entry(other).or_insert_with(|| keywords::canonical(value));
+                    alternative.keywords.entry(other).or_insert_with(|| keywords::canonical(value));
                 }
                 _ => {}
             }
         }
         for format in formats::of(node) {
-            if !self.shape.limits.add_format(format) {
-                self.shape.formats.insert(format);
+            if !self.alternative.limits.add_format(format) {
+                self.alternative.formats.insert(format);
             }
         }
         self.forbids_null |= forbids_null && !nullable;
@@ -160,7 +165,7 @@ impl<'a> Flattening<'a> {
             variants.pop();
         }
         match variants.len() {
-            0 if list.items().next().is_some() => self.shape.types = Types::NONE,
+            0 if list.items().next().is_some() => self.alternative.types = Types::NONE,
             0 => {}
             _ if let Some(values) = constants(&variants) => {
                 self.forbids_null |= self.add_values(&values) && !nullable;
@@ -171,11 +176,11 @@ impl<'a> Flattening<'a> {
         None
     }
 
-    /// Restricts the shape to the listed values. Returns whether they exclude `null`.
+    /// Restricts the alternative to the listed values. Returns whether they exclude `null`.
     pub(super) fn add_values(&mut self, listed: &[Value]) -> bool {
         let values = listed.iter().filter(|value| !value.is_null());
         let values: BTreeMap<_, _> = values.map(|it| (value_text(it), it.clone())).collect();
-        match &mut self.shape.values {
+        match &mut self.alternative.values {
             Some(known) => known.retain(|text, _| values.contains_key(text)),
             none => *none = Some(values),
         }
@@ -184,17 +189,17 @@ impl<'a> Flattening<'a> {
 
     fn add_fields(&mut self, owner: &Node<'a>, properties: &Node<'a>) {
         for (name, field) in properties.members() {
-            self.shape.fields.entry(name).or_default().push(field);
+            self.alternative.fields.entry(name).or_default().push(field);
         }
         // doudou's problem details have a `code`, even where only the declared errors list it.
         if owner.text("description") == Some("Problem details (RFC 9457)") {
             let code = Node { value: &STRING, at: properties.at.join("code") };
-            self.shape.fields.entry("code").or_insert_with(|| vec![code]);
+            self.alternative.fields.entry("code").or_insert_with(|| vec![code]);
         }
     }
 
     fn add_unknown(&mut self, unknown: Node<'a>) {
-        match (&mut self.shape.unknown, unknown.value) {
+        match (&mut self.alternative.unknown, unknown.value) {
             (Unknown::Closed, _) => {}
             (known, Value::Bool(false)) => *known = Unknown::Closed,
             (_, value) if is_empty(value) => {}

@@ -1,7 +1,7 @@
 //! The formats of strings and numbers.
 
 use crate::compat::document::Node;
-use crate::model::formats::ALPHANUMERIC_TEXT;
+use crate::model::formats::{ALPHANUMERIC_TEXT, FORMAT_ALIASES};
 
 /// The formats whose syntax is defined. Others, such as `password`, may exclude no value at all.
 const STANDARD: &str = "base64url binary byte date date-time date-time-local decimal duration \
@@ -22,13 +22,7 @@ pub(super) fn of<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> + use<'a>
     let is_unsigned = node.text("x-go-type") == Some("uint64");
     encoding.into_iter().chain(node.text("format")).map(move |format| match format {
         "int64" if is_unsigned => "uint64",
-        "base64" => "byte",
-        "url" => "uri",
-        "guid" | "uuid4" => "uuid",
-        "dateTime" | "datetime" => "date-time",
-        "partial-date-time" => "date-time-local",
-        "partial-time" => "time-local",
-        other => other,
+        _ => FORMAT_ALIASES.iter().find(|it| it.0 == format).map_or(format, |it| it.1),
     })
 }
 

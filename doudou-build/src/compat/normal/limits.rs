@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::shape::Types;
+use super::alternative::Types;
 use crate::compat::document::Node;
 
 /// A JSON number. Integers are exact.

@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::flatten::{Flattening, shape};
-use super::shape::{Shape, Types, Unknown, value_text};
+use super::alternative::{Alternative, Types, Unknown, value_text};
+use super::flatten::{Flattening, common_constraints};
 use super::wrappers::unwrap;
 use crate::compat::document::{Document, Node};
 
@@ -44,13 +44,16 @@ impl<'a> Union<'a> {
         Self { list: list.clone(), variants, nullable, discriminator, mapping }
     }
 
-    /// Narrows a shape to one variant.
+    /// Narrows an alternative to one variant.
     fn choose(&self, document: &Document<'a>, variant: &Node<'a>, chosen: &mut Flattening<'a>) {
         chosen.merge(document, variant, self.nullable);
         let declaration = unwrap(document, variant).node.at;
-        chosen.shape.variant = Some((variant.at.clone(), declaration));
+        chosen.alternative.variant = Some((variant.at.clone(), declaration));
         let Some(field) = self.discriminator else { return };
-        let own = shape(document, chosen.shape.fields.get(field).map_or(&[], Vec::as_slice));
+        let own = common_constraints(
+            document,
+            chosen.alternative.fields.get(field).map_or(&[], Vec::as_slice),
+        );
         // Without a mapping, the name of the schema is the value.
         let name = variant.text("$ref").and_then(|target| target.rsplit('/').next());
         let mapped = name.and_then(|name| self.mapping.get(name));
@@ -65,7 +68,7 @@ impl<'a> Union<'a> {
             return;
         }
         if !values.is_empty() {
-            chosen.shape.tags.insert(field, values);
+            chosen.alternative.tags.insert(field, values);
         }
     }
 }
@@ -75,7 +78,7 @@ impl<'a> Union<'a> {
 pub(in crate::compat) struct Normal<'a> {
     pub(in crate::compat) null: bool,
     /// The alternatives beside `null`. There is at least one, which may allow nothing.
-    pub(in crate::compat) shapes: Vec<Rc<Shape<'a>>>,
+    pub(in crate::compat) alternatives: Vec<Rc<Alternative<'a>>>,
 }
 
 impl<'a> Normal<'a> {
@@ -89,84 +92,90 @@ impl<'a> Normal<'a> {
         if !values.is_empty() {
             first.forbids_null |= first.add_values(values);
         }
-        let (mut pending, mut shapes, mut null) = (vec![first], Vec::new(), false);
+        let (mut pending, mut alternatives, mut null) = (vec![first], Vec::new(), false);
         while let Some(mut next) = pending.pop() {
             let counts = next.unions.iter().map(|union| union.variants.len());
             if counts.len() > 1 && counts.fold(1, usize::saturating_mul) > MAX_COMBINATIONS {
-                next.shape.unions = next.unions.drain(..).map(|it| it.list.clone()).collect();
+                next.alternative.unions = next.unions.drain(..).map(|it| it.list.clone()).collect();
             }
             let Some(union) = next.unions.pop_front() else {
                 null |= !next.forbids_null;
-                expand(with_listed_keys(document, next.finish()), &mut shapes);
+                expand(with_listed_keys(document, next.finish()), &mut alternatives);
                 continue;
             };
             // A subtype may include its base type, which lists all subtypes.
             let is_merged = |it: &&Node<'a>| next.seen.contains(&unwrap(document, it).node.id());
             let subtype = union.discriminator.and_then(|_| union.variants.iter().find(is_merged));
             for variant in subtype.map_or(&*union.variants, std::slice::from_ref).iter().rev() {
-                if document.spend(next.seen.len() + next.shape.size()) {
+                if document.spend(next.seen.len() + next.alternative.size()) {
                     let mut chosen = next.clone();
                     union.choose(document, variant, &mut chosen);
                     pending.push(chosen);
                 }
             }
         }
-        document.spend(shapes.iter().map(Shape::size).sum());
-        Self { null, shapes: merge_enums(shapes).into_iter().map(Rc::new).collect() }
+        document.spend(alternatives.iter().map(Alternative::size).sum());
+        Self { null, alternatives: merge_enums(alternatives).into_iter().map(Rc::new).collect() }
     }
 
     pub(in crate::compat) fn types(&self) -> Types {
-        self.shapes.iter().map(|shape| shape.types).fold(Types::NONE, Types::or)
+        self.alternatives.iter().map(|alternative| alternative.types).fold(Types::NONE, Types::or)
     }
 
     /// Whether every value is allowed.
     pub(in crate::compat) fn is_any(&self) -> bool {
-        self.shapes.iter().any(|shape| shape.is_any())
+        self.alternatives.iter().any(|alternative| alternative.is_any())
     }
 }
 
 /// Turns a map whose keys are an enum into an object with one field for each key.
-fn with_listed_keys<'a>(document: &Document<'a>, mut shape: Shape<'a>) -> Shape<'a> {
-    if let ([keys], Unknown::Like(values)) = (&shape.keys[..], &shape.unknown)
+fn with_listed_keys<'a>(
+    document: &Document<'a>,
+    mut alternative: Alternative<'a>,
+) -> Alternative<'a> {
+    if let ([keys], Unknown::Like(values)) = (&alternative.keys[..], &alternative.unknown)
         && let Some(names) = unwrap(document, keys).node.value["enum"].as_array()
     {
         for name in names.iter().filter_map(Value::as_str) {
-            shape.fields.entry(name).or_insert_with(|| values.clone());
+            alternative.fields.entry(name).or_insert_with(|| values.clone());
         }
-        (shape.keys, shape.unknown) = (Vec::new(), Unknown::Closed);
+        (alternative.keys, alternative.unknown) = (Vec::new(), Unknown::Closed);
     }
-    shape
+    alternative
 }
 
-/// Adds a shape, or its alternatives if it is a union without `oneOf`.
-fn expand<'a>(mut shape: Shape<'a>, shapes: &mut Vec<Shape<'a>>) {
-    let is_choice = matches!(shape.unknown, Unknown::Closed) && shape.required.is_empty();
-    if is_choice && shape.limits.remove_exactly_one_field() {
-        for (name, nodes) in std::mem::take(&mut shape.fields) {
+/// Adds an alternative, or its parts if it is a union without `oneOf`.
+fn expand<'a>(mut alternative: Alternative<'a>, alternatives: &mut Vec<Alternative<'a>>) {
+    let is_choice =
+        matches!(alternative.unknown, Unknown::Closed) && alternative.required.is_empty();
+    if is_choice && alternative.limits.remove_exactly_one_field() {
+        for (name, nodes) in std::mem::take(&mut alternative.fields) {
             let (fields, required) = ([(name, nodes)].into(), [name].into());
-            shapes.push(Shape { fields, required, ..shape.clone() });
+            alternatives.push(Alternative { fields, required, ..alternative.clone() });
         }
-    } else if shape.formats.contains("ip") {
-        shapes.extend(["ipv4", "ipv6"].map(|it| Shape { formats: [it].into(), ..shape.clone() }));
-    } else if shape.types != Types::NONE {
-        shapes.push(shape);
+    } else if alternative.formats.contains("ip") {
+        alternatives.extend(
+            ["ipv4", "ipv6"].map(|it| Alternative { formats: [it].into(), ..alternative.clone() }),
+        );
+    } else if alternative.types != Types::NONE {
+        alternatives.push(alternative);
     }
 }
 
 /// Merges the alternatives that list their values into one enum.
-fn merge_enums(shapes: Vec<Shape<'_>>) -> Vec<Shape<'_>> {
-    let (enums, mut shapes): (Vec<_>, Vec<_>) =
-        shapes.into_iter().partition(|it| it.values.is_some());
+fn merge_enums(alternatives: Vec<Alternative<'_>>) -> Vec<Alternative<'_>> {
+    let (enums, mut alternatives): (Vec<_>, Vec<_>) =
+        alternatives.into_iter().partition(|it| it.values.is_some());
     let merged = enums.into_iter().reduce(|mut all, one| {
         all.values.get_or_insert_default().extend(one.values.into_iter().flatten());
-        Shape { values: all.values, ..Shape::default() }
+        Alternative { values: all.values, ..Alternative::default() }
     });
     if let Some(mut merged) = merged {
         merged.settle_values();
-        shapes.push(merged);
+        alternatives.push(merged);
     }
-    if shapes.is_empty() {
-        shapes.push(Shape { types: Types::NONE, ..Shape::default() });
+    if alternatives.is_empty() {
+        alternatives.push(Alternative { types: Types::NONE, ..Alternative::default() });
     }
-    shapes
+    alternatives
 }

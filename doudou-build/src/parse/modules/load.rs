@@ -11,7 +11,7 @@ use super::syntax::{self, Visibility};
 use super::tree::{Binding, Dirs, Module, ModuleId, Modules, Namespace};
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::ident_text;
-use crate::parse::{attributes, cfg};
+use crate::parse::{cfg, inspect};
 use crate::source::{Span, Unreadable, same_file};
 
 impl Modules {
@@ -78,7 +78,7 @@ impl Modules {
         Ok(match parse_file(self.sources.text(number), number) {
             Ok(file) => {
                 self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
-                self.add(Module { docs: attributes::docs(&file.attrs), ..module }, file.items)
+                self.add(Module { docs: inspect::docs(&file.attrs), ..module }, file.items)
             }
             Err(error) => self.insert(Module { error: Some(*error), ..module }),
         })

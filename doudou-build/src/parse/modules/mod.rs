@@ -14,6 +14,5 @@ mod syntax;
 mod tree;
 
 pub use deferred::{DeferredFile, Outline};
-pub(crate) use syntax::escape;
 pub use syntax::{encoding, segments_of};
 pub use tree::{ItemId, ModuleId, Modules, Resolved};

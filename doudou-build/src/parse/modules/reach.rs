@@ -1,8 +1,9 @@
 //! The inverse of name resolution: a path by which generated code can refer to an item.
 
 use super::resolve::Query;
-use super::syntax::{declaration, escape};
+use super::syntax::declaration;
 use super::tree::{ItemId, ModuleId, Modules, Namespace, Target};
+use crate::model::identifiers::escape;
 
 /// Maximum number of segments of a path. Protects the stack.
 const MAX_SEGMENTS: usize = 100;

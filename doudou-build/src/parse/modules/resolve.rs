@@ -9,8 +9,9 @@ use std::rc::Rc;
 use syn::Item;
 
 use super::exports;
-use super::syntax::{Visibility, escape};
+use super::syntax::Visibility;
 use super::tree::{Binding, Module, ModuleId, Modules, Namespace, Resolved, Target};
+use crate::model::identifiers::escape;
 
 /// Maximum length of a chain of re-exports by name. Protects the stack.
 const MAX_DEPTH: usize = 100;

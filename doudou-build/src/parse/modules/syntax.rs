@@ -44,18 +44,6 @@ pub(super) fn declaration(item: &Item) -> Option<(String, &syn::Visibility)> {
     Some((ident_text(ident), visibility))
 }
 
-/// Adds `r#` to a name that is a keyword in any edition.
-pub(crate) fn escape(name: &str) -> String {
-    const KEYWORDS: [&str; 48] = [
-        "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "do",
-        "dyn", "else", "enum", "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in",
-        "let", "loop", "macro", "match", "mod", "move", "mut", "override", "priv", "pub", "ref",
-        "return", "static", "struct", "trait", "true", "try", "type", "typeof", "unsafe",
-        "unsized", "use", "virtual", "where", "while", "yield",
-    ];
-    if KEYWORDS.binary_search(&name).is_ok() { format!("r#{name}") } else { name.to_owned() }
-}
-
 pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -> Diagnostic {
     let mut span = Span::new(file, finding.tokens.span().byte_range());
     if let Some(within) = finding.within {

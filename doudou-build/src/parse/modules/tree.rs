@@ -8,8 +8,9 @@ use proc_macro2::Span as SynSpan;
 use syn::Item;
 
 use super::reexports::Reexports;
-use super::syntax::{Visibility, escape, to_diagnostic};
+use super::syntax::{Visibility, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::identifiers::escape;
 use crate::model::names::Suggestions;
 use crate::parse::cfg::Cfg;
 use crate::parse::finding::Finding;

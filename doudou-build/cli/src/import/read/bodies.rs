@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
+use super::merged::Merged;
 use super::objects::property_names;
 use super::operations::Operation;
 use super::parameters::Parameter;
-use super::shape::Shape;
 use super::types::type_name;
 use super::{Reader, Site};
 use crate::import::document::{members, text};
@@ -28,7 +28,7 @@ pub(super) struct Content<'a> {
     pub(super) encoding: Encoding,
     /// The media types that have this encoding, without parameters. There is at least one.
     pub(super) media_types: Vec<String>,
-    pub(super) shape: Shape,
+    pub(super) merged: Merged,
     /// The media type object of the first media type.
     node: &'a Value,
 }
@@ -78,23 +78,24 @@ impl<'a> Reader<'a> {
         let mut all = Vec::new();
         for (written, node) in members(&body["content"]) {
             let mut name = written.split(';').next().unwrap_or_default().trim().to_lowercase();
-            let shape = self.shapes.of(&node["schema"]);
-            let is_structured = !["string", "any"].contains(&shape.kind());
+            let merged = self.merger.of(&node["schema"]);
+            let is_structured = !["string", "any"].contains(&merged.kind());
             if name == "application/*+json" || name == "*/*" && is_structured {
                 name = JSON.to_owned();
             }
-            let has_fields = site.in_request && shape.kind() == "object" && shape.has("properties");
+            let has_fields =
+                site.in_request && merged.kind() == "object" && merged.has("properties");
             let encoding = match &*name {
-                _ if shape.is_binary() => Encoding::Bytes,
+                _ if merged.is_binary() => Encoding::Bytes,
                 _ if name.ends_with("/json") || name.ends_with("+json") => Encoding::Json,
                 "multipart/form-data"
                     if has_fields
-                        && members(&shape["properties"]).any(|it| self.upload(it.1).is_some()) =>
+                        && members(&merged["properties"]).any(|it| self.upload(it.1).is_some()) =>
                 {
                     Encoding::Multipart
                 }
                 "application/x-www-form-urlencoded" if has_fields => Encoding::Form,
-                "text/plain" if ["boolean", "integer", "number"].contains(&shape.kind()) => {
+                "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => {
                     Encoding::Json
                 }
                 "text/event-stream" => Encoding::Bytes,
@@ -106,11 +107,11 @@ impl<'a> Reader<'a> {
                 }
                 _ => Encoding::Bytes,
             };
-            all.push(Content { encoding, media_types: vec![name], shape, node });
+            all.push(Content { encoding, media_types: vec![name], merged, node });
         }
         // Beside a file, a JSON string is only a placeholder for its contents.
-        if all.iter().any(|it| it.shape.is_binary()) {
-            let strings = all.iter_mut().filter(|it| it.shape.kind() == "string");
+        if all.iter().any(|it| it.merged.is_binary()) {
+            let strings = all.iter_mut().filter(|it| it.merged.kind() == "string");
             strings.for_each(|it| it.encoding = Encoding::Bytes);
         }
         all.sort_by_key(|it| (it.encoding, it.media_types != [JSON]));
@@ -119,7 +120,7 @@ impl<'a> Reader<'a> {
         for mut other in all {
             let name = other.media_types.remove(0);
             let is_same_json =
-                other.encoding == Encoding::Json && other.shape.keywords == chosen.shape.keywords;
+                other.encoding == Encoding::Json && other.merged.keywords == chosen.merged.keywords;
             if chosen.media_types.contains(&name) {
                 continue;
             }
@@ -139,7 +140,7 @@ impl<'a> Reader<'a> {
 
     /// Notes that the schema of a text or binary body isn't applied.
     pub(super) fn note_unparsed(&mut self, content: &Content<'_>, site: &Site) {
-        if !["string", "any"].contains(&content.shape.kind()) {
+        if !["string", "any"].contains(&content.merged.kind()) {
             self.note(site, format!("the `{}` body is unparsed", content.media_types[0]));
         }
     }
@@ -155,14 +156,14 @@ impl<'a> Reader<'a> {
         let (place, ty) = match content.encoding {
             Encoding::Form | Encoding::Multipart => {
                 if !required
-                    && (content.encoding == Encoding::Multipart || content.shape.has("required"))
+                    && (content.encoding == Encoding::Multipart || content.merged.has("required"))
                 {
                     self.note(site, "the optional form is required");
                 }
                 return self.form(&content, method, &operation.site);
             }
             Encoding::Json => {
-                let ty = self.shape_type(&content.shape, site);
+                let ty = self.merged_type(&content.merged, site);
                 // A plain `Option` would make the body optional.
                 (
                     content.place("", JSON),
@@ -184,25 +185,25 @@ impl<'a> Reader<'a> {
 
     fn form(&mut self, content: &Content<'_>, method: &mut Method, site: &Site) {
         let is_multipart = content.encoding == Encoding::Multipart;
-        for name in property_names(&content.shape) {
+        for name in property_names(&content.merged) {
             let (schema, required) =
-                (&content.shape["properties"][name], content.shape.requires(name));
-            let shape = self.shapes.of(schema);
-            if shape["readOnly"] == true {
+                (&content.merged["properties"][name], content.merged.requires(name));
+            let merged = self.merger.of(schema);
+            if merged["readOnly"] == true {
                 continue;
             }
-            let value = if shape.kind() == "array" {
-                self.shapes.of(&shape["items"])
+            let value = if merged.kind() == "array" {
+                self.merger.of(&merged["items"])
             } else {
-                shape.clone()
+                merged.clone()
             };
             let is_json = is_multipart && value.kind() != "any" && !self.is_scalar(&value, 0);
             let upload = self.upload(schema).filter(|_| is_multipart);
             if let Some(ty) =
-                upload.or_else(|| is_json.then(|| self.shape_type(&shape, &site.member(name))))
+                upload.or_else(|| is_json.then(|| self.merged_type(&merged, &site.member(name))))
             {
                 let (docs, place) =
-                    (text(&shape["description"]).to_owned(), Place::Text("form", None));
+                    (text(&merged["description"]).to_owned(), Place::Text("form", None));
                 let ty = Type { nullable: !required && is_json, ..ty };
                 method.parameters.push(Field { required, docs, ..Field::new(name, place, ty) });
             } else {
@@ -216,10 +217,10 @@ impl<'a> Reader<'a> {
 
     /// Returns the type of a part that is a file or a list of files.
     fn upload(&mut self, schema: &Value) -> Option<Type> {
-        let (shape, upload) = (self.shapes.of(schema), Type::plain(UPLOAD));
-        if shape.is_binary() || shape.kind() == "file" {
+        let (merged, upload) = (self.merger.of(schema), Type::plain(UPLOAD));
+        if merged.is_binary() || merged.kind() == "file" {
             return Some(upload);
         }
-        self.shapes.of(&shape["items"]).is_binary().then(|| Base::List(upload.into()).into())
+        self.merger.of(&merged["items"]).is_binary().then(|| Base::List(upload.into()).into())
     }
 }

@@ -2,6 +2,7 @@
 
 mod bodies;
 mod direction;
+mod merged;
 mod objects;
 mod operations;
 mod parameters;
@@ -9,7 +10,6 @@ mod pattern;
 mod responses;
 mod scalars;
 mod security;
-mod shape;
 mod types;
 mod unions;
 
@@ -21,14 +21,14 @@ use super::document::{resolve, text};
 use super::model::{Api, Definition, Notes, Target};
 use super::names::pascal;
 use direction::OneWay;
-use shape::{Shape, Shapes};
+use merged::{Merged, Merger};
 
 /// Returns the API of a document. `name` is the name of the trait.
 pub(super) fn api(document: &Value, name: &str, target: Target) -> Api {
     let info = &document["info"];
     let mut reader = Reader {
         document,
-        shapes: Shapes::new(document),
+        merger: Merger::new(document),
         one_way: OneWay::new(document),
         known: HashMap::new(),
         pending: VecDeque::new(),
@@ -49,12 +49,12 @@ pub(super) fn api(document: &Value, name: &str, target: Target) -> Api {
 
 struct Reader<'a> {
     document: &'a Value,
-    shapes: Shapes<'a>,
+    merger: Merger<'a>,
     one_way: OneWay<'a>,
     /// The declared types, by a text that identifies their schema.
     known: HashMap<String, usize>,
     /// Declared types whose fields are still to be read. The queue makes recursive schemas finite.
-    pending: VecDeque<(usize, Shape, Site)>,
+    pending: VecDeque<(usize, Merged, Site)>,
     api: Api,
 }
 

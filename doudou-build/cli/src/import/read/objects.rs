@@ -4,27 +4,27 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::shape::Shape;
+use super::merged::Merged;
 use super::{Reader, Site, paragraphs, scalars};
 use crate::import::document::{items, members, text};
 use crate::import::model::{Field, Kind, Place, Variant};
 
 impl Reader<'_> {
-    pub(super) fn object(&mut self, shape: &Shape, site: &Site) -> (Kind, Vec<Variant>) {
+    pub(super) fn object(&mut self, merged: &Merged, site: &Site) -> (Kind, Vec<Variant>) {
         let schema =
-            shape.reference.as_ref().map_or_else(|| shape.schema(), |it| json!({ "$ref": it }));
+            merged.reference.as_ref().map_or_else(|| merged.schema(), |it| json!({ "$ref": it }));
         let is_one_way = self.one_way.applies_to(&schema);
-        let rest = &shape["additionalProperties"];
+        let rest = &merged["additionalProperties"];
         let (mut fields, mut closed) = (Vec::new(), *rest == false);
         // The values of a parent type are mostly those of its subtypes, which have more properties.
-        let mut is_open = rest.is_object() || *rest == true || shape.has("patternProperties");
-        if shape.has("discriminator") {
+        let mut is_open = rest.is_object() || *rest == true || merged.has("patternProperties");
+        if merged.has("discriminator") {
             self.note(site, "the properties of subtypes are untyped, in the field `extra`");
         }
-        is_open |= shape.has("discriminator") || !shape.has("properties") && !closed;
-        for name in property_names(shape) {
-            let schema = shape["properties"].get(name).unwrap_or(rest);
-            let property = self.shapes.of(schema);
+        is_open |= merged.has("discriminator") || !merged.has("properties") && !closed;
+        for name in property_names(merged) {
+            let schema = merged["properties"].get(name).unwrap_or(rest);
+            let property = self.merger.of(schema);
             if is_one_way
                 && property[if site.in_request { "readOnly" } else { "writeOnly" }] == true
             {
@@ -35,7 +35,7 @@ impl Reader<'_> {
             let mut field = self.field(name, Place::Json, &property, &site.member(name));
             let is_shared =
                 is_one_way || property["readOnly"] != true && property["writeOnly"] != true;
-            field.required = shape.requires(name) && is_shared;
+            field.required = merged.requires(name) && is_shared;
             let title = Some(text(&schema["title"])).filter(|it| it.len() > 2 * name.len());
             let inherited =
                 property["description"].as_str().filter(|_| property.reference.is_none());
@@ -44,11 +44,11 @@ impl Reader<'_> {
             fields.push(field);
         }
         if is_open {
-            let mut ty = self.map(shape, site);
+            let mut ty = self.map(merged, site);
             ty.remove_rules();
             fields.push(Field::new("extra", Place::Flattened, ty));
         }
-        if scalars::length(shape, "Properties").is_some() {
+        if scalars::length(merged, "Properties").is_some() {
             self.unchecked(site, "the number of properties");
         }
         (
@@ -58,36 +58,42 @@ impl Reader<'_> {
     }
 
     /// Turns a map whose keys are an enum into an object with these properties.
-    pub(super) fn with_listed_keys(&mut self, mut shape: Shape) -> Shape {
-        let keys = self.shapes.of(&shape["propertyNames"]);
-        if keys.has("enum") && !shape.has("properties") {
-            let value = shape.edit().insert("additionalProperties".into(), false.into());
+    pub(super) fn with_listed_keys(&mut self, mut merged: Merged) -> Merged {
+        let keys = self.merger.of(&merged["propertyNames"]);
+        if keys.has("enum") && !merged.has("properties") {
+            let value = merged.edit().insert("additionalProperties".into(), false.into());
             let properties = items(&keys["enum"]).iter().map(|key| (text(key), json!(value)));
-            shape.edit().insert("properties".into(), properties.collect());
-            shape.edit().remove("propertyNames");
+            merged.edit().insert("properties".into(), properties.collect());
+            merged.edit().remove("propertyNames");
         }
-        shape
+        merged
     }
 
     /// Returns a field or parameter with the default and the example of its schema.
-    pub(super) fn field(&mut self, name: &str, place: Place, shape: &Shape, site: &Site) -> Field {
+    pub(super) fn field(
+        &mut self,
+        name: &str,
+        place: Place,
+        merged: &Merged,
+        site: &Site,
+    ) -> Field {
         let is_scalar =
             |value: &&Value| value.is_string() || value.is_number() || value.is_boolean();
-        let example = [&shape["example"], &shape["examples"][0]].into_iter().find(is_scalar);
+        let example = [&merged["example"], &merged["examples"][0]].into_iter().find(is_scalar);
         Field {
             name: if name.is_empty() { "empty" } else { name }.to_owned(),
-            docs: if shape["deprecated"] == true { "Deprecated." } else { "" }.to_owned(),
-            default: shape.has("default").then(|| shape["default"].clone()),
+            docs: if merged["deprecated"] == true { "Deprecated." } else { "" }.to_owned(),
+            default: merged.has("default").then(|| merged["default"].clone()),
             example: example.filter(|_| self.is_service()).cloned(),
-            ..Field::new(name, place, self.shape_type(shape, site))
+            ..Field::new(name, place, self.merged_type(merged, site))
         }
     }
 }
 
 /// Lists the required properties in the document's order, and then the others.
-pub(super) fn property_names(shape: &Shape) -> Vec<&str> {
-    let required = items(&shape["required"]).iter().filter_map(Value::as_str);
-    let allowed = members(&shape["properties"]).filter(|it| *it.1 != false).map(|it| &**it.0);
+pub(super) fn property_names(merged: &Merged) -> Vec<&str> {
+    let required = items(&merged["required"]).iter().filter_map(Value::as_str);
+    let allowed = members(&merged["properties"]).filter(|it| *it.1 != false).map(|it| &**it.0);
     let mut seen = BTreeSet::new();
     required.chain(allowed).filter(|name| seen.insert(*name)).collect()
 }

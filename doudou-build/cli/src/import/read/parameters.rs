@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::merged::Merged;
 use super::objects::property_names;
 use super::operations::Operation;
-use super::shape::Shape;
 use super::{Reader, Site, paragraphs};
 use crate::import::document::{items, text};
 use crate::import::model::{Base, Field, Kind, Method, Place};
@@ -97,25 +97,25 @@ impl<'a> Reader<'a> {
     /// Returns the field for a parameter, or one field for each property of an object.
     pub(super) fn text_fields(&mut self, parameter: Parameter<'_>, site: &Site) -> Vec<Field> {
         let Parameter { name, place, required, options, .. } = parameter;
-        let (mut shape, site) = (self.shapes.of(parameter.schema), &site.member(name));
+        let (mut merged, site) = (self.merger.of(parameter.schema), &site.member(name));
         let docs =
-            options["description"].as_str().unwrap_or(text(&shape["description"])).to_owned();
-        if shape.kind() == "union" && !self.is_scalar(&shape, 0) {
-            let mut variants = self.alternatives(&shape).into_iter().map(|it| it.shape);
+            options["description"].as_str().unwrap_or(text(&merged["description"])).to_owned();
+        if merged.kind() == "union" && !self.is_scalar(&merged, 0) {
+            let mut variants = self.alternatives(&merged).into_iter().map(|it| it.merged);
             if let Some(variant) = variants.find(|it| it.kind() == "array" || it.has("properties"))
             {
                 self.note(site, "a parameter with several types takes only its list or object");
-                shape = variant;
+                merged = variant;
             }
         }
         let is_deep = options["style"] == "deepObject";
-        if shape.kind() == "object" && (is_deep || place == "query" && options["explode"] != false)
+        if merged.kind() == "object" && (is_deep || place == "query" && options["explode"] != false)
         {
-            return self.property_fields(parameter, &shape, site);
+            return self.property_fields(parameter, &merged, site);
         }
-        let item = self.shapes.of(&shape["items"]);
-        let is_list = shape.kind() == "array" && !["path", "cookie"].contains(&place);
-        let value = if is_list { &item } else { &shape };
+        let item = self.merger.of(&merged["items"]);
+        let is_list = merged.kind() == "array" && !["path", "cookie"].contains(&place);
+        let value = if is_list { &item } else { &merged };
         let is_styled = ["label", "matrix"].contains(&text(&options["style"]));
         if is_styled || !self.is_scalar(value, 0) {
             if is_styled || value.kind() != "any" || options["content"].is_object() {
@@ -123,20 +123,20 @@ impl<'a> Reader<'a> {
             }
             self.note_unchecked(value, site);
             let string = json!({"type": "string"});
-            shape = self.shapes.of(&if is_list { json!({ "items": string }) } else { string });
+            merged = self.merger.of(&if is_list { json!({ "items": string }) } else { string });
         }
         if is_list {
             // An absent list is read as empty, so a minimum makes the parameter required.
-            let minimum = shape["minItems"].as_u64().unwrap_or_default();
+            let minimum = merged["minItems"].as_u64().unwrap_or_default();
             if !required && minimum > 1 {
                 self.unchecked(site, "`minItems` of an optional parameter");
             }
-            shape.edit().insert("minItems".into(), (minimum * u64::from(required)).into());
-            shape.reference = None;
+            merged.edit().insert("minItems".into(), (minimum * u64::from(required)).into());
+            merged.reference = None;
         }
         let wire = if is_list && is_deep { format!("{name}[]") } else { name.to_owned() };
         let place = Place::Text(place, parameter.separator().filter(|_| is_list));
-        let mut field = self.field(&wire, place, &shape, site);
+        let mut field = self.field(&wire, place, &merged, site);
         let deprecation = if options["deprecated"] == true { "Deprecated." } else { "" };
         field.docs = paragraphs([&docs, deprecation, &field.docs]);
         (field.required, field.ty.nullable) = (required, false);
@@ -146,22 +146,27 @@ impl<'a> Reader<'a> {
         vec![field]
     }
 
-    fn property_fields(&mut self, object: Parameter<'_>, shape: &Shape, site: &Site) -> Vec<Field> {
+    fn property_fields(
+        &mut self,
+        object: Parameter<'_>,
+        merged: &Merged,
+        site: &Site,
+    ) -> Vec<Field> {
         let mut fields = Vec::new();
-        if !shape.has("properties") || site.depth > MAX_DEPTH {
+        if !merged.has("properties") || site.depth > MAX_DEPTH {
             self.note(site, "parameter left out: its keys aren't fixed");
             return fields;
         }
         let options = &json!({ "style": object.options["style"] });
         let site = Site { depth: site.depth, ..Site::new(site.name.clone(), &site.origin, true) };
-        for key in property_names(shape) {
+        for key in property_names(merged) {
             let name = &if options["style"] == "deepObject" {
                 format!("{}[{key}]", object.name)
             } else {
                 key.to_owned()
             };
             let (schema, required) =
-                (&shape["properties"][key], object.required && shape.requires(key));
+                (&merged["properties"][key], object.required && merged.requires(key));
             fields.extend(
                 self.text_fields(Parameter { name, schema, required, options, ..object }, &site),
             );
@@ -169,10 +174,10 @@ impl<'a> Reader<'a> {
         fields
     }
 
-    pub(super) fn is_scalar(&mut self, shape: &Shape, depth: usize) -> bool {
-        match shape.kind() {
+    pub(super) fn is_scalar(&mut self, merged: &Merged, depth: usize) -> bool {
+        match merged.kind() {
             "union" if depth < MAX_DEPTH => {
-                self.alternatives(shape).iter().all(|it| self.is_scalar(&it.shape, depth + 1))
+                self.alternatives(merged).iter().all(|it| self.is_scalar(&it.merged, depth + 1))
             }
             kind => ["boolean", "integer", "number", "string"].contains(&kind),
         }

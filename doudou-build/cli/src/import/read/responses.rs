@@ -169,7 +169,7 @@ impl<'a> Reader<'a> {
         };
         if is_error
             && content.encoding != Encoding::Json
-            && content.shape.has("properties")
+            && content.merged.has("properties")
             && content.media_types.iter().all(is_json)
         {
             self.note(
@@ -183,10 +183,10 @@ impl<'a> Reader<'a> {
         }
         // Some documents describe the framing of an event, others only its data.
         let is_event = content.media_types == ["text/event-stream"]
-            && ["object", "union"].contains(&content.shape.kind())
-            && content.shape["properties"]["data"].is_null();
+            && ["object", "union"].contains(&content.merged.kind())
+            && content.merged["properties"]["data"].is_null();
         let (place, ty) = if content.encoding == Encoding::Json || is_event && !is_error {
-            let ty = self.shape_type(&content.shape, site);
+            let ty = self.merged_type(&content.merged, site);
             let ty = self.without_rules(ty, site);
             match is_event {
                 true => (content.place("", "text/event-stream"), Base::Events(ty.into()).into()),

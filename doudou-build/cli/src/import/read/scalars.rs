@@ -1,28 +1,12 @@
 //! The types and rules of strings, numbers and booleans.
 
+use doudou_build::tooling::{FORMAT_ALIASES, FORMAT_TYPES};
 use serde_json::Value;
 
-use super::shape::Shape;
+use super::merged::Merged;
 use super::{Reader, Site, pattern};
 use crate::import::document::text;
 use crate::import::model::{ANY, STRING, Type};
-
-const STRING_FORMATS: &[(&str, &str)] = &[
-    ("byte", "doudou_rt::Base64"),
-    ("date", "chrono::NaiveDate"),
-    ("date-time", "chrono::DateTime<chrono::Utc>"),
-    ("date-time-local", "chrono::NaiveDateTime"),
-    ("partial-date-time", "chrono::NaiveDateTime"),
-    ("partial-time", "chrono::NaiveTime"),
-    ("base64", "doudou_rt::Base64"),
-    ("guid", "uuid::Uuid"),
-    ("ip", "std::net::IpAddr"),
-    ("ipv4", "std::net::Ipv4Addr"),
-    ("ipv6", "std::net::Ipv6Addr"),
-    ("time-local", "chrono::NaiveTime"),
-    ("uuid", "uuid::Uuid"),
-    ("uuid4", "uuid::Uuid"),
-];
 
 /// Formats of JSON Schema that have neither a type nor a rule.
 #[rustfmt::skip]
@@ -44,14 +28,14 @@ const INTEGERS: &[(&str, &str, i128, i128)] = &[
 ];
 
 impl Reader<'_> {
-    pub(super) fn scalar(&mut self, shape: &Shape, site: &Site) -> Type {
-        match shape.kind() {
+    pub(super) fn scalar(&mut self, merged: &Merged, site: &Site) -> Type {
+        match merged.kind() {
             "boolean" => Type::plain("bool"),
-            "integer" => integer(shape),
-            "number" => float(shape),
-            "string" => self.string(shape, site),
+            "integer" => integer(merged),
+            "number" => float(merged),
+            "string" => self.string(merged, site),
             "any" => {
-                if shape.has("items") {
+                if merged.has("items") {
                     self.note(site, "any JSON value instead of `items` without a type");
                 }
                 Type::plain(ANY)
@@ -63,18 +47,18 @@ impl Reader<'_> {
         }
     }
 
-    fn string(&mut self, shape: &Shape, site: &Site) -> Type {
-        let mut rules = Vec::from_iter(length(shape, "Length"));
-        if let Some(name) = formatted(shape) {
-            if !rules.is_empty() || shape.has("pattern") {
+    fn string(&mut self, merged: &Merged, site: &Site) -> Type {
+        let mut rules = Vec::from_iter(length(merged, "Length"));
+        if let Some(name) = formatted(merged) {
+            if !rules.is_empty() || merged.has("pattern") {
                 self.unchecked(site, "the length and the pattern of a formatted string");
             }
             return Type::plain(name);
         }
-        if shape["contentEncoding"] == "base64" {
+        if merged["contentEncoding"] == "base64" {
             self.unchecked(site, "`contentEncoding`");
         }
-        match text(&shape["format"]) {
+        match text(&merged["format"]) {
             "email" => rules.push("email".to_owned()),
             "uri" | "url" => rules.push("url".to_owned()),
             format if UNCHECKED_FORMATS.contains(&format) => {
@@ -82,7 +66,7 @@ impl Reader<'_> {
             }
             _ => {}
         }
-        match shape["pattern"].as_str().filter(|_| self.is_service()).map(pattern::literal) {
+        match merged["pattern"].as_str().filter(|_| self.is_service()).map(pattern::literal) {
             Some(Some(literal)) => rules.push(format!("pattern({literal})")),
             Some(None) => self.unchecked(site, "a pattern that the `regex` crate doesn't support"),
             None => {}
@@ -91,9 +75,9 @@ impl Reader<'_> {
     }
 }
 
-fn float(shape: &Shape) -> Type {
+fn float(merged: &Merged) -> Type {
     let (name, limit) =
-        if shape["format"] == "float" { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
+        if merged["format"] == "float" { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
     let ends = [("Minimum", 1.0), ("Maximum", -1.0)].map(|(end, sign)| {
         // garde's ranges are inclusive, so an exclusive bound becomes the next float.
         let inclusive =
@@ -102,33 +86,44 @@ fn float(shape: &Shape) -> Type {
                 bound if name == "f32" => (bound as f32).next_up().into(),
                 bound => bound.next_up(),
             };
-        let tightest = bounds(shape, end).into_iter().map(inclusive).reduce(f64::max);
+        let tightest = bounds(merged, end).into_iter().map(inclusive).reduce(f64::max);
         tightest.map(|it| it * sign).filter(|it| it.abs() < limit)
     });
     Type { rules: Vec::from_iter(rule("range(", ends)), ..Type::plain(name) }
 }
 
 /// Returns the type of a string whose format has one.
-pub(super) fn formatted(shape: &Shape) -> Option<&'static str> {
+pub(super) fn formatted(merged: &Merged) -> Option<&'static str> {
     // Without a pattern, `contentEncoding` doesn't validate: some APIs put it on `data:` URLs.
-    let format = if shape["contentEncoding"] == "base64" && shape.has("pattern") {
+    let format = if merged["contentEncoding"] == "base64" && merged.has("pattern") {
         "byte"
     } else {
-        text(&shape["format"])
+        text(&merged["format"])
     };
     let bare = |format: &str| format.replace(['-', '_'], "").to_lowercase();
-    STRING_FORMATS.iter().find(|it| bare(it.0) == bare(format)).map(|it| it.1)
+    let find = |table: &[(&str, &'static str)], name: &str| {
+        table.iter().find(|it| bare(it.0) == name).map(|it| it.1)
+    };
+    let name = bare(format);
+    let name = find(&FORMAT_ALIASES, &name).map_or(name, bare);
+    match &*name {
+        "datetime" => Some("chrono::DateTime<chrono::Utc>"),
+        "ip" => Some("std::net::IpAddr"),
+        // `Url` would rewrite the text.
+        "uri" => None,
+        _ => find(&FORMAT_TYPES, &name),
+    }
 }
 
 /// Lists the bounds at one end, `Minimum` or `Maximum`, and whether each is exclusive.
-fn bounds<'a>(shape: &'a Shape, end: &str) -> Vec<(&'a Value, bool)> {
+fn bounds<'a>(merged: &'a Merged, end: &str) -> Vec<(&'a Value, bool)> {
     // `exclusiveMinimum` is a flag in OpenAPI 3.0 and a number in 3.1.
-    let exclusive = &shape[&format!("exclusive{end}")];
-    let both = [(&shape[&end.to_lowercase()], *exclusive == true), (exclusive, true)];
+    let exclusive = &merged[&format!("exclusive{end}")];
+    let both = [(&merged[&end.to_lowercase()], *exclusive == true), (exclusive, true)];
     both.into_iter().filter(|(bound, _)| bound.is_number()).collect()
 }
 
-fn integer(shape: &Shape) -> Type {
+fn integer(merged: &Merged) -> Type {
     // With `sign` -1, an upper bound is handled as the lower bound of the negated number.
     let tightest = |end, sign: i8| {
         let inclusive = |(bound, exclusive): (&Value, bool)| {
@@ -136,10 +131,10 @@ fn integer(shape: &Shape) -> Type {
             let exact = bound.as_number().and_then(|it| Some(it.as_i128()? * i128::from(sign)));
             exact.unwrap_or(float.ceil() as i128) + i128::from(exclusive && float.fract() == 0.0)
         };
-        bounds(shape, end).into_iter().map(inclusive).max().map(|it| it * i128::from(sign))
+        bounds(merged, end).into_iter().map(inclusive).max().map(|it| it * i128::from(sign))
     };
     let (min, max) = (tightest("Minimum", 1), tightest("Maximum", -1));
-    let format = if shape["x-go-type"] == "uint64" { "uint64" } else { text(&shape["format"]) };
+    let format = if merged["x-go-type"] == "uint64" { "uint64" } else { text(&merged["format"]) };
     let format = format.replace('-', "");
     let by_range = INTEGERS.iter().find(|it| (Some(it.2), Some(it.3)) == (min, max));
     let found = by_range.or_else(|| INTEGERS.iter().find(|it| it.0 == format));
@@ -150,9 +145,9 @@ fn integer(shape: &Shape) -> Type {
 }
 
 /// Returns the rule for the keywords that end in `Length`, `Items` or `Properties`.
-pub(super) fn length(shape: &Shape, counted: &str) -> Option<String> {
+pub(super) fn length(merged: &Merged, counted: &str) -> Option<String> {
     let [min, max] =
-        ["min", "max"].map(|end| Some(shape[&format!("{end}{counted}")].as_f64()? as u64));
+        ["min", "max"].map(|end| Some(merged[&format!("{end}{counted}")].as_f64()? as u64));
     let start = if counted == "Length" { "length(chars, " } else { "length(" };
     rule(start, [min.filter(|min| *min > 0), max])
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::shape::{LABELS, PROBLEMS, Shape, UNCHECKED};
+use super::merged::{LABELS, Merged, PROBLEMS, UNCHECKED};
 use super::{Reader, Site, paragraphs};
 use crate::import::document::{items, members, reference_name, spelled, text};
 use crate::import::model::{ANY, Base, Field, Kind, Place, Type, Variant};
@@ -30,9 +30,9 @@ pub(super) fn type_name(reference: &str) -> String {
 }
 
 impl Site {
-    /// Returns the site at which a shape is declared: its component, or else this site.
-    pub(super) fn of(&self, shape: &Shape) -> Self {
-        let Some(reference) = &shape.reference else { return self.clone() };
+    /// Returns the site at which a schema is declared: its component, or else this site.
+    pub(super) fn of(&self, merged: &Merged) -> Self {
+        let Some(reference) = &merged.reference else { return self.clone() };
         let site = Self::new(type_name(reference), &reference_name(reference), self.in_request);
         Self { depth: self.depth, ..site }
     }
@@ -40,50 +40,50 @@ impl Site {
 
 impl Reader<'_> {
     pub(super) fn schema_type(&mut self, schema: &Value, site: &Site) -> Type {
-        let shape = self.shapes.of(schema);
-        self.shape_type(&shape, site)
+        let merged = self.merger.of(schema);
+        self.merged_type(&merged, site)
     }
 
-    pub(super) fn shape_type(&mut self, shape: &Shape, site: &Site) -> Type {
-        let site = &site.of(shape);
+    pub(super) fn merged_type(&mut self, merged: &Merged, site: &Site) -> Type {
+        let site = &site.of(merged);
         if site.depth > MAX_DEPTH || self.api.types.len() > MAX_TYPES {
             self.note(site, "any JSON value, because the schema is nested too deeply");
             return Type::plain(ANY);
         }
-        let shape = self.simplified(shape, site);
-        let shape = &self.with_listed_keys(shape);
-        self.note_unchecked(shape, site);
-        let values = items(&shape["enum"]);
-        let mut ty = match shape.kind() {
-            "union" | "null" => self.named(shape, site, ""),
-            "object" if is_struct(shape) => self.named(shape, site, ""),
-            "string" if !values.is_empty() => self.named(shape, site, ""),
+        let merged = self.simplified(merged, site);
+        let merged = &self.with_listed_keys(merged);
+        self.note_unchecked(merged, site);
+        let values = items(&merged["enum"]);
+        let mut ty = match merged.kind() {
+            "union" | "null" => self.named(merged, site, ""),
+            "object" if is_struct(merged) => self.named(merged, site, ""),
+            "string" if !values.is_empty() => self.named(merged, site, ""),
             "integer" | "number" if !values.is_empty() && values.iter().all(Value::is_i64) => {
-                self.named(shape, site, "")
+                self.named(merged, site, "")
             }
             kind => {
                 if !values.is_empty() && (kind, values.len()) != ("boolean", 2) {
                     self.unchecked(site, "an `enum` of values other than strings and integers");
                 }
                 match kind {
-                    "array" => self.list(shape, site),
-                    "object" => self.map(shape, site),
-                    _ => self.scalar(shape, site),
+                    "array" => self.list(merged, site),
+                    "object" => self.map(merged, site),
+                    _ => self.scalar(merged, site),
                 }
             }
         };
         if !self.is_service() {
             ty.remove_rules();
         }
-        if shape.reference.is_some() {
+        if merged.reference.is_some() {
             ty = self.without_rules(ty, site);
         }
-        Type { nullable: shape.null == Some(true) && !ty.is(ANY), ..ty }
+        Type { nullable: merged.null == Some(true) && !ty.is(ANY), ..ty }
     }
 
-    pub(super) fn note_unchecked(&mut self, shape: &Shape, site: &Site) {
-        items(&shape[PROBLEMS]).iter().for_each(|problem| self.note(site, text(problem)));
-        for keyword in UNCHECKED.iter().filter(|it| shape.has(it)) {
+    pub(super) fn note_unchecked(&mut self, merged: &Merged, site: &Site) {
+        items(&merged[PROBLEMS]).iter().for_each(|problem| self.note(site, text(problem)));
+        for keyword in UNCHECKED.iter().filter(|it| merged.has(it)) {
             self.unchecked(site, &format!("`{keyword}`"));
         }
     }
@@ -103,9 +103,9 @@ impl Reader<'_> {
         Base::Named(id).into()
     }
 
-    fn list(&mut self, shape: &Shape, site: &Site) -> Type {
-        let mut tuple = [items(&shape["prefixItems"]), items(&shape["items"])].concat();
-        let (mut bounds, mut schema) = (shape.clone(), shape["items"].clone());
+    fn list(&mut self, merged: &Merged, site: &Site) -> Type {
+        let mut tuple = [items(&merged["prefixItems"]), items(&merged["items"])].concat();
+        let (mut bounds, mut schema) = (merged.clone(), merged["items"].clone());
         if schema == false {
             bounds.edit().entry("maxItems").or_insert(tuple.len().into());
         }
@@ -124,32 +124,34 @@ impl Reader<'_> {
             item = self.without_rules(item, &inner);
         }
         let mut rules = Vec::from_iter(super::scalars::length(&bounds, "Items"));
-        rules
-            .extend((shape["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()));
+        rules.extend(
+            (merged["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()),
+        );
         Type { rules, ..Base::List(item.into()).into() }
     }
 
     /// Returns the map for the members of an object that aren't among its properties.
-    pub(super) fn map(&mut self, shape: &Shape, site: &Site) -> Type {
-        let rest = Some(&shape["additionalProperties"]).filter(|it| it.is_object() || **it == true);
+    pub(super) fn map(&mut self, merged: &Merged, site: &Site) -> Type {
+        let rest =
+            Some(&merged["additionalProperties"]).filter(|it| it.is_object() || **it == true);
         let schemas: Vec<_> =
-            members(&shape["patternProperties"]).map(|it| it.1).chain(rest).collect();
+            members(&merged["patternProperties"]).map(|it| it.1).chain(rest).collect();
         let site = site.part("Value");
         let value = self.schema_type(&json!({ "anyOf": schemas }), &site);
-        let rules = Vec::from_iter(super::scalars::length(shape, "Properties"));
+        let rules = Vec::from_iter(super::scalars::length(merged, "Properties"));
         Type { rules, ..Base::Map(self.without_rules(value, &site).into()).into() }
     }
 
-    /// Declares a struct or enum. `tag` is the property that was removed from the shape, if any.
-    pub(super) fn named(&mut self, shape: &Shape, site: &Site, tag: &str) -> Type {
+    /// Declares a struct or enum. `tag` is the property that was removed from the schema, if any.
+    pub(super) fn named(&mut self, merged: &Merged, site: &Site, tag: &str) -> Type {
         let schema =
-            shape.reference.as_ref().map_or_else(|| shape.schema(), |it| json!({ "$ref": it }));
+            merged.reference.as_ref().map_or_else(|| merged.schema(), |it| json!({ "$ref": it }));
         let is_input = site.in_request && self.one_way.applies_to(&schema);
         let (id, is_new) = self.declare(format!("{} {is_input} {tag} {schema}", site.last), site);
         if is_new {
             let (ty, mut site) = (&mut self.api.types[id], site.clone());
-            if let Some(reference) = &shape.reference {
-                let declared = self.shapes.of(&schema);
+            if let Some(reference) = &merged.reference {
+                let declared = self.merger.of(&schema);
                 // go-swagger and grpc-gateway put the first sentence into the title.
                 let title = Some(text(&declared["title"])).filter(|it| pascal(it) != ty.name);
                 ty.docs = paragraphs(title.into_iter().chain([text(&declared["description"])]));
@@ -162,39 +164,39 @@ impl Reader<'_> {
                 let suffix = if is_input { "Input" } else { "Fields" };
                 ty.second_name = Some(format!("{}{suffix}", ty.name));
             }
-            self.pending.push_back((id, shape.clone(), site));
+            self.pending.push_back((id, merged.clone(), site));
         }
         Base::Named(id).into()
     }
 
     /// Reads the fields and variants of all types that are only declared.
     pub(super) fn define_pending(&mut self) {
-        while let Some((id, shape, site)) = self.pending.pop_front() {
-            let (kind, variants) = match shape.kind() {
-                "union" => self.union(&shape, &site),
-                "object" => self.object(&shape, &site),
+        while let Some((id, merged, site)) = self.pending.pop_front() {
+            let (kind, variants) = match merged.kind() {
+                "union" => self.union(&merged, &site),
+                "object" => self.object(&merged, &site),
                 "null" => {
                     (Kind::Untagged, vec![Variant { name: "Null".into(), ..Variant::default() }])
                 }
-                "string" => (Kind::Strings, values(&shape)),
-                _ => (Kind::Numbers, values(&shape)),
+                "string" => (Kind::Strings, values(&merged)),
+                _ => (Kind::Numbers, values(&merged)),
             };
             (self.api.types[id].kind, self.api.types[id].variants) = (kind, variants);
         }
     }
 }
 
-pub(super) fn is_struct(shape: &Shape) -> bool {
-    shape.has("properties")
-        || shape.has("required")
-        || shape["additionalProperties"] == false && !shape.has("patternProperties")
+pub(super) fn is_struct(merged: &Merged) -> bool {
+    merged.has("properties")
+        || merged.has("required")
+        || merged["additionalProperties"] == false && !merged.has("patternProperties")
 }
 
-fn values(shape: &Shape) -> Vec<Variant> {
+fn values(merged: &Merged) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
-    let distinct = items(&shape["enum"]).iter().map(spelled).filter(|it| seen.insert(it.clone()));
+    let distinct = items(&merged["enum"]).iter().map(spelled).filter(|it| seen.insert(it.clone()));
     let variant = |wire: String| {
-        let label = &shape[LABELS][&wire];
+        let label = &merged[LABELS][&wire];
         let name = label["title"].as_str().unwrap_or(&wire).to_owned();
         Variant { name, docs: text(&label["description"]).to_owned(), wire, fields: Vec::new() }
     };

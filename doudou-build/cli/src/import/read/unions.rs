@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::merged::{Merged, all_of, type_of};
 use super::objects::property_names;
-use super::shape::{Shape, all_of, type_of};
 use super::types::{is_struct, type_name};
 use super::{Reader, Site, scalars};
 use crate::import::document::{items, members, reference_name, spelled, text};
@@ -14,14 +14,14 @@ use crate::import::model::{Field, Kind, Place, Variant};
 
 /// A variant of a union, including the constraints that all variants share.
 pub(super) struct Alternative {
-    pub(super) shape: Shape,
+    pub(super) merged: Merged,
     /// The reference by which the union lists the variant, or an empty text.
     listed: String,
 }
 
 impl Reader<'_> {
     /// Lists the variants of a union, or of a schema with several types.
-    pub(super) fn alternatives(&mut self, union: &Shape) -> Vec<Alternative> {
+    pub(super) fn alternatives(&mut self, union: &Merged) -> Vec<Alternative> {
         let mut shared = union.clone();
         shared.edit().remove("discriminator");
         let Some(listed) = shared.edit().remove("oneOf") else {
@@ -30,63 +30,63 @@ impl Reader<'_> {
                 let fits = |it: &&Value| name == type_of(it) || name == "number" && it.is_number();
                 schema["enum"] = items(&union["enum"]).iter().filter(fits).cloned().collect();
                 schema["type"] = name.clone();
-                Alternative { shape: self.shapes.of(&schema), listed: String::new() }
+                Alternative { merged: self.merger.of(&schema), listed: String::new() }
             };
             let all = items(&union["type"]).iter().map(of_type);
-            return all.filter(|it| it.shape.has("enum") == union.has("enum")).collect();
+            return all.filter(|it| it.merged.has("enum") == union.has("enum")).collect();
         };
         let (shared, mut seen) = (shared.schema(), BTreeSet::new());
         let distinct = items(&listed).iter().filter(|it| seen.insert(it.to_string()));
         let alternative = |schema: &Value| {
-            let (mut shared, own) = (shared.clone(), self.shapes.of(schema));
+            let (mut shared, own) = (shared.clone(), self.merger.of(schema));
             if own.has("type") {
                 shared["type"] = Value::Null;
             }
-            let shape = self.shapes.of(&all_of(schema, &shared));
-            Alternative { shape, listed: text(&schema["$ref"]).to_owned() }
+            let merged = self.merger.of(&all_of(schema, &shared));
+            Alternative { merged, listed: text(&schema["$ref"]).to_owned() }
         };
         distinct.map(alternative).collect()
     }
 
     /// Replaces a union that serde can't decide by a single schema that covers its variants.
-    pub(super) fn simplified(&mut self, shape: &Shape, site: &Site) -> Shape {
-        let mut simple = shape.clone();
-        if shape.kind() != "union" {
+    pub(super) fn simplified(&mut self, merged: &Merged, site: &Site) -> Merged {
+        let mut simple = merged.clone();
+        if merged.kind() != "union" {
             return simple;
         }
         let only_restricts = |variant: &Value| {
-            let variant = self.shapes.of(variant);
+            let variant = self.merger.of(variant);
             ["any", "object"].contains(&variant.kind()) && !variant.has("properties")
         };
-        if shape.has("properties")
-            && shape.has("oneOf")
-            && items(&shape["oneOf"]).iter().all(only_restricts)
+        if merged.has("properties")
+            && merged.has("oneOf")
+            && items(&merged["oneOf"]).iter().all(only_restricts)
         {
             self.unchecked(site, "alternative sets of required properties");
             simple.edit().remove("oneOf");
             return simple;
         }
-        let variants = self.distinct_alternatives(shape, site);
-        if shape.null.is_none() && variants.iter().any(|it| it.shape.null == Some(true)) {
+        let variants = self.distinct_alternatives(merged, site);
+        if merged.null.is_none() && variants.iter().any(|it| it.merged.null == Some(true)) {
             simple.null = Some(true);
         }
-        let any = variants.iter().find(|it| it.shape.kind() == "any");
-        let only = variants.first().filter(|_| variants.len() == 1 && !shape.has("discriminator"));
+        let any = variants.iter().find(|it| it.merged.kind() == "any");
+        let only = variants.first().filter(|_| variants.len() == 1 && !merged.has("discriminator"));
         if let Some(variant) = any.or(only) {
-            simple.keywords = variant.shape.keywords.clone();
+            simple.keywords = variant.merged.keywords.clone();
         }
         simple
     }
 
     /// Merges the variants that differ only in their rules, which run after serde has chosen one.
-    fn distinct_alternatives(&mut self, union: &Shape, site: &Site) -> Vec<Alternative> {
+    fn distinct_alternatives(&mut self, union: &Merged, site: &Site) -> Vec<Alternative> {
         let mut variants = self.alternatives(union);
         for kind in ["string", "integer", "number"] {
-            let is_plain = |Alternative { shape, .. }: &Alternative| {
-                shape.kind() == kind && !shape.has("enum") && scalars::formatted(shape).is_none()
+            let is_plain = |Alternative { merged, .. }: &Alternative| {
+                merged.kind() == kind && !merged.has("enum") && scalars::formatted(merged).is_none()
             };
             let plain: Vec<_> =
-                variants.iter().filter(|it| is_plain(it)).map(|it| &it.shape).collect();
+                variants.iter().filter(|it| is_plain(it)).map(|it| &it.merged).collect();
             if plain.len() < 2 {
                 continue;
             }
@@ -102,15 +102,15 @@ impl Reader<'_> {
             let nullable = plain.iter().any(|it| it.null == Some(true));
             let schema = json!({"type": kind, "nullable": nullable, "pattern": patterns.map(|it| it.join("|"))});
             variants.retain(|it| !is_plain(it));
-            variants.push(Alternative { shape: self.shapes.of(&schema), listed: String::new() });
+            variants.push(Alternative { merged: self.merger.of(&schema), listed: String::new() });
         }
         variants
     }
 
-    pub(super) fn union(&mut self, union: &Shape, site: &Site) -> (Kind, Vec<Variant>) {
+    pub(super) fn union(&mut self, union: &Merged, site: &Site) -> (Kind, Vec<Variant>) {
         let variants = self.distinct_alternatives(union, site);
         let declared = union["discriminator"]["propertyName"].as_str();
-        let shared = variants.first().map(|it| property_names(&it.shape)).unwrap_or_default();
+        let shared = variants.first().map(|it| property_names(&it.merged)).unwrap_or_default();
         for tag in declared.into_iter().chain(shared) {
             let values: Option<Vec<_>> =
                 variants.iter().map(|it| self.tags(union, it, tag)).collect();
@@ -120,8 +120,8 @@ impl Reader<'_> {
             {
                 let pairs = variants.iter().zip(&values);
                 let pairs =
-                    pairs.flat_map(|(it, all)| all.iter().map(move |value| (&it.shape, value)));
-                let variants = pairs.map(|(shape, value)| self.tagged(shape, tag, value, site));
+                    pairs.flat_map(|(it, all)| all.iter().map(move |value| (&it.merged, value)));
+                let variants = pairs.map(|(merged, value)| self.tagged(merged, tag, value, site));
                 return (Kind::Tagged(tag.to_owned()), variants.collect());
             }
         }
@@ -129,15 +129,15 @@ impl Reader<'_> {
     }
 
     /// Returns the values of the property `tag` that select a variant, if it can be a tag.
-    fn tags(&mut self, union: &Shape, variant: &Alternative, tag: &str) -> Option<Vec<String>> {
+    fn tags(&mut self, union: &Merged, variant: &Alternative, tag: &str) -> Option<Vec<String>> {
         let is_declared = union["discriminator"]["propertyName"] == tag;
-        let property = self.shapes.of(&variant.shape["properties"][tag]);
-        if variant.shape.kind() != "object" || !["string", "any"].contains(&property.kind()) {
+        let property = self.merger.of(&variant.merged["properties"][tag]);
+        if variant.merged.kind() != "object" || !["string", "any"].contains(&property.kind()) {
             return None;
         }
         let own: Vec<_> = items(&property["enum"]).iter().map(spelled).collect();
         if !is_declared {
-            return (own.len() == 1 && variant.shape.requires(tag)).then_some(own);
+            return (own.len() == 1 && variant.merged.requires(tag)).then_some(own);
         }
         let name = reference_name(&variant.listed);
         let mapping = members(&union["discriminator"]["mapping"]);
@@ -147,40 +147,40 @@ impl Reader<'_> {
         choices.into_iter().find(|values| !values.is_empty())
     }
 
-    fn tagged(&mut self, shape: &Shape, tag: &str, value: &str, site: &Site) -> Variant {
-        let (mut rest, site) = (shape.clone(), site.member(value));
-        self.note_unchecked(shape, &site.of(shape));
-        let properties = members(&shape["properties"]).filter(|it| it.0 != tag);
-        let required = items(&shape["required"]).iter().filter(|it| *it != tag);
+    fn tagged(&mut self, merged: &Merged, tag: &str, value: &str, site: &Site) -> Variant {
+        let (mut rest, site) = (merged.clone(), site.member(value));
+        self.note_unchecked(merged, &site.of(merged));
+        let properties = members(&merged["properties"]).filter(|it| it.0 != tag);
+        let required = items(&merged["required"]).iter().filter(|it| *it != tag);
         rest.edit()
             .insert("properties".into(), properties.map(|it| (it.0, it.1.clone())).collect());
         rest.edit().insert("required".into(), required.cloned().collect());
         rest.edit().remove("discriminator");
-        let is_inline = shape.reference.is_none() || property_names(&rest).is_empty();
-        let fields = if is_inline && !shape.has("additionalProperties") {
+        let is_inline = merged.reference.is_none() || property_names(&rest).is_empty();
+        let fields = if is_inline && !merged.has("additionalProperties") {
             rest.reference = None;
             self.object(&rest, &site).1.remove(0).fields
         } else {
             vec![Field::new(
                 "",
                 Place::Json,
-                self.named(&rest, &site.part("Fields").of(shape), tag),
+                self.named(&rest, &site.part("Fields").of(merged), tag),
             )]
         };
-        let docs = if is_inline { text(&shape["description"]) } else { "" };
+        let docs = if is_inline { text(&merged["description"]) } else { "" };
         Variant { name: value.to_owned(), wire: value.to_owned(), docs: docs.to_owned(), fields }
     }
 
     fn untagged(&mut self, mut variants: Vec<Alternative>, site: &Site) -> Vec<Variant> {
         // serde takes the first variant that matches, so the more specific ones come first.
-        variants.sort_by_cached_key(|Alternative { shape, .. }| {
-            let required = items(&shape["required"]).len();
-            let generality = match shape.kind() {
-                _ if shape.has("enum") || scalars::formatted(shape).is_some() => 0,
+        variants.sort_by_cached_key(|Alternative { merged, .. }| {
+            let required = items(&merged["required"]).len();
+            let generality = match merged.kind() {
+                _ if merged.has("enum") || scalars::formatted(merged).is_some() => 0,
                 "boolean" | "integer" | "array" => 1,
-                "object" if required > 0 || shape["additionalProperties"] == false => 2,
+                "object" if required > 0 || merged["additionalProperties"] == false => 2,
                 "union" => 3,
-                "object" if is_struct(shape) => 4,
+                "object" if is_struct(merged) => 4,
                 _ => 5,
             };
             (generality, Reverse(required))
@@ -188,20 +188,20 @@ impl Reader<'_> {
         let mut found = Vec::new();
         for (index, variant) in variants.iter().enumerate() {
             let name = self.variant_name(variant);
-            let (mut shape, inner) = (variant.shape.clone(), site.member(&name));
-            let ty = if variants[index + 1..].iter().any(|it| self.hides(&shape, &it.shape)) {
+            let (mut merged, inner) = (variant.merged.clone(), site.member(&name));
+            let ty = if variants[index + 1..].iter().any(|it| self.hides(&merged, &it.merged)) {
                 self.note(
                     site,
                     "variants overlap: the first match is used, with unknown properties in `extra`",
                 );
-                shape.edit().insert("additionalProperties".into(), true.into());
-                self.named(&shape, &inner.of(&shape), "*")
+                merged.edit().insert("additionalProperties".into(), true.into());
+                self.named(&merged, &inner.of(&merged), "*")
             } else {
-                self.shape_type(&shape, &inner)
+                self.merged_type(&merged, &inner)
             };
             let mut ty = self.without_rules(ty, &inner);
             ty.nullable = false;
-            let docs = if shape.reference.is_none() { text(&shape["description"]) } else { "" };
+            let docs = if merged.reference.is_none() { text(&merged["description"]) } else { "" };
             let fields = vec![Field::new("", Place::Json, ty)];
             found.push(Variant { name, docs: docs.to_owned(), fields, wire: String::new() });
         }
@@ -209,7 +209,7 @@ impl Reader<'_> {
     }
 
     /// Whether a value of `later` could be read as `first` and lose properties.
-    fn hides(&mut self, first: &Shape, later: &Shape) -> bool {
+    fn hides(&mut self, first: &Merged, later: &Merged) -> bool {
         if first.kind() != "object" || !is_struct(first) || first.has("additionalProperties") {
             return false;
         }
@@ -218,7 +218,7 @@ impl Reader<'_> {
             || later.kind() == "object" && !is_struct(later);
         let matches = items(&first["required"]).iter().all(|it| other.get(text(it)).is_some());
         let differs = |name: &str| {
-            let [own, other] = [own, other].map(|it| self.shapes.of(&it[name]));
+            let [own, other] = [own, other].map(|it| self.merger.of(&it[name]));
             let shares = items(&own["enum"]).iter().any(|it| items(&other["enum"]).contains(it));
             own.has("enum") && other.has("enum") && !shares
         };
@@ -228,22 +228,22 @@ impl Reader<'_> {
         loses && matches && !required.map(text).chain(defaulted).any(differs)
     }
 
-    fn variant_name(&mut self, Alternative { shape, listed }: &Alternative) -> String {
-        let title = shape["title"].as_str().filter(|it| it.len() <= 40);
-        let reference = Some(listed).filter(|it| !it.is_empty()).or(shape.reference.as_ref());
+    fn variant_name(&mut self, Alternative { merged, listed }: &Alternative) -> String {
+        let title = merged["title"].as_str().filter(|it| it.len() <= 40);
+        let reference = Some(listed).filter(|it| !it.is_empty()).or(merged.reference.as_ref());
         if let Some(name) = reference.map(|it| type_name(it)).or(title.map(str::to_owned)) {
             return name;
         }
-        match shape.kind() {
-            _ if shape.has("enum") => "Known".to_owned(),
-            "string" if scalars::formatted(shape).is_some() && shape.has("format") => {
-                spelled(&shape["format"])
+        match merged.kind() {
+            _ if merged.has("enum") => "Known".to_owned(),
+            "string" if scalars::formatted(merged).is_some() && merged.has("format") => {
+                spelled(&merged["format"])
             }
             "array" => {
-                let item = self.shapes.of(&shape["items"]).reference;
+                let item = self.merger.of(&merged["items"]).reference;
                 item.map(|it| type_name(&it)).unwrap_or_default() + "List"
             }
-            "object" => property_names(shape).first().map_or("Map", |it| it).to_owned(),
+            "object" => property_names(merged).first().map_or("Map", |it| it).to_owned(),
             kind => kind.to_owned(),
         }
     }

@@ -1,0 +1,371 @@
+//! Trait and method attributes for security, documentation and annotations.
+
+use proc_macro2::Span;
+use syn::parse::{Parse, ParseStream, Parser};
+use syn::punctuated::Punctuated;
+use syn::spanned::Spanned;
+use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
+
+use crate::model::names::is_token;
+use crate::model::{Scheme, annotation, closest, ident_text};
+use crate::parse::finding::Finding;
+
+/// The parsed attributes of a trait or method.
+#[derive(Debug, Default, Clone)]
+pub(crate) struct OperationSyntax {
+    /// The accepted schemes; empty for `#[security(none)]`.
+    pub(crate) security: Option<Vec<Scheme>>,
+    /// Whether `none` is among the schemes.
+    pub(crate) has_none: bool,
+    pub(crate) roles: Option<Vec<String>>,
+    /// Span of `#[roles]`.
+    pub(crate) roles_at: Option<Span>,
+    pub(crate) tags: Vec<String>,
+    pub(crate) annotations: Vec<(String, String)>,
+    pub(crate) summary: Option<String>,
+    pub(crate) hidden: bool,
+}
+
+impl OperationSyntax {
+    /// Parses the attributes and appends errors to `findings`.
+    pub(crate) fn read(attributes: &[Attribute], findings: &mut Vec<Finding>) -> Self {
+        let mut parsed = Self::default();
+        for attribute in attributes {
+            let Some(name) = attribute.path().get_ident().map(ToString::to_string) else {
+                continue;
+            };
+            if let Err(finding) = parsed.take(&name, attribute) {
+                findings.push(finding);
+            }
+        }
+        parsed
+    }
+
+    fn take(&mut self, name: &str, attribute: &Attribute) -> Result<(), Finding> {
+        match name {
+            "security" => {
+                let (schemes, has_none) = security(attribute)?;
+                self.has_none = has_none;
+                once(&mut self.security, attribute, schemes)
+            }
+            "roles" => {
+                self.roles_at = Some(attribute.span());
+                once(&mut self.roles, attribute, texts(attribute)?)
+            }
+            "summary" => once(&mut self.summary, attribute, text(attribute)?),
+            "tag" => {
+                self.tags.push(text(attribute)?);
+                Ok(())
+            }
+            "annotation" => {
+                for (key, value) in pairs(attribute)? {
+                    let name = ident_text(&key);
+                    if self.annotations.iter().any(|(known, _)| *known == name) {
+                        let message = format!("`{name}` is given twice");
+                        return Err(Finding::new(key.span(), message, ""));
+                    }
+                    let text = value.value();
+                    if let Some(instead) = annotation::refusal(&name, &text) {
+                        let message = format!("`{name}` is `{text}`, but must be {instead}");
+                        return Err(Finding::new(value.span(), message, ""));
+                    }
+                    self.annotations.push((name, text));
+                }
+                Ok(())
+            }
+            "hidden" => match attribute.meta {
+                Meta::Path(_) => {
+                    self.hidden = true;
+                    Ok(())
+                }
+                _ => Err(Finding::over(attribute, "`#[hidden]` takes no arguments", "")),
+            },
+            _ => Ok(()),
+        }
+    }
+
+    /// Merges a method's attributes with those of its trait, `inherited`.
+    pub(crate) fn within(self, inherited: &Self) -> Self {
+        let mut annotations = inherited.annotations.clone();
+        annotations.retain(|(key, _)| self.annotations.iter().all(|(own, _)| own != key));
+        annotations.extend(self.annotations);
+        Self {
+            has_none: if self.security.is_some() { self.has_none } else { inherited.has_none },
+            security: self.security.or_else(|| inherited.security.clone()),
+            roles: self.roles.or_else(|| inherited.roles.clone()),
+            roles_at: self.roles_at,
+            tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
+            annotations,
+            ..self
+        }
+    }
+
+    /// Rejects `#[roles]` without `#[security]`.
+    pub(crate) fn check(&self, findings: &mut Vec<Finding>) {
+        let open = self.security.as_ref().is_none_or(Vec::is_empty);
+        if let Some(span) = self.roles_at.filter(|_| open) {
+            findings.push(
+                Finding::new(
+                    span,
+                    "`#[roles]` needs `#[security]`: unauthenticated callers have no roles",
+                    "",
+                )
+                .with_help("put `#[security(bearer)]` above it, or on the trait"),
+            );
+        } else if let Some(span) = self.roles_at.filter(|_| self.has_none) {
+            let message = "`#[roles]` can't restrict a method whose authentication is optional";
+            let help = "give it a `#[security]` without `none`, or check the role in the method";
+            findings.push(Finding::new(span, message, "").with_help(help));
+        }
+    }
+}
+
+fn once<T>(place: &mut Option<T>, attribute: &Attribute, value: T) -> Result<(), Finding> {
+    match place.replace(value) {
+        None => Ok(()),
+        Some(_) => Err(Finding::over(attribute, "this is given twice", "")),
+    }
+}
+
+/// Parses the single non-blank string of an attribute such as `#[tag("accounts")]`.
+fn text(attribute: &Attribute) -> Result<String, Finding> {
+    let text = attribute.parse_args::<LitStr>().ok().map(|text| text.value());
+    text.filter(|text| !text.trim().is_empty()).ok_or_else(|| in_quotes(attribute, "a string"))
+}
+
+/// Reads `#[roles("ADMIN", "OPERATOR")]`.
+fn texts(attribute: &Attribute) -> Result<Vec<String>, Finding> {
+    let texts = attribute.parse_args_with(Punctuated::<LitStr, Token![,]>::parse_terminated);
+    let texts: Vec<String> = texts.iter().flatten().map(LitStr::value).collect();
+    let is_valid = !texts.is_empty() && texts.iter().all(|text| !text.trim().is_empty());
+    is_valid.then_some(texts).ok_or_else(|| in_quotes(attribute, "names"))
+}
+
+fn in_quotes(attribute: &Attribute, what: &str) -> Finding {
+    let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
+    Finding::over(attribute, format!("`#[{name}]` takes {what} in quotes"), "")
+        .with_help(format!("write `#[{name}(\"…\")]`"))
+}
+
+/// Reads `#[annotation(key = "value", other = "value")]`.
+fn pairs(attribute: &Attribute) -> Result<Vec<(Ident, LitStr)>, Finding> {
+    struct Pair(Ident, LitStr);
+    impl Parse for Pair {
+        fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
+            let key = input.parse()?;
+            input.parse::<Token![=]>()?;
+            Ok(Self(key, input.parse()?))
+        }
+    }
+    let pairs = attribute.parse_args_with(Punctuated::<Pair, Token![,]>::parse_terminated);
+    match pairs {
+        Ok(pairs) if !pairs.is_empty() => {
+            Ok(pairs.into_iter().map(|Pair(key, value)| (key, value)).collect())
+        }
+        _ => Err(Finding::over(attribute, "`#[annotation]` takes keys with string values", "")
+            .with_help("write `#[annotation(key = \"value\")]`")),
+    }
+}
+
+/// The syntax of one authentication scheme.
+struct SchemeSyntax {
+    name: Ident,
+    key: Option<(Ident, LitStr)>,
+}
+
+impl Parse for SchemeSyntax {
+    fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
+        let name = input.parse()?;
+        let mut key = None;
+        if input.peek(syn::token::Paren) {
+            let content;
+            syn::parenthesized!(content in input);
+            let place = content.parse()?;
+            content.parse::<Token![=]>()?;
+            key = Some((place, content.parse()?));
+            if !content.is_empty() {
+                return Err(content.error("one place"));
+            }
+        }
+        Ok(Self { name, key })
+    }
+}
+
+/// Reads `#[security(basic | bearer | api_key(header = "X-Api-Key"))]`. Also returns whether `none`
+/// is listed.
+fn security(attribute: &Attribute) -> Result<(Vec<Scheme>, bool), Finding> {
+    let form = "write `#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]`, or `#[security(none)]`";
+    let parse = Punctuated::<SchemeSyntax, Token![|]>::parse_separated_nonempty;
+    let tokens = match &attribute.meta {
+        Meta::List(list) => list.tokens.clone(),
+        _ => {
+            return Err(Finding::over(attribute, "`#[security]` takes authentication schemes", "")
+                .with_help(form));
+        }
+    };
+    let written = parse.parse2(tokens).map_err(|error| {
+        Finding::new(error.span(), "this isn't an authentication scheme", "").with_help(form)
+    })?;
+    let is_none = |scheme: &SchemeSyntax| scheme.name == "none" && scheme.key.is_none();
+    let mut schemes = Vec::new();
+    for written in written.iter().filter(|scheme| !is_none(scheme)) {
+        let scheme = scheme(written)?;
+        if schemes.contains(&scheme) {
+            return Err(Finding::new(written.name.span(), "this is given twice", ""));
+        }
+        schemes.push(scheme);
+    }
+    Ok((schemes, written.iter().any(is_none)))
+}
+
+/// Reads the value in `bearer(prefix = "Token")`.
+fn prefixed(text: &LitStr) -> Result<Scheme, Finding> {
+    let prefix = text.value().trim().to_owned();
+    match &*prefix.to_ascii_lowercase() {
+        "bearer" => Ok(Scheme::Bearer),
+        word if !word.is_empty() && word != "basic" && is_token(word) => {
+            Ok(Scheme::Token { prefix })
+        }
+        _ => Err(Finding::new(text.span(), "the prefix must be one word other than `Basic`", "")
+            .with_help("for `Authorization: Token …`, write `bearer(prefix = \"Token\")`")),
+    }
+}
+
+fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> {
+    let text = ident_text(name);
+    match (&*text, key) {
+        ("basic", None) => Ok(Scheme::Basic),
+        ("bearer", None) => Ok(Scheme::Bearer),
+        ("bearer", Some((key, prefix))) if key == "prefix" => prefixed(prefix),
+        ("api_key", Some((place, key))) => {
+            let places = ["header", "query", "cookie"];
+            let written = ident_text(place);
+            let Some(place) = places.into_iter().find(|known| *known == written) else {
+                let finding = Finding::new(
+                    place.span(),
+                    format!("an API key can't be sent in a `{written}`"),
+                    "",
+                );
+                return Err(finding.with_help("write `header`, `query` or `cookie`"));
+            };
+            let name = key.value();
+            if name.is_empty() || (place != "query" && !is_token(&name)) {
+                return Err(Finding::new(
+                    key.span(),
+                    format!("this isn't a valid {place} name"),
+                    "",
+                ));
+            }
+            Ok(Scheme::ApiKey { place, name })
+        }
+        ("api_key", None) => Err(Finding::new(name.span(), "`api_key` needs a location", "")
+            .with_help("write `api_key(header = \"X-Api-Key\")`")),
+        ("basic" | "bearer", Some((place, _))) => Err(Finding::new(
+            place.span(),
+            format!("`{text}` always uses the `Authorization` header"),
+            "",
+        )
+        .with_help(format!(
+            "write `{text}`, or `bearer(prefix = \"Token\")` for another scheme name"
+        ))),
+        ("none", _) => Err(Finding::new(name.span(), "`none` takes no arguments", "")),
+        _ => {
+            let suggestion = closest(&text, ["basic", "bearer", "api_key", "none"]);
+            let finding =
+                Finding::new(name.span(), format!("`{text}` isn't an authentication scheme"), "");
+            Err(finding.with_help(suggestion.map_or_else(
+                || "expected one of `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
+                |suggestion| format!("did you mean `{suggestion}`?"),
+            )))
+        }
+    }
+}
+
+/// Reads `#[limit("10MiB")]` or `#[limit(4096)]`: a number of bytes.
+pub(crate) fn limit(attribute: &Attribute) -> Result<u64, Finding> {
+    let number = attribute.parse_args::<LitInt>().and_then(|number| number.base10_parse::<u64>());
+    let text = attribute.parse_args::<LitStr>().map(|text| text.value());
+    let bytes = number.ok().or_else(|| doudou_text::parse_size(&text.ok()?));
+    bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
+        Finding::over(attribute, "`#[limit]` takes a number of bytes", "")
+            .with_help("write `#[limit(\"10MiB\")]`; the units are B, KiB, MiB, GiB, kB, MB and GB")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(attributes: &str) -> Result<OperationSyntax, String> {
+        let item: syn::ItemTrait = syn::parse_str(&format!("{attributes} trait T {{}}")).unwrap();
+        let mut findings = Vec::new();
+        let parsed = OperationSyntax::read(&item.attrs, &mut findings);
+        parsed.check(&mut findings);
+        match findings.pop() {
+            None => Ok(parsed),
+            Some(finding) => {
+                Err(format!("{}; {}", finding.message, finding.help.unwrap_or_default()))
+            }
+        }
+    }
+
+    #[test]
+    fn security_alternatives_parse_and_invalid_attributes_are_rejected() {
+        let parsed = read("#[security(basic | bearer | api_key(header = \"X-Api-Key\"))]").unwrap();
+        let key = Scheme::ApiKey { place: "header", name: "X-Api-Key".into() };
+        assert_eq!(parsed.security, Some(vec![Scheme::Basic, Scheme::Bearer, key]));
+        assert_eq!(read("#[security(none)]").unwrap().security, Some(Vec::new()));
+        for (wrong, expected) in [
+            ("#[security]", "takes authentication schemes"),
+            ("#[security()]", "isn't an authentication scheme"),
+            ("#[security(baerer)]", "did you mean `bearer`?"),
+            ("#[security(basic | none)] #[roles(\"A\")]", "authentication is optional"),
+            ("#[security(bearer(prefix = \"a b\"))]", "must be one word"),
+            ("#[security(basic | basic)]", "given twice"),
+            ("#[security(basic)] #[security(bearer)]", "given twice"),
+            ("#[security(api_key)]", "`api_key` needs a location"),
+            ("#[security(api_key(body = \"x\"))]", "can't be sent in a `body`"),
+            ("#[security(api_key(header = \"x y\"))]", "valid header name"),
+            ("#[security(bearer(header = \"x\"))]", "always uses the `Authorization` header"),
+            ("#[roles(\"ADMIN\")]", "have no roles"),
+            ("#[security(bearer)] #[roles(ADMIN)]", "takes names in quotes"),
+            ("#[tag]", "takes a string in quotes"),
+            ("#[hidden(true)]", "takes no arguments"),
+            ("#[annotation(a)]", "takes keys with string values"),
+            ("#[annotation(a = \"1\", a = \"2\")]", "`a` is given twice"),
+            ("#[annotation(timeout = \"soon\")]", "must be a duration above zero"),
+            ("#[annotation(idempotent = \"yes\")]", "must be `true` or `false`"),
+        ] {
+            let error = read(wrong).unwrap_err();
+            assert!(error.contains(expected), "{wrong}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_method_overrides_its_trait() {
+        let inherited = read(
+            "#[security(bearer)] #[roles(\"A\")] #[tag(\"t\")] #[annotation(a = \"1\", b = \"2\")]",
+        );
+        let inherited = inherited.unwrap();
+        let own = read("#[annotation(b = \"3\")]").unwrap().within(&inherited);
+        assert_eq!((own.security, own.roles), (Some(vec![Scheme::Bearer]), Some(vec!["A".into()])));
+        assert_eq!(own.tags, ["t"]);
+        assert_eq!(own.annotations, [("a".into(), "1".into()), ("b".into(), "3".into())]);
+        let own = read("#[security(none)] #[tag(\"u\")]").unwrap().within(&inherited);
+        assert_eq!((own.security, own.tags), (Some(Vec::new()), vec!["u".into()]));
+    }
+
+    #[test]
+    fn limits_have_units() {
+        let size = |text: &str| limit(&syn::parse_quote!(#[limit(#text)])).ok();
+        assert_eq!(size("10mib"), Some(10 << 20));
+        assert_eq!(size("10MiB"), Some(10 << 20));
+        assert_eq!(size("3 kB"), Some(3_000));
+        assert_eq!(size("7"), Some(7));
+        for wrong in
+            ["", "MiB", "1.5MiB", "1 parsec", "99999999999999999999", "18446744073709551615GiB"]
+        {
+            assert_eq!(size(wrong), None, "{wrong}");
+        }
+    }
+}

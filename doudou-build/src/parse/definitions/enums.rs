@@ -1,0 +1,154 @@
+//! Enums in serde's four taggings (<https://serde.rs/enum-representations.html>).
+
+use syn::spanned::Spanned;
+
+use crate::model::{Data, Enum, Tagging, TypeId, TypeKind, Variant, ident_text};
+use crate::parse::attributes::serde::{On, SerdeAttributes};
+use crate::parse::cfg;
+use crate::parse::inspect;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::{Deferred, Types};
+
+impl Types<'_> {
+    pub(crate) fn read_enum(
+        &mut self,
+        module: ModuleId,
+        item: &syn::ItemEnum,
+        container: &SerdeAttributes,
+        number: TypeId,
+    ) -> Option<TypeKind> {
+        let tagging = tagging(container);
+        let mut variants = Vec::new();
+        let found = self.modules.diagnostics.len();
+        for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
+            variants.extend(self.read_variant(module, variant, container, &tagging, number));
+        }
+        // All variants were rejected. Do not also report the enum as empty.
+        if variants.is_empty() && self.modules.diagnostics.len() > found {
+            return None;
+        }
+        let closed = container.deny_unknown_fields.is_some();
+        let carries = variants.iter().any(|variant| !matches!(variant.data, Data::None));
+        if let Some(other) = variants.iter().find(|variant| variant.other)
+            && tagging == Tagging::External
+            && carries
+        {
+            let message = "`#[serde(other)]` needs a tag when other variants have data";
+            let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
+            self.report(other.span, message, help);
+        }
+        Some(TypeKind::Enum(Enum::new(tagging, variants, closed, None)))
+    }
+
+    fn read_variant(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        container: &SerdeAttributes,
+        tagging: &Tagging,
+        number: TypeId,
+    ) -> Option<Variant> {
+        let serde = self.read_serde(module, &variant.attrs, On::Variant);
+        self.reject_attributes(module, &variant.attrs, &["schema", "header", "body", "example"]);
+        if serde.skips() {
+            variant.fields.iter().for_each(|field| self.note_skipped(module, field));
+            return None;
+        }
+        if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing) {
+            let message = "a variant can't be skipped in only one direction";
+            let help = "write `skip`, or use separate enums for requests and responses";
+            return self.refuse(module, span, message, Some(help.into()));
+        }
+        let data = match &variant.fields {
+            syn::Fields::Unit => Data::None,
+            syn::Fields::Named(named) => {
+                let named: Vec<_> = named.named.iter().collect();
+                Data::Fields(self.read_fields(module, &named, &of_variant(&serde, container)))
+            }
+            syn::Fields::Unnamed(unnamed) if unnamed.unnamed.len() == 1 => {
+                self.read_variant_value(module, &unnamed.unnamed[0], tagging)?
+            }
+            syn::Fields::Unnamed(unnamed) => {
+                let message = format!("the fields of `{}` have no names", variant.ident);
+                let help = "name them: `Variant { a: …, b: … }`";
+                return self.refuse(module, unnamed.span(), message, Some(help.into()));
+            }
+        };
+        Some(Variant {
+            ident: variant.ident.to_string(),
+            wire: variant_name(variant, &serde, container),
+            aliases: serde.aliases,
+            schema: format!("{}{}", self.defs[number.0].name, ident_text(&variant.ident)),
+            docs: inspect::docs(&variant.attrs),
+            span: self.modules.span(module, variant.ident.span()),
+            other: serde.other,
+            data,
+        })
+    }
+
+    /// Parses the value of a newtype variant.
+    fn read_variant_value(
+        &mut self,
+        module: ModuleId,
+        field: &syn::Field,
+        tagging: &Tagging,
+    ) -> Option<Data> {
+        let serde = self.read_serde(module, &field.attrs, On::Field);
+        self.reject_attributes(module, &field.attrs, &["header", "body", "example"]);
+        let meaningless = [serde.skip_serializing, serde.skip_deserializing, serde.flatten];
+        if let Some(span) = meaningless.into_iter().flatten().next() {
+            let message = "this attribute has no meaning on the value of a variant";
+            return self.refuse(module, span, message, Some("remove it".into()));
+        }
+        let value = self.read_unnamed(module, field, &serde)?;
+        let rules = self.read_rules(module, &field.attrs, &value.ty);
+        if let Some(rule) = rules.all.first() {
+            let message = "a rule on the value of a variant can't be described";
+            let help =
+                "name the value, `Variant { value: … }`, or give it a type that has the rule";
+            self.report(rule.span, message, help);
+        }
+        if rules.dive {
+            self.dives.insert(value.span);
+        }
+        if let Tagging::Internal { tag } = tagging {
+            let at = self.modules.span(module, field.ty.span());
+            self.deferred.push(Deferred::Tagged(value.ty.clone(), tag.clone(), at));
+        }
+        Some(Data::Value(value))
+    }
+}
+
+fn tagging(container: &SerdeAttributes) -> Tagging {
+    let tag = container.tag.as_ref().map(|(tag, _)| tag.clone());
+    let content = container.content.as_ref().map(|(content, _)| content.clone());
+    match (container.untagged, tag, content) {
+        (true, ..) => Tagging::Untagged,
+        (false, Some(tag), Some(content)) => Tagging::Adjacent { tag, content },
+        (false, Some(tag), None) => Tagging::Internal { tag },
+        (false, None, _) => Tagging::External,
+    }
+}
+
+/// Returns the container attributes that apply to a variant's fields.
+pub(crate) fn of_variant(
+    variant: &SerdeAttributes,
+    container: &SerdeAttributes,
+) -> SerdeAttributes {
+    SerdeAttributes {
+        rename_all: variant.rename_all.or(container.rename_all_fields),
+        deny_unknown_fields: container.deny_unknown_fields,
+        skip_none: container.skip_none,
+        ..SerdeAttributes::default()
+    }
+}
+
+pub(crate) fn variant_name(
+    variant: &syn::Variant,
+    serde: &SerdeAttributes,
+    container: &SerdeAttributes,
+) -> String {
+    let name = ident_text(&variant.ident);
+    let renamed = container.rename_all.map_or_else(|| name.clone(), |rule| rule.variant(&name));
+    serde.rename.clone().unwrap_or(renamed)
+}

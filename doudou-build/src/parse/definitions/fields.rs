@@ -1,0 +1,379 @@
+//! Structs and their fields, as serde writes and reads them.
+
+use syn::spanned::Spanned;
+
+use super::presence::{PATCH_MODULES, Presence};
+use super::schema::{Schema, Wire};
+use crate::diagnostics::Diagnostic;
+use crate::model::{
+    Case, Direction, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel,
+};
+use crate::parse::attributes::serde;
+use crate::parse::attributes::serde::{Default, On, SerdeAttributes};
+use crate::parse::cfg;
+use crate::parse::inspect::{self, last_name, types_of};
+use crate::parse::modules::{ModuleId, Resolved};
+use crate::parse::state::{DefaultImpl, DefaultSource, Deferred, Types};
+use crate::parse::types::externs::scalar;
+
+/// Chrono's types. They are strings, but serde reads only one of their many formats.
+const TIMES: [&str; 4] = ["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime"];
+
+impl Types<'_> {
+    pub(crate) fn read_struct(
+        &mut self,
+        module: ModuleId,
+        item: &syn::ItemStruct,
+        container: &SerdeAttributes,
+        number: TypeId,
+    ) -> Option<TypeKind> {
+        if container.transparent {
+            self.origins[number.0].transparent = true;
+            let mut fields = item
+                .fields
+                .iter()
+                .filter(|field| cfg::hold(&field.attrs))
+                .filter(|field| !serde::read(&field.attrs, On::Field, &mut Vec::new()).skips());
+            // Serde reports a wrong number of fields itself.
+            let (Some(field), None) = (fields.next(), fields.next()) else { return None };
+            return self.read_newtype(module, field);
+        }
+        match &item.fields {
+            syn::Fields::Named(named) => {
+                let named: Vec<_> = named.named.iter().collect();
+                self.warn_of_case(module, item, &named, container);
+                let mut fields = self.read_fields(module, &named, container);
+                fields.tag = self.struct_tag(module, item, container);
+                Some(TypeKind::Struct(fields))
+            }
+            syn::Fields::Unnamed(unnamed) if unnamed.unnamed.len() == 1 => {
+                self.read_newtype(module, &unnamed.unnamed[0])
+            }
+            syn::Fields::Unnamed(unnamed) => self.refuse(
+                module,
+                unnamed.span(),
+                format!("the fields of `{}` have no names", item.ident),
+                Some("write a struct with named fields".into()),
+            ),
+            syn::Fields::Unit => self.refuse(
+                module,
+                item.ident.span(),
+                format!("`{}` has no fields", item.ident),
+                Some(format!("write `struct {} {{}}` with braces for an empty object", item.ident)),
+            ),
+        }
+    }
+
+    /// Returns the key and value of a struct's `#[serde(tag)]`.
+    fn struct_tag(
+        &mut self,
+        module: ModuleId,
+        item: &syn::ItemStruct,
+        container: &SerdeAttributes,
+    ) -> Option<(String, String)> {
+        let (tag, _) = container.tag.as_ref()?;
+        if let Some(span) = container.deny_unknown_fields {
+            let message = format!("`{}` would refuse the tag that it writes", item.ident);
+            let help = "remove `deny_unknown_fields` or `tag`";
+            return self.refuse(module, span, message, Some(help.into()));
+        }
+        let name = container.rename.clone().unwrap_or_else(|| ident_text(&item.ident));
+        Some((tag.clone(), name))
+    }
+
+    /// Parses a struct that is serialized as its only field.
+    fn read_newtype(&mut self, module: ModuleId, field: &syn::Field) -> Option<TypeKind> {
+        let serde = self.read_serde(module, &field.attrs, On::Field);
+        self.reject_attributes(module, &field.attrs, &["header", "body", "example"]);
+        if let Some(span) = serde.skip_serializing.or(serde.skip_deserializing).or(serde.flatten) {
+            let message = "this attribute has no meaning on the only field of a type";
+            return self.refuse(module, span, message, Some("remove it".into()));
+        }
+        let inner = self.read_unnamed(module, field, &serde)?;
+        let rules = self.read_rules(module, &field.attrs, &inner.ty);
+        Some(TypeKind::Newtype(inner, rules))
+    }
+
+    /// Warns if a struct's fields are snake case while the service's parameters are lowerCamel.
+    fn warn_of_case(
+        &mut self,
+        module: ModuleId,
+        item: &syn::ItemStruct,
+        fields: &[&syn::Field],
+        container: &SerdeAttributes,
+    ) {
+        if self.options.case != Case::LowerCamel || container.rename_all.is_some() {
+            return;
+        }
+        let drifts = |field: &&&syn::Field| {
+            let name = field.ident.as_ref().map(ident_text).unwrap_or_default();
+            let serde = serde::read(&field.attrs, On::Field, &mut Vec::new());
+            lower_camel(&name) != name
+                && serde.rename.is_none()
+                && serde.flatten.is_none()
+                && !serde.skips()
+        };
+        let Some(ident) = fields.iter().find(drifts).and_then(|field| field.ident.as_ref()) else {
+            return;
+        };
+        let span = self.modules.span(module, ident.span());
+        self.modules.diagnostics.push(
+            Diagnostic::warning(
+                format!("`{ident}` is the name on the wire, while parameters are lowerCamel"),
+                span,
+                format!("expected `{}`", lower_camel(&ident_text(ident))),
+            )
+            .with_help(format!(
+                "put `#[serde(rename_all = \"camelCase\")]` on `{}`, or choose snake case for the whole service with `.case(Case::Snake)`",
+                item.ident
+            )),
+        );
+    }
+
+    /// Parses the fields of a struct or variant. `container` holds its serde attributes.
+    pub(crate) fn read_fields(
+        &mut self,
+        module: ModuleId,
+        fields: &[&syn::Field],
+        container: &SerdeAttributes,
+    ) -> Fields {
+        let kept = fields.iter().filter(|field| cfg::hold(&field.attrs));
+        let fields = kept.filter_map(|field| self.read_field(module, field, container));
+        Fields {
+            fields: fields.collect(),
+            closed: container.deny_unknown_fields.is_some(),
+            tag: None,
+        }
+    }
+
+    fn read_field(
+        &mut self,
+        module: ModuleId,
+        field: &syn::Field,
+        container: &SerdeAttributes,
+    ) -> Option<Field> {
+        let ident = field.ident.as_ref()?;
+        let serde = self.read_serde(module, &field.attrs, On::Field);
+        self.reject_attributes(module, &field.attrs, &["header", "body"]);
+        if serde.skips() {
+            self.note_skipped(module, field);
+            return None;
+        }
+        let schema = self.read_schema(module, &field.attrs)?;
+        let mut ty = self.read_wire(module, field, &serde, &schema)?;
+        ty.never_null = schema.never_null.is_some();
+        let name = ident_text(ident);
+        let span = self.modules.span(module, ident.span());
+        let default = serde.default.as_ref().or(container.default.as_ref());
+        // `as = "Option<…>"` on another type allows `null`, but not a missing key.
+        let is_option =
+            matches!(ty.ty, Type::Option(_)) && !(ty.is_declared && ty.wrappers.is_empty());
+        let may_be_absent = is_option && (serde.deserializer.is_none() || serde.implied_default);
+        let always = field.attrs.iter().any(|it| it.path().is_ident("serialize_always"));
+        let skip_none = container
+            .skip_none
+            .filter(|_| is_option && !always && !ty.is_maybe())
+            .map(|_| ident.span());
+        if let Some(at) = serde.skip_serializing_if.or(skip_none)
+            && !may_be_absent
+            && default.is_none()
+            && serde.skip_deserializing.is_none()
+            && serde.flatten.is_none()
+        {
+            let message = format!(
+                "`{name}` may be omitted when serialized, but is required when deserialized"
+            );
+            let help = "add `#[serde(default)]` to the field";
+            if serde.skip_serializing_if.is_some() && !(is_option && serde.has_adapter) {
+                return self.refuse(module, at, message, Some(help.into()));
+            }
+            self.tolerate(module, at, message, help);
+        }
+        let presence = Presence {
+            has_default: default.is_some() || serde.implied_default,
+            is_skipped: serde
+                .skip_serializing_if
+                .or(skip_none)
+                .or(serde.skip_serializing)
+                .is_some(),
+        };
+        self.check_three_states(&ty, &serde, presence);
+        self.check_restrictions(module, &ty, &schema, &serde, presence)?;
+        if let Some(at) = serde.flatten {
+            if container.deny_unknown_fields.is_some() {
+                let message = "serde doesn't support `flatten` together with `deny_unknown_fields`";
+                let help = "remove `deny_unknown_fields`, or don't flatten";
+                return self.refuse(module, at, message, Some(help.into()));
+            }
+            let span = self.modules.span(module, at);
+            self.deferred.push(Deferred::Flatten(ty.ty.clone(), span));
+        } else if !ty.is_declared
+            && let Some(source) = self.default_source(module, &serde, container, &ty.ty)
+        {
+            self.defaults.insert(span, source);
+        }
+        let renamed = container.rename_all.map_or_else(|| name.clone(), |rule| rule.field(&name));
+        let rules = self.read_rules(module, &field.attrs, &ty.ty);
+        self.check_maybe_rules(&ty, &rules);
+        Some(Field {
+            wire: serde.rename.unwrap_or(renamed),
+            ident: ident.to_string(),
+            docs: inspect::docs(&field.attrs),
+            span,
+            required: serde.flatten.is_none()
+                && ((!may_be_absent && default.is_none() && serde.skip_deserializing.is_none())
+                    || schema.required.is_some()
+                    || rules.is_required()),
+            write_only: serde.skip_serializing.is_some(),
+            always_written: serde
+                .skip_serializing_if
+                .or(skip_none)
+                .or(serde.skip_serializing)
+                .is_none(),
+            read_only: serde.skip_deserializing.is_some(),
+            deprecated: inspect::is_deprecated(&field.attrs),
+            flatten: serde.flatten.is_some(),
+            aliases: serde.aliases,
+            default: None,
+            example: self.read_example(module, &field.attrs),
+            rules,
+            name,
+            ty,
+        })
+    }
+
+    /// Returns the source of a field's default value.
+    fn default_source(
+        &mut self,
+        module: ModuleId,
+        serde: &SerdeAttributes,
+        container: &SerdeAttributes,
+        ty: &Type,
+    ) -> Option<DefaultSource> {
+        match (&serde.default, &container.default) {
+            (Some(Default::Type), _) => Some(DefaultSource::Type(ty.clone())),
+            (Some(Default::Function(function)), _) => {
+                self.function_body(module, function).map(|(module, body)| {
+                    DefaultSource::Expression(ty.clone(), module, Box::new(body))
+                })
+            }
+            // A struct's default equals its fields' defaults only if it is derived.
+            (None, Some(Default::Type)) => {
+                let origin = self.current.map(|current| &self.origins[current.0]);
+                origin
+                    .is_some_and(|origin| matches!(origin.default, DefaultImpl::Derived))
+                    .then(|| DefaultSource::Type(ty.clone()))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the wire type of the only field of a newtype or variant.
+    pub(crate) fn read_unnamed(
+        &mut self,
+        module: ModuleId,
+        field: &syn::Field,
+        serde: &SerdeAttributes,
+    ) -> Option<TypeRef> {
+        let schema = self.read_value_schema(module, &field.attrs)?;
+        let ty = self.read_wire(module, field, serde, &schema)?;
+        self.check_maybe(ty, 0)
+    }
+
+    /// Returns a field's wire type: its own type, or the one that `#[schema]` declares.
+    fn read_wire(
+        &mut self,
+        module: ModuleId,
+        field: &syn::Field,
+        serde: &SerdeAttributes,
+        schema: &Schema,
+    ) -> Option<TypeRef> {
+        let ty = &field.ty;
+        match (serde.custom_format(), &schema.wire) {
+            (None, None) => self.read_field_type(module, ty),
+            (None, Some((Wire::Keywords(_), span))) => {
+                let message =
+                    "these keys of `#[schema]` are only for fields with a custom serializer";
+                let help = "remove them, or describe the type with `#[schema(as = \"…\")]`";
+                self.refuse(module, *span, message, Some(help.into()))
+            }
+            (_, Some((wire, _))) => {
+                let rust = quote::quote!(#ty).to_string();
+                let mut read = self.read_declared(module, wire, rust, ty.span())?;
+                let own = json_type(ty);
+                let declared = match wire {
+                    Wire::Keywords(declared) => declared.kind.or(Some("any")),
+                    Wire::As(declared) => json_type(declared),
+                };
+                read.changes_type = declared.zip(own).filter(|(a, b)| a != b).map(Into::into);
+                read.only_in = match (serde.serializer, serde.deserializer) {
+                    // A function that keeps the JSON type, such as trimming, needs no counterpart.
+                    _ if own.is_some() && read.changes_type.is_none() && !is_time(ty) => None,
+                    (Some(_), None) => Some(Direction::Response),
+                    (None, Some(_)) => Some(Direction::Request),
+                    _ => None,
+                };
+                read.wrappers = self.optional_layers(module, ty);
+                if !read.wrappers.is_empty() && !matches!(read.ty, Type::Option(_)) {
+                    read.ty = Type::Option(Box::new(read.ty));
+                }
+                self.check_maybe(read, 1)
+            }
+            (Some(span), None) => match self.serde_module(module, serde).as_deref() {
+                Some("doudou_rt::base64") => self.read_base64(module, ty),
+                Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
+                _ => {
+                    let message = "the schema of a field with a custom serializer is unknown";
+                    let mut help = "declare it on the field: `#[schema(as = \"String\")]`, with `#[derive(doudou_rt::Schema)]` on the type".to_owned();
+                    if self.optional_layers(module, ty).len() == 2 {
+                        help = format!("{}; or {help}", super::presence::PATCH);
+                    }
+                    if !serde.has_adapter {
+                        return self.refuse(module, span, message, Some(help));
+                    }
+                    // The document then shows the Rust type, but requests aren't held to it.
+                    self.tolerate(module, span, message, help);
+                    let previous = std::mem::replace(&mut self.is_adapted, true);
+                    let read = self.read_field_type(module, ty);
+                    self.is_adapted = previous;
+                    Some(TypeRef { is_declared: true, ..read? })
+                }
+            },
+        }
+    }
+
+    /// Returns the full path of the module in `with`, if it is in another crate.
+    fn serde_module(&mut self, module: ModuleId, serde: &SerdeAttributes) -> Option<String> {
+        let path = serde.with.as_ref()?.split("::").map(|part| part.trim().to_owned());
+        match self.modules.resolve(module, &path.collect::<Vec<_>>())? {
+            Resolved::Extern(full) => Some(full.join("::")),
+            Resolved::Item(_) => None,
+        }
+    }
+}
+
+/// Returns the JSON type that serde uses for a well-known type or an `Option` of one.
+fn json_type(ty: &syn::Type) -> Option<&'static str> {
+    let syn::Type::Path(ty) = ty else { return None };
+    match &*last_name(&ty.path) {
+        "Option" => json_type(types_of(&ty.path).first()?),
+        "Vec" | "VecDeque" | "HashSet" | "BTreeSet" => Some("array"),
+        "HashMap" | "BTreeMap" | "Duration" => Some("object"),
+        "Uuid" | "Url" => Some("string"),
+        name if TIMES.contains(&name) => Some("string"),
+        name => scalar(name).map(|ty| match ty {
+            Type::Bool => "boolean",
+            Type::Integer(_) => "integer",
+            Type::Float(_) => "number",
+            _ => "string",
+        }),
+    }
+}
+
+fn is_time(ty: &syn::Type) -> bool {
+    let syn::Type::Path(ty) = ty else { return false };
+    match &*last_name(&ty.path) {
+        "Option" => types_of(&ty.path).first().is_some_and(|inner| is_time(inner)),
+        name => TIMES.contains(&name),
+    }
+}

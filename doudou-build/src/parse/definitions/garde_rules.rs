@@ -1,0 +1,286 @@
+//! Converts garde's rules to those of the model.
+
+use proc_macro2::TokenStream;
+use serde_json::{Number, Value};
+use syn::ext::IdentExt;
+use syn::parse::Parser;
+use syn::spanned::Spanned;
+use syn::{Attribute, Expr};
+
+use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, closest};
+use crate::parse::attributes::garde::{RuleSyntax, parse_bounds, parse_rules};
+use crate::parse::attributes::pattern;
+use crate::parse::finding::Finding;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+/// The rule names, for spelling suggestions.
+const RULES: [&str; 25] = [
+    "adapt",
+    "alphanumeric",
+    "ascii",
+    "code",
+    "contains",
+    "credit_card",
+    "custom",
+    "dive",
+    "email",
+    "if",
+    "inner",
+    "ip",
+    "ipv4",
+    "ipv6",
+    "length",
+    "matches",
+    "pattern",
+    "phone_number",
+    "prefix",
+    "range",
+    "rename",
+    "required",
+    "skip",
+    "suffix",
+    "url",
+];
+
+impl Types<'_> {
+    /// Parses the rules of a field or parameter and reports syntax errors.
+    pub(crate) fn read_rules(
+        &mut self,
+        module: ModuleId,
+        attributes: &[Attribute],
+        ty: &Type,
+    ) -> Rules {
+        let mut rules = Rules::default();
+        for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("garde")) {
+            match attribute.parse_args_with(parse_rules) {
+                Ok(written) => self.add_rules(module, written, ty, &mut rules),
+                Err(error) => {
+                    let finding = Finding::new(error.span(), "this isn't a garde rule", "")
+                        .with_help("write `#[garde(length(chars, min = 1))]`");
+                    self.modules.found(module, finding, Reporter::Build);
+                }
+            }
+        }
+        rules
+    }
+
+    fn add_rules(
+        &mut self,
+        module: ModuleId,
+        written: Vec<RuleSyntax>,
+        ty: &Type,
+        rules: &mut Rules,
+    ) {
+        // An adapter can redefine any rule, so adapted rules have no known schema.
+        let adapted = written.iter().any(|written| written.name == "adapt");
+        for written in written {
+            let name = written.name.unraw().to_string();
+            match &*name {
+                "skip" | "adapt" | "rename" | "code" => continue,
+                "dive" => {
+                    rules.dive = true;
+                    continue;
+                }
+                _ => {}
+            }
+            let span = written.name.span();
+            let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
+            if !adapted && is_unsatisfiable(&kind) {
+                let message = "no value satisfies this rule: `min` is greater than `max`";
+                self.tolerate(module, span, message, "swap the bounds");
+            }
+            rules.all.push(Rule {
+                kind: if adapted { RuleKind::Other } else { kind },
+                arguments: spell(&written.arguments),
+                span: self.modules.span(module, span),
+                name,
+            });
+        }
+    }
+
+    fn read_rule(
+        &mut self,
+        module: ModuleId,
+        name: &str,
+        written: &RuleSyntax,
+        ty: &Type,
+    ) -> Option<RuleKind> {
+        let held = ty.without_option();
+        let text = |this: &mut Self| this.read_text(module, &written.arguments);
+        Some(match name {
+            "required" => RuleKind::Required,
+            "ascii" => RuleKind::Ascii,
+            "email" => RuleKind::Format("email"),
+            "url" => RuleKind::Format("uri"),
+            "ip" => RuleKind::Format("ip"),
+            "ipv4" => RuleKind::Format("ipv4"),
+            "ipv6" => RuleKind::Format("ipv6"),
+            "contains" => text(self).map_or(RuleKind::Other, RuleKind::Contains),
+            "prefix" => text(self).map_or(RuleKind::Other, RuleKind::Prefix),
+            "suffix" => text(self).map_or(RuleKind::Other, RuleKind::Suffix),
+            "pattern" => self.read_pattern(module, written),
+            "length" => self.read_length_rule(module, written, held),
+            "range" => self.read_range(module, written),
+            "inner" => {
+                let parsed = parse_rules.parse2(written.arguments.clone());
+                let Ok(inner) = parsed else { return Some(RuleKind::Other) };
+                let mut rules = Rules::default();
+                self.add_rules(module, inner, ty.item(), &mut rules);
+                RuleKind::Inner(rules.all)
+            }
+            "alphanumeric" => RuleKind::Alphanumeric,
+            // No JSON Schema equivalent.
+            "custom" | "matches" | "credit_card" | "phone_number" | "if" => RuleKind::Other,
+            _ => {
+                let span = written.name.span();
+                let mut finding = Finding::new(span, format!("garde has no rule `{name}`"), "");
+                if let Some(suggestion) = closest(name, RULES) {
+                    finding = finding.with_help(format!("did you mean `{suggestion}`?"));
+                }
+                self.modules.found(module, finding, Reporter::Build);
+                return None;
+            }
+        })
+    }
+
+    fn read_length_rule(&mut self, module: ModuleId, written: &RuleSyntax, ty: &Type) -> RuleKind {
+        let Some(arguments) = self.read_bounds(module, written, Value::is_u64) else {
+            return RuleKind::Other;
+        };
+        let is_text = matches!(ty, Type::String);
+        let unit = match (arguments.mode.as_deref(), ty) {
+            (Some("chars"), _) => LengthUnit::Chars,
+            (Some("bytes"), _) => LengthUnit::Other("bytes"),
+            (Some("graphemes"), _) => LengthUnit::Other("graphemes"),
+            (Some("utf16"), _) => LengthUnit::Other("UTF-16 units"),
+            (_, Type::List(..) | Type::Map(..)) => LengthUnit::Items,
+            (_, Type::String) => LengthUnit::Other("bytes"),
+            _ => return RuleKind::Other,
+        };
+        if is_text && matches!(unit, LengthUnit::Other(_)) {
+            let LengthUnit::Other(counted) = unit else { return RuleKind::Other };
+            let span = self.modules.span(module, written.name.span());
+            self.modules.diagnostics.push(
+                Diagnostic::warning(
+                    format!("this counts {counted}, which JSON Schema can't express"),
+                    span,
+                    "",
+                )
+                .with_help("write `length(chars, …)`: JSON Schema counts characters"),
+            );
+        }
+        let whole = |value: Option<Value>| value.and_then(|value| value.as_u64());
+        let (min, max) = (whole(arguments.min), whole(arguments.max));
+        RuleKind::Length { unit, min, max }
+    }
+
+    fn read_range(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
+        let number = |value: Option<Value>| -> Option<Number> {
+            value.and_then(|value| value.as_number().cloned())
+        };
+        self.read_bounds(module, written, Value::is_number).map_or(RuleKind::Other, |bounds| {
+            RuleKind::Range { min: number(bounds.min), max: number(bounds.max) }
+        })
+    }
+
+    /// Parses `chars, min = 1, max = MAX`. Returns `None` if a bound cannot be evaluated.
+    fn read_bounds(
+        &mut self,
+        module: ModuleId,
+        written: &RuleSyntax,
+        is_bound: fn(&Value) -> bool,
+    ) -> Option<Bounds> {
+        let mut bounds = Bounds::default();
+        let parsed = parse_bounds.parse2(written.arguments.clone()).ok()?;
+        for (name, value) in parsed {
+            let Some(value) = value else {
+                if !["simple", "bytes", "chars", "graphemes", "utf16"].contains(&&*name) {
+                    let help = "write `chars`, `bytes`, `graphemes` or `utf16`, or omit it";
+                    self.ignore_argument(module, written, &name, help)?;
+                }
+                bounds.mode = Some(name);
+                continue;
+            };
+            let value = Some(self.constant(module, &value)?).filter(is_bound);
+            if value.is_none() {
+                let help = "write a number; a length is whole and not negative";
+                self.ignore_argument(module, written, &name, help)?;
+            }
+            match &*name {
+                "min" => bounds.min = value,
+                "max" => bounds.max = value,
+                "equal" => (bounds.min, bounds.max) = (value.clone(), value),
+                _ => return None,
+            }
+        }
+        Some(bounds)
+    }
+
+    /// Warns of an invalid argument of a rule on a parameter. Returns `None` for a field, whose
+    /// rules garde reads itself.
+    fn ignore_argument(
+        &mut self,
+        module: ModuleId,
+        rule: &RuleSyntax,
+        name: &str,
+        help: &str,
+    ) -> Option<()> {
+        let message = format!("`{name}` of this `{}` is invalid and has no effect", rule.name);
+        self.in_signature.then(|| self.tolerate(module, rule.name.span(), message, help))
+    }
+
+    fn read_pattern(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
+        let Ok(literal) = syn::parse2::<syn::LitStr>(written.arguments.clone()) else {
+            return RuleKind::Pattern(None);
+        };
+        match pattern::to_ecma(&literal.value()) {
+            Ok(pattern) => RuleKind::Pattern(Some(pattern)),
+            Err((what, instead)) => {
+                let span = self.modules.span(module, literal.span());
+                let message = format!(
+                    "`{what}` means something else in JavaScript's regular expressions: the pattern appears only in the description"
+                );
+                let warning = Diagnostic::warning(message, span, "");
+                self.modules.diagnostics.push(match instead {
+                    Some(instead) => warning.with_help(format!("write `{instead}`")),
+                    None => warning,
+                });
+                RuleKind::Pattern(None)
+            }
+        }
+    }
+
+    /// Evaluates a string literal or constant.
+    fn read_text(&mut self, module: ModuleId, arguments: &TokenStream) -> Option<String> {
+        let expression: Expr = syn::parse2(arguments.clone()).ok()?;
+        match self.constant(module, &expression)? {
+            Value::String(text) => Some(text),
+            _ => None,
+        }
+    }
+}
+
+/// The arguments of `length` or `range`.
+#[derive(Default)]
+struct Bounds {
+    mode: Option<String>,
+    min: Option<Value>,
+    max: Option<Value>,
+}
+
+/// Whether a rule's minimum exceeds its maximum.
+fn is_unsatisfiable(kind: &RuleKind) -> bool {
+    match kind {
+        RuleKind::Length { min: Some(min), max: Some(max), .. } => min > max,
+        RuleKind::Range { min: Some(min), max: Some(max) } => min.as_f64() > max.as_f64(),
+        _ => false,
+    }
+}
+
+/// Returns the source text of the tokens on one line.
+fn spell(tokens: &TokenStream) -> String {
+    let written = tokens.span().source_text().filter(|text| !text.contains('\n'));
+    written.unwrap_or_else(|| tokens.to_string())
+}

@@ -1,0 +1,151 @@
+//! Parser for `#[schema(…)]`, which describes what the generator can't derive from a Rust type.
+
+use proc_macro2::Span;
+use syn::meta::ParseNestedMeta;
+use syn::spanned::Spanned;
+use syn::{Attribute, LitBool, LitStr, Token};
+
+use crate::diagnostics::Reporter;
+use crate::model::{ExternType, Type, TypeRef, closest};
+use crate::parse::finding::Finding;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+const KEYS: [&str; 6] = ["as", "type", "format", "pattern", "nullable", "required"];
+
+/// The `#[schema]` attributes of a field or type.
+#[derive(Default)]
+pub(crate) struct Schema {
+    /// The declared wire type, with the span of its attribute.
+    pub(crate) wire: Option<(Wire, Span)>,
+    /// Span of `nullable = false`.
+    pub(crate) never_null: Option<Span>,
+    /// Span of `required`.
+    pub(crate) required: Option<Span>,
+}
+
+/// A declared wire type.
+pub(crate) enum Wire {
+    /// `as = "…"`: a Rust type with the same JSON.
+    As(Box<syn::Type>),
+    /// `type`, `format` and `pattern`.
+    Keywords(ExternType),
+}
+
+impl Types<'_> {
+    /// Parses the `#[schema]` attributes of a named field. Returns `None` after reporting an error.
+    pub(crate) fn read_schema(&mut self, module: ModuleId, attrs: &[Attribute]) -> Option<Schema> {
+        read(attrs).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+    }
+
+    /// Parses the `#[schema]` attributes of a type or unnamed field, which can't be absent.
+    pub(crate) fn read_value_schema(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+    ) -> Option<Schema> {
+        let schema = self.read_schema(module, attrs)?;
+        let Some(span) = schema.never_null.or(schema.required) else { return Some(schema) };
+        let message = "`nullable` and `required` apply only to named fields";
+        self.refuse(module, span, message, Some("remove it".into()))
+    }
+
+    /// Resolves a declared wire type. `span` is that of the Rust type that it describes.
+    pub(crate) fn read_declared(
+        &mut self,
+        module: ModuleId,
+        wire: &Wire,
+        rust: String,
+        span: Span,
+    ) -> Option<TypeRef> {
+        let ty = match wire {
+            Wire::As(ty) => self.read_part(module, ty)?.ty,
+            Wire::Keywords(ty) => Type::Extern(ty.clone()),
+        };
+        let span = self.modules.span(module, span);
+        Some(TypeRef { is_declared: true, ..TypeRef::new(ty, rust, span) })
+    }
+}
+
+fn read(attributes: &[Attribute]) -> Result<Schema, Finding> {
+    let mut schema = Schema::default();
+    for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("schema")) {
+        let (mut wrong, mut is_empty) = (None, true);
+        let parsed = attribute.parse_nested_meta(|meta| {
+            is_empty = false;
+            wrong = read_key(&meta, attribute.span(), &mut schema)?;
+            if wrong.is_some() { Err(meta.error("")) } else { Ok(()) }
+        });
+        if parsed.is_err() {
+            return Err(wrong.unwrap_or_else(|| {
+                Finding::over(attribute, "`#[schema]` has an invalid value", "").with_help(
+                    "write `as = \"Vec<String>\"`, `type = \"string\", format = \"date\"`, \
+                     `nullable = false` or `required`",
+                )
+            }));
+        }
+        if is_empty {
+            schema.wire.get_or_insert((Wire::Keywords(ExternType::any()), attribute.span()));
+        }
+    }
+    Ok(schema)
+}
+
+/// Parses one key. Returns a finding if its syntax is valid but its meaning isn't.
+fn read_key(
+    meta: &ParseNestedMeta<'_>,
+    attribute: Span,
+    schema: &mut Schema,
+) -> syn::Result<Option<Finding>> {
+    let name = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
+    let span = meta.path.span();
+    let wrong = |span, message: String, help: String| {
+        Ok(Some(Finding::new(span, message, "").with_help(help)))
+    };
+    let twice = || {
+        let help = "write either `as`, or `type`, `format` and `pattern`";
+        wrong(span, "the wire type is declared twice".into(), help.into())
+    };
+    let flag = || -> syn::Result<bool> {
+        Ok(!meta.input.peek(Token![=]) || meta.value()?.parse::<LitBool>()?.value)
+    };
+    match &*name {
+        "nullable" if !flag()? => schema.never_null = Some(span),
+        "required" if flag()? => schema.required = Some(span),
+        "nullable" | "required" => {
+            let help = "an `Option` is nullable and optional; `nullable = false` or `required` \
+                        restricts it";
+            return wrong(span, format!("this value of `{name}` has no effect"), help.into());
+        }
+        "as" if schema.wire.is_some() => return twice(),
+        "as" => {
+            let ty = meta.value()?.parse::<LitStr>()?.parse()?;
+            schema.wire = Some((Wire::As(ty), attribute));
+        }
+        "type" | "format" | "pattern" => {
+            let any = (Wire::Keywords(ExternType::any()), attribute);
+            let (Wire::Keywords(declared), _) = schema.wire.get_or_insert(any) else {
+                return twice();
+            };
+            let text: LitStr = meta.value()?.parse()?;
+            let value = text.value();
+            match (&*name, ExternType::KINDS.into_iter().find(|kind| *kind == value)) {
+                ("type", None) => {
+                    let help = format!("expected one of `{}`", ExternType::KINDS.join("`, `"));
+                    return wrong(text.span(), format!("`{value}` isn't a JSON Schema type"), help);
+                }
+                ("type", kind) => declared.kind = kind,
+                ("format", _) => declared.format = Some(value),
+                _ => declared.pattern = Some(value),
+            }
+        }
+        _ => {
+            let help = match closest(&name, KEYS) {
+                Some(suggestion) => format!("did you mean `{suggestion}`?"),
+                None => format!("expected one of `{}`", KEYS.join("`, `")),
+            };
+            return wrong(span, format!("`#[schema]` has no `{name}`"), help);
+        }
+    }
+    Ok(None)
+}

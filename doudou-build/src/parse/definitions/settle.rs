@@ -1,0 +1,503 @@
+//! Checks that run after the bodies of all referenced types are parsed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::types::{is_json_number, is_text};
+use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph};
+use crate::parse::modules::ModuleId;
+use crate::parse::state::{Deferred, Types};
+
+/// Maximum number of fields in a struct, including flattened ones.
+const MAX_FIELDS: usize = 2_000;
+
+/// Maximum nesting depth of flattened structs.
+const MAX_FLATTEN_DEPTH: usize = 16;
+
+impl Types<'_> {
+    /// Parses a type in a method signature and all types it contains. Returns `None` after
+    /// reporting an error.
+    pub(crate) fn read(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let read = self.read_any(module, ty);
+        self.settle();
+        self.check_maybe(read?, 0)
+    }
+
+    /// Parses all pending type bodies and checks the new types.
+    pub(crate) fn settle(&mut self) {
+        while let Some(pending) = self.pending.pop() {
+            self.read_body(pending);
+        }
+        let new = self.settled..self.defs.len();
+        if new.is_empty() && self.deferred.is_empty() {
+            return;
+        }
+        self.settled = self.defs.len();
+        let inlined = graph::of(&self.defs, new.start, inlined_parts);
+        for number in graph::cyclic(&inlined).into_iter().map(|at| new.start + at) {
+            self.break_newtype_cycle(TypeId(number));
+            self.break_flatten_cycle(TypeId(number));
+            self.break_untagged_cycle(TypeId(number));
+        }
+        let mut sizes = BTreeMap::new();
+        for number in new.clone() {
+            self.limit_flattened(TypeId(number), &mut sizes);
+        }
+        for number in new.clone() {
+            self.finish_fields(TypeId(number));
+        }
+        for deferred in std::mem::take(&mut self.deferred) {
+            self.check_deferred(&deferred);
+        }
+        let (unbuffered, ruled) =
+            (std::mem::take(&mut self.unbuffered), std::mem::take(&mut self.ruled));
+        self.unbuffered = self.spread(unbuffered, |types, def| {
+            def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
+        });
+        self.ruled = self.spread(ruled, |_, def| def.garde.has_rules || has_own_rules(def));
+        let field_ruled = std::mem::take(&mut self.field_ruled);
+        self.field_ruled = self.spread(field_ruled, |_, def| has_own_rules(def));
+        for number in new {
+            self.check_buffered(TypeId(number));
+        }
+    }
+
+    /// Reports a cycle of newtypes and breaks it so that later passes terminate.
+    fn break_newtype_cycle(&mut self, start: TypeId) {
+        let inside = |id: TypeId| match &self.defs[id.0].kind {
+            TypeKind::Newtype(inner, _) => {
+                let mut named = None;
+                inner.ty.each_named(&mut |id| named = Some(id));
+                named
+            }
+            _ => None,
+        };
+        let mut at = inside(start);
+        // The bound ends cycles that do not include `start`.
+        for _ in 0..self.defs.len() {
+            match at {
+                Some(id) if id == start => break,
+                Some(id) => at = inside(id),
+                None => return,
+            }
+        }
+        if at != Some(start) {
+            return;
+        }
+        let TypeDef { name, span, .. } = &self.defs[start.0];
+        let (message, span) = (format!("`{name}` is a newtype that contains itself"), *span);
+        self.report(span, message, "write a struct with a named field");
+        self.defs[start.0].kind = TypeKind::Struct(Fields::default());
+    }
+
+    /// Reports and breaks a cycle of flattened structs.
+    fn break_flatten_cycle(&mut self, start: TypeId) {
+        let mut seen = BTreeSet::new();
+        let mut next = vec![start];
+        while let Some(id) = next.pop() {
+            let TypeKind::Struct(fields) = &self.defs[id.0].kind else { continue };
+            for field in fields.fields.iter().filter(|field| field.flatten) {
+                let Some(inner) = flat_named(&field.ty.ty) else { continue };
+                if seen.insert(*inner) {
+                    next.push(*inner);
+                }
+            }
+        }
+        if !seen.contains(&start) {
+            return;
+        }
+        let message = "a struct can't be flattened into itself";
+        self.drop_flattened(start, message, "remove `flatten`");
+    }
+
+    /// Reports and breaks a cycle of untagged enums, on which serde would recurse forever.
+    fn break_untagged_cycle(&mut self, start: TypeId) {
+        let untagged = |id: TypeId| match &self.defs[id.0].kind {
+            TypeKind::Enum(item) if item.tagging == Tagging::Untagged => Some(item),
+            _ => None,
+        };
+        if untagged(start).is_none() {
+            return;
+        }
+        let mut seen = BTreeSet::new();
+        let mut next = vec![start];
+        while let Some(id) = next.pop() {
+            let tried: Vec<&Type> = match &self.defs[id.0].kind {
+                TypeKind::Newtype(inner, _) => vec![&inner.ty],
+                _ => untagged(id)
+                    .into_iter()
+                    .flat_map(|item| &item.variants)
+                    .filter_map(|variant| match &variant.data {
+                        Data::Value(value) => Some(&value.ty),
+                        Data::None | Data::Fields(_) => None,
+                    })
+                    .collect(),
+            };
+            let tried = tried.into_iter().filter_map(flat_named);
+            next.extend(tried.filter(|inner| seen.insert(**inner)));
+        }
+        if !seen.contains(&start) {
+            return;
+        }
+        let TypeDef { name, span, .. } = &self.defs[start.0];
+        let (message, span) = (format!("`{name}` is one of its own variants"), *span);
+        self.report(span, message, "name the value: `Variant { value: … }`, or add a tag");
+        self.defs[start.0].kind = TypeKind::Struct(Fields::default());
+    }
+
+    /// Returns a struct's field count and flattening depth, and enforces their limits.
+    fn limit_flattened(
+        &mut self,
+        id: TypeId,
+        sizes: &mut BTreeMap<TypeId, (usize, usize)>,
+    ) -> (usize, usize) {
+        if let Some(known) = sizes.get(&id) {
+            return *known;
+        }
+        let TypeKind::Struct(fields) = &self.defs[id.0].kind else { return (1, 0) };
+        let own = fields.fields.iter().filter(|field| !field.flatten).count();
+        let inner = fields.fields.iter().filter(|field| field.flatten);
+        let inner: Vec<TypeId> =
+            inner.filter_map(|field| flat_named(&field.ty.ty).copied()).collect();
+        let (mut size, mut depth) = (own, 0);
+        for inner in inner {
+            let (more, deeper) = self.limit_flattened(inner, sizes);
+            (size, depth) = (size + more, depth.max(deeper + 1));
+        }
+        if size > MAX_FIELDS || depth > MAX_FLATTEN_DEPTH {
+            let message = "too many fields or levels are flattened into this struct";
+            self.drop_flattened(id, message, "remove `flatten` from some of them");
+            (size, depth) = (own, 0);
+        }
+        sizes.insert(id, (size, depth));
+        (size, depth)
+    }
+
+    fn drop_flattened(&mut self, id: TypeId, message: &str, help: &str) {
+        let TypeKind::Struct(fields) = &mut self.defs[id.0].kind else { return };
+        let mut spans = Vec::new();
+        fields.fields.retain(|field| {
+            spans.extend(field.flatten.then_some(field.span));
+            !field.flatten
+        });
+        for span in spans {
+            self.report(span, message, help);
+        }
+    }
+
+    /// Fills in the default values of a type's fields.
+    fn finish_fields(&mut self, id: TypeId) {
+        let kind =
+            std::mem::replace(&mut self.defs[id.0].kind, TypeKind::Struct(Fields::default()));
+        // Taking the kind out is safe: a type's default never depends on itself.
+        let kind = match kind {
+            TypeKind::Struct(fields) => TypeKind::Struct(self.finished(fields)),
+            TypeKind::Enum(mut item) => {
+                for variant in &mut item.variants {
+                    if let Data::Fields(fields) = &mut variant.data {
+                        *fields = self.finished(std::mem::take(fields));
+                    }
+                }
+                TypeKind::Enum(item)
+            }
+            other => other,
+        };
+        self.defs[id.0].kind = kind;
+    }
+
+    pub(crate) fn finished(&mut self, mut fields: Fields) -> Fields {
+        for field in &mut fields.fields {
+            if let Some(source) = self.defaults.remove(&field.span) {
+                // `null` is the implicit default of an `Option`.
+                field.default = self.default_value(&source).filter(|value| !value.is_null());
+                // Other instantiations of a generic type share the field.
+                self.defaults.insert(field.span, source);
+            }
+            let is_with = matches!(&field.ty.ty, Type::Extern(_));
+            if !is_with && self.is_transparent_option(&field.ty.ty) && !field.rules.is_required() {
+                field.required = false;
+            }
+        }
+        fields
+    }
+
+    /// Whether serde reads a missing field of this type as `None`, through transparent types.
+    fn is_transparent_option(&self, ty: &Type) -> bool {
+        let Type::Named(mut id) = *ty else { return false };
+        loop {
+            let TypeKind::Newtype(inner, _) = &self.defs[id.0].kind else { return false };
+            match &inner.ty {
+                _ if !self.origins[id.0].transparent => return false,
+                Type::Option(_) => return true,
+                Type::Named(next) => id = *next,
+                _ => return false,
+            }
+        }
+    }
+
+    fn check_deferred(&mut self, deferred: &Deferred) {
+        match deferred {
+            Deferred::Key(ty, span) => {
+                if !self.is_key(ty) {
+                    self.report(
+                        *span,
+                        "map keys must be serializable as strings",
+                        "use `String` keys, or a list of structs",
+                    );
+                }
+            }
+            Deferred::Flatten(ty, span) => {
+                if let Some((message, help)) = self.flatten_error(ty, false) {
+                    self.report(*span, message, help);
+                }
+            }
+            Deferred::Tagged(ty, tag, span) => {
+                if let Some((message, help)) = self.tag_error(ty, tag) {
+                    self.report(*span, message, help);
+                }
+            }
+            Deferred::Header(ty, span) => {
+                let ty = match ty {
+                    Type::Option(inner) | Type::List(inner, None) => inner,
+                    ty => ty,
+                };
+                if is_json_number(ty, &self.defs) {
+                    let message = "a client can't read a `serde_json::Number` from a header";
+                    let error = Diagnostic::error(message, *span, "");
+                    let error = error.with_help("use an `f64`, an integer or a `Decimal`");
+                    self.modules.diagnostics.push(error.tolerated());
+                } else if !is_text(ty, &self.defs) {
+                    self.report(
+                        *span,
+                        "a response header must be a scalar",
+                        "use a scalar, an enum without data, or an `Option` or a `Vec` of one",
+                    );
+                }
+            }
+        }
+    }
+
+    /// Whether the type can be a JSON object key.
+    fn is_key(&self, ty: &Type) -> bool {
+        match ty {
+            Type::String | Type::Char | Type::Integer(_) | Type::Bool => true,
+            Type::Extern(ty) => ty.kind == Some("string"),
+            Type::Named(id) => match &self.defs[id.0].kind {
+                TypeKind::Enum(item) => item.is_text(),
+                TypeKind::Newtype(inner, _) => self.is_key(&inner.ty),
+                TypeKind::Struct(_) | TypeKind::Reply(_) => false,
+            },
+            _ => false,
+        }
+    }
+
+    /// Returns a message and help if the type cannot be flattened.
+    fn flatten_error(&self, ty: &Type, optional: bool) -> Option<(&'static str, &'static str)> {
+        let named = match ty {
+            Type::Option(inner) if !optional => return self.flatten_error(inner, true),
+            Type::Map(key, _) if !optional && matches!(**key, Type::String) => return None,
+            Type::Map(..) if !optional => {
+                return Some((
+                    "the keys of a flattened map must be of type `String`",
+                    "use `String` keys, or don't flatten the map",
+                ));
+            }
+            Type::Extern(ty) if !optional && ty.kind == Some("object") && ty.schema.is_none() => {
+                return None;
+            }
+            Type::Named(id) => &self.defs[id.0].kind,
+            _ => {
+                return Some((
+                    "this type can't be flattened",
+                    "flatten a struct, an `Option` of one, a map or an enum with a tag",
+                ));
+            }
+        };
+        match named {
+            TypeKind::Struct(fields) if fields.closed => Some((
+                "a struct that denies unknown fields can't be flattened",
+                "remove its `deny_unknown_fields`, or don't flatten it",
+            )),
+            TypeKind::Struct(_) => None,
+            TypeKind::Enum(item) if !optional && !item.closed && item.has_tag() => None,
+            TypeKind::Enum(_) => Some((
+                "a flattened enum must be tagged, required and without `deny_unknown_fields`",
+                "put `#[serde(tag = \"type\")]` on the enum, or don't flatten it",
+            )),
+            TypeKind::Newtype(..) | TypeKind::Reply(_) => {
+                Some(("this type can't be flattened", "flatten the inner type instead"))
+            }
+        }
+    }
+
+    /// Returns a message and help if the type cannot hold an internal tag.
+    fn tag_error(&self, ty: &Type, tag: &str) -> Option<(String, &'static str)> {
+        let no_room = || {
+            Some((
+                format!("the tag `{tag}` needs a value that is serialized as an object"),
+                "name the value, `Variant { value: … }`, or add `content = \"…\"` to the tag",
+            ))
+        };
+        let twice = || {
+            Some((
+                format!("the tag `{tag}` collides with a field of the same name"),
+                "rename one of them",
+            ))
+        };
+        match ty {
+            Type::Map(key, _) if matches!(**key, Type::String) => None,
+            Type::Named(id) => match &self.defs[id.0].kind {
+                TypeKind::Struct(fields) => match self.has_key(fields, tag) {
+                    true => twice(),
+                    false => None,
+                },
+                TypeKind::Enum(item) => match &item.tagging {
+                    Tagging::Internal { tag: inner } if inner != tag && !item.closed => None,
+                    Tagging::Adjacent { tag: inner, content }
+                        if inner != tag && content != tag && !item.closed =>
+                    {
+                        None
+                    }
+                    Tagging::Internal { .. } | Tagging::Adjacent { .. } => twice(),
+                    _ => no_room(),
+                },
+                TypeKind::Newtype(inner, _) => self.tag_error(&inner.ty, tag),
+                TypeKind::Reply(_) => no_room(),
+            },
+            _ => no_room(),
+        }
+    }
+
+    fn has_key(&self, fields: &Fields, key: &str) -> bool {
+        fields.tag.as_ref().is_some_and(|(tag, _)| tag == key)
+            || fields.fields.iter().any(|field| {
+                match (field.ty.ty.without_option(), field.flatten) {
+                    (_, false) => field.wire == key,
+                    (Type::Named(id), true) => match &self.defs[id.0].kind {
+                        TypeKind::Struct(inner) => self.has_key(inner, key),
+                        _ => false,
+                    },
+                    _ => false,
+                }
+            })
+    }
+
+    /// Extends `marks` to the new types. A type is marked if it satisfies `seed` or contains a
+    /// marked type.
+    fn spread(&self, mut marks: Vec<bool>, seed: impl Fn(&Self, &TypeDef) -> bool) -> Vec<bool> {
+        let graph = graph::of(&self.defs, marks.len(), |def| def.kind.parts());
+        let is_marked = |at: &usize| {
+            let def = &self.defs[marks.len() + at];
+            let mut marked = seed(self, def);
+            for part in def.kind.parts() {
+                part.ty.each_named(&mut |id| marked |= marks.get(id.0) == Some(&true));
+            }
+            marked
+        };
+        let reached = graph::first_reached(&graph, (0..graph.len()).filter(is_marked));
+        marks.extend(reached.iter().map(Option::is_some));
+        marks
+    }
+
+    /// Whether serde's internal buffer cannot hold the type: 128-bit integers, non-string keys and
+    /// raw values.
+    fn is_unbufferable(&self, ty: &Type) -> bool {
+        match ty {
+            Type::Integer(integer) => integer.bits == 128,
+            Type::Extern(ty) => ty.name == "RawValue",
+            Type::Option(inner) | Type::List(inner, _) => self.is_unbufferable(inner),
+            Type::Map(key, value) => self.is_number_key(key) || self.is_unbufferable(value),
+            _ => false,
+        }
+    }
+
+    fn is_number_key(&self, ty: &Type) -> bool {
+        match ty {
+            Type::Integer(_) | Type::Bool => true,
+            Type::Named(id) => match &self.defs[id.0].kind {
+                TypeKind::Newtype(inner, _) => self.is_number_key(&inner.ty),
+                TypeKind::Enum(item) => item.repr.is_some(),
+                _ => false,
+            },
+            _ => false,
+        }
+    }
+
+    fn is_unbuffered(&self, ty: &Type) -> bool {
+        let mut unbuffered = self.is_unbufferable(ty);
+        ty.each_named(&mut |id| unbuffered |= self.unbuffered[id.0]);
+        unbuffered
+    }
+
+    /// Rejects types that serde can't buffer in the places where it buffers values: flattened
+    /// fields, and untagged or internally tagged enums.
+    fn check_buffered(&mut self, id: TypeId) {
+        let mut wrong = Vec::new();
+        match &self.defs[id.0].kind {
+            TypeKind::Struct(fields) => {
+                let fields = fields.fields.iter().filter(|field| field.flatten);
+                wrong.extend(fields.map(|field| &field.ty));
+            }
+            TypeKind::Enum(item)
+                if matches!(item.tagging, Tagging::Internal { .. } | Tagging::Untagged) =>
+            {
+                for variant in &item.variants {
+                    match &variant.data {
+                        Data::None => {}
+                        Data::Value(value) => wrong.push(value),
+                        Data::Fields(fields) => {
+                            wrong.extend(fields.fields.iter().map(|field| &field.ty));
+                        }
+                    }
+                }
+            }
+            _ => {}
+        }
+        let wrong: Vec<Span> = wrong
+            .into_iter()
+            .filter(|part| self.is_unbuffered(&part.ty))
+            .map(|part| part.span)
+            .collect();
+        for span in wrong {
+            self.report(
+                span,
+                "serde can't read 128-bit integers or non-string map keys in this position",
+                "use `u64` or `String`; or don't flatten, and put `content = \"…\"` beside the tag of an enum",
+            );
+        }
+    }
+}
+
+/// Returns the declared type inside any `Option`s.
+fn flat_named(ty: &Type) -> Option<&TypeId> {
+    match ty {
+        Type::Named(id) => Some(id),
+        Type::Option(inner) => flat_named(inner),
+        _ => None,
+    }
+}
+
+/// Whether the type or one of its own fields has a rule.
+fn has_own_rules(def: &TypeDef) -> bool {
+    let any = |fields: &Fields| fields.fields.iter().any(|field| !field.rules.all.is_empty());
+    match &def.kind {
+        TypeKind::Struct(fields) => any(fields),
+        TypeKind::Newtype(_, rules) => !rules.all.is_empty(),
+        TypeKind::Enum(item) => item
+            .variants
+            .iter()
+            .any(|variant| matches!(&variant.data, Data::Fields(fields) if any(fields))),
+        TypeKind::Reply(_) => false,
+    }
+}
+
+/// Lists the parts of a type that must not lead back to it.
+fn inlined_parts(def: &TypeDef) -> Vec<&TypeRef> {
+    match &def.kind {
+        TypeKind::Newtype(inner, _) => vec![inner],
+        TypeKind::Enum(item) if item.tagging == Tagging::Untagged => {
+            def.kind.parts().into_iter().filter(|part| flat_named(&part.ty).is_some()).collect()
+        }
+        kind => kind.fields().into_iter().filter(|it| it.flatten).map(|it| &it.ty).collect(),
+    }
+}

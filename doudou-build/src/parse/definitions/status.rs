@@ -1,0 +1,119 @@
+//! Parser for `#[status]` on the variants of results and errors, and on their fields.
+
+use std::ops::RangeInclusive;
+
+use syn::spanned::Spanned;
+use syn::{Attribute, Item, LitStr, Meta};
+
+use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::Statuses;
+use crate::parse::attributes;
+use crate::parse::attributes::statuses::{ERRORS, SEVERAL_HELP};
+use crate::parse::inspect::{self, has};
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+use crate::parse::traits::has_only_known_derives;
+
+impl Types<'_> {
+    /// Warns about a second `#[status]`. `used` names the one that applies: "first" or "last".
+    ///
+    /// It isn't an error because released versions accept it.
+    pub(crate) fn check_single_status(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+        used: &str,
+    ) {
+        if let Some(second) = attrs.iter().filter(|it| it.path().is_ident("status")).nth(1) {
+            let message = format!("only the {used} `#[status]` applies");
+            let warning =
+                Diagnostic::warning(message, self.modules.span(module, second.span()), "");
+            self.modules.diagnostics.push(warning.with_help(SEVERAL_HELP));
+        }
+    }
+
+    /// Warns of a `#[status]` on a named field of an error whose status is a number, and removes it.
+    pub(crate) fn without_idle_status(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        attribute: &Attribute,
+    ) -> syn::Variant {
+        let mut variant = variant.clone();
+        let Ok(status) = attributes::status(attribute, ERRORS) else { return variant };
+        for field in variant.fields.iter_mut().filter(|field| field.ident.is_some()) {
+            for idle in field.attrs.extract_if(.., |it| it.path().is_ident("status")) {
+                let message = format!("the status of `{}` is always {status}", variant.ident);
+                let help = format!("remove this, or write `#[status(\"{}XX\")]`", status / 100);
+                self.tolerate(module, idle.span(), message, help);
+            }
+        }
+        variant
+    }
+
+    /// Reads a variant's status or class, and checks its `#[status]` field.
+    pub(crate) fn read_statuses(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        attribute: &Attribute,
+        allowed: RangeInclusive<u16>,
+    ) -> Option<Statuses> {
+        let classes = (2..=5).map(Statuses::Class).chain([Statuses::Default]);
+        let classes: Vec<_> = classes.filter(|class| allowed.contains(&class.first())).collect();
+        let text = attribute.parse_args::<LitStr>().map(|text| text.value()).unwrap_or_default();
+        let class = classes.iter().find(|class| class.to_string().eq_ignore_ascii_case(&text));
+        let statuses = match (class, attributes::status(attribute, allowed)) {
+            (Some(class), _) => *class,
+            (None, Ok(status)) => Statuses::Exact(status),
+            (None, Err(mut finding)) => {
+                let names: Vec<_> = classes.iter().map(|class| format!("`\"{class}\"`")).collect();
+                let help = format!("for a class of statuses, write {}", names.join(" or "));
+                finding.help.get_or_insert(help);
+                self.modules.found(module, finding, Reporter::Build);
+                return None;
+            }
+        };
+        let fields = variant.fields.iter().filter(|field| has(&field.attrs, "status"));
+        let (span, message, help) = match (class, &fields.collect::<Vec<_>>()[..]) {
+            (None, []) => return Some(statuses),
+            (Some(_), [field]) if is_status_field(field) => return Some(statuses),
+            (None, [field, ..]) => (
+                field.span(),
+                format!("the status of `{}` is always {statuses}", variant.ident),
+                format!("remove the field, or write `#[status(\"{}XX\")]`", statuses.first() / 100),
+            ),
+            (Some(_), fields) => (
+                fields.last().map_or_else(|| attribute.span(), Spanned::span),
+                format!("`\"{statuses}\"` needs one `u16` field with the status"),
+                "write the field as `#[status] status: u16`".to_owned(),
+            ),
+        };
+        self.refuse(module, span, message, Some(help))
+    }
+
+    /// Rejects `#[status]` on a type or on the field of a struct, unless another derive may read it.
+    pub(crate) fn reject_status(&mut self, module: ModuleId, item: &Item, attrs: &[Attribute]) {
+        let fields = if let Item::Struct(item) = item { Some(&item.fields) } else { None };
+        let all = attrs.iter().chain(fields.into_iter().flatten().flat_map(|field| &field.attrs));
+        for attribute in all.filter(|attribute| attribute.path().is_ident("status")) {
+            let mut derives = attrs.chunks(1).filter(|one| has(one, "derive"));
+            if derives.all(has_only_known_derives) {
+                let help =
+                    "put it on the method, or return an enum with a `#[status]` on each variant";
+                let span = self.modules.span(module, attribute.span());
+                let error = Diagnostic::error("`#[status]` has no meaning here", span, "");
+                let was_allowed = inspect::derives(attrs).any(|name| name == "Problem");
+                self.modules.diagnostics.push(error.with_help(help).tolerated_if(was_allowed));
+            }
+        }
+    }
+}
+
+fn is_status_field(field: &syn::Field) -> bool {
+    matches!(&field.ty, syn::Type::Path(ty) if ty.path.is_ident("u16"))
+        && field
+            .attrs
+            .iter()
+            .any(|it| matches!(&it.meta, Meta::Path(path) if path.is_ident("status")))
+}

@@ -1,0 +1,95 @@
+//! Checks that garde reaches every rule of a request type.
+
+use crate::diagnostics::Diagnostic;
+use crate::model::types::reachable;
+use crate::model::{Data, Field, Method, Type, TypeId, TypeKind, TypeRef};
+use crate::parse::state::Types;
+
+impl Types<'_> {
+    /// Whether the type, or a type nested in it, has validation rules.
+    pub(crate) fn has_rules(&self, ty: &Type) -> bool {
+        let mut ruled = false;
+        ty.each_named(&mut |id| ruled |= self.ruled[id.0]);
+        ruled
+    }
+
+    /// Whether the type, or a type nested in it, has rules on serialized fields.
+    pub(crate) fn has_field_rules(&self, ty: &Type) -> bool {
+        let mut ruled = false;
+        ty.each_named(&mut |id| ruled |= self.field_ruled[id.0]);
+        ruled
+    }
+
+    /// Checks that the rules of every request type are enforced.
+    pub(crate) fn check_requests(&mut self, methods: &[Method]) {
+        let params = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
+        let ids = reachable(params.clone().map(|param| &param.ty), &self.defs);
+        let parts = ids.iter().flat_map(|id| self.defs[id.0].kind.parts());
+        let keys: Vec<_> = params.chain(parts).filter_map(|ty| self.unchecked_keys(ty)).collect();
+        self.modules.diagnostics.extend(keys);
+        for id in ids {
+            self.check_dives(id);
+        }
+    }
+
+    /// Reports a map whose key type has rules, because garde visits only the values.
+    fn unchecked_keys(&self, outer: &TypeRef) -> Option<Diagnostic> {
+        let mut ty = &outer.ty;
+        while let Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) = ty {
+            if matches!(ty, Type::Map(key, _) if self.has_rules(key)) {
+                let message = "the rules of a map's keys are never checked";
+                let help = "use a key type without rules, or a list of structs";
+                return Some(
+                    Diagnostic::error(message, outer.span, "").with_help(help).tolerated(),
+                );
+            }
+            ty = inner;
+        }
+        None
+    }
+
+    /// Reports rules that garde never reaches for lack of `Validate` or `dive`.
+    fn check_dives(&mut self, id: TypeId) {
+        if !self.ruled[id.0] {
+            return;
+        }
+        let def = &self.defs[id.0];
+        let mut lost = Vec::new();
+        if !def.validates {
+            let message = format!("the rules of `{}` are never checked", def.name);
+            let help = "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules";
+            let error = Diagnostic::error(message, def.span, "").with_help(help);
+            return self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
+        }
+        let look = |field: &Field| {
+            let is_lost = !field.rules.dive && self.has_rules(&field.ty.ty);
+            is_lost.then(|| (field.ty.clone(), field.name.clone()))
+        };
+        match &def.kind {
+            TypeKind::Struct(fields) => lost.extend(fields.fields.iter().filter_map(look)),
+            TypeKind::Enum(item) => {
+                for variant in &item.variants {
+                    match &variant.data {
+                        Data::None => {}
+                        Data::Fields(fields) => lost.extend(fields.fields.iter().filter_map(look)),
+                        Data::Value(value) => {
+                            if !self.dives.contains(&value.span) && self.has_rules(&value.ty) {
+                                lost.push((value.clone(), variant.ident.clone()));
+                            }
+                        }
+                    }
+                }
+            }
+            TypeKind::Newtype(inner, rules) if !rules.dive && self.has_rules(&inner.ty) => {
+                lost.push((inner.clone(), def.name.clone()));
+            }
+            TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
+        }
+        for (ty, name) in lost {
+            let message = format!("the rules of the type of `{name}` are never checked");
+            let error = Diagnostic::error(message, ty.span, "");
+            let error = error.with_help("put `#[garde(dive)]` on the field");
+            self.modules.diagnostics.push(error.tolerated_if(!self.has_field_rules(&ty.ty)));
+        }
+    }
+}

@@ -1,0 +1,393 @@
+//! Assigns each parameter a location in the request.
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::names::unique;
+use crate::model::types::{is_decimal, is_json_number, is_text};
+use crate::model::{
+    Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, body_type,
+    ident_text, is_bytes, is_scalar_union, kebab,
+};
+use crate::parse::Options;
+use crate::parse::contract::ParamSyntax;
+use crate::parse::inspect;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+/// Builds a method's parameters. Returns `None` after reporting errors.
+pub(crate) fn place_params(
+    types: &mut Types<'_>,
+    module: ModuleId,
+    verb: Verb,
+    path: &PathTemplate,
+    params: &[(&ParamSyntax<'_>, TypeRef)],
+    options: &Options,
+) -> Option<Vec<Param>> {
+    let body = Body::of(verb, path, params, &types.defs);
+    let mut placed = Vec::new();
+    let mut is_valid = true;
+    for (param, ty) in params {
+        let name = ident_text(param.ident);
+        let scalar = union_as_scalar(param, ty, path, body, &types.defs);
+        let encoded = scalar.as_ref().unwrap_or(ty);
+        let place = place(param, &encoded.ty, path, body, &types.defs);
+        let span = types.modules.span(module, param.ident.span());
+        let wrong = misplaced(place, encoded, param, verb, &types.defs)
+            .or_else(|| misplaced_limit(place, param, span));
+        let rules = types.read_rules(module, param.attrs, &ty.ty);
+        let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
+        let wrong = wrong.or_else(|| types.check_type_rules(ty));
+        let is_checkable = wrong.is_none();
+        is_valid &= wrong.as_ref().is_none_or(|it| it.is_tolerated);
+        types.modules.diagnostics.extend(wrong);
+        types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
+        let given = param.place.as_ref().and_then(|place| place.name.as_ref());
+        let wire = match (given, place) {
+            (Some((name, _)), _) => name.clone(),
+            (None, Place::Header) => kebab(&name),
+            (None, _) => options.case.apply(&name),
+        };
+        placed.push(Param {
+            ident: variable(param, params),
+            docs: inspect::docs(param.attrs),
+            name,
+            wire,
+            span,
+            place,
+            ty: ty.clone(),
+            rules,
+            is_checkable,
+            limit: param.limit,
+            separator: param.place.as_ref().and_then(|place| place.separator),
+            default: param.default.clone(),
+            media_types: param.place.iter().flat_map(|place| place.media_types.clone()).collect(),
+            example: types.read_example(module, param.attrs),
+            deprecated: inspect::is_deprecated(param.attrs),
+        });
+    }
+    is_valid.then_some(placed)
+}
+
+/// Warns of a `serde_json::Number` in a location where it would be read from text.
+fn unreadable_number(place: Place, ty: &TypeRef, defs: &[TypeDef]) -> Option<Diagnostic> {
+    let parts = match (place, &ty.ty) {
+        (Place::Body | Place::Part, _) => return None,
+        (Place::QueryFields, Type::Named(id)) => defs[id.0].kind.parts(),
+        _ => vec![ty],
+    };
+    let number = parts.into_iter().find(|it| is_json_number(it.ty.item(), defs))?;
+    let message = "a `serde_json::Number` can't be read from text: a request with one gets a 400";
+    let help = "take an `f64`, an integer or a `Decimal`";
+    Some(Diagnostic::error(message, number.span, "").with_help(help).tolerated())
+}
+
+/// Replaces a `serde_json::Number` or an untagged enum of scalars with a string, unless the
+/// parameter is sent as JSON.
+fn union_as_scalar(
+    param: &ParamSyntax<'_>,
+    ty: &TypeRef,
+    path: &PathTemplate,
+    body: Body,
+    defs: &[TypeDef],
+) -> Option<TypeRef> {
+    let place = place(param, &ty.ty, path, body, defs);
+    if matches!(place, Place::Body | Place::Part | Place::Text)
+        || !(is_scalar_union(ty.ty.item(), defs) || is_json_number(ty.ty.item(), defs))
+    {
+        return None;
+    }
+    let scalar = match ty.ty {
+        Type::Option(_) => Type::Option(Box::new(Type::String)),
+        Type::List(_, length) => Type::List(Box::new(Type::String), length),
+        _ => Type::String,
+    };
+    Some(TypeRef { ty: scalar, ..ty.clone() })
+}
+
+/// Returns the variable for a parameter. A variable can't shadow a constant of the generated code.
+fn variable(param: &ParamSyntax<'_>, all: &[(&ParamSyntax<'_>, TypeRef)]) -> String {
+    const CONSTANTS: [&str; 6] =
+        ["BODY_KINDS", "LOOKUP", "OPENAPI", "OPENAPI_YAML", "PATTERN", "ROUTES"];
+    let name = ident_text(param.ident);
+    if !CONSTANTS.contains(&&*name) && !name.starts_with("NAMES_") {
+        return param.ident.to_string();
+    }
+    let mut taken = all.iter().map(|(other, _)| ident_text(other.ident)).collect();
+    unique(&format!("{}_param", name.to_lowercase()), &mut taken)
+}
+
+/// The kind of request body that a method's parameters imply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Body {
+    /// Parameters default to the query.
+    None,
+    /// Parameters default to fields of a urlencoded form.
+    Form,
+    /// Parameters default to parts of a multipart form.
+    Multipart,
+    /// One parameter is the body.
+    Whole,
+    /// The only decimal or list of decimals is the JSON body.
+    Decimal,
+}
+
+impl Body {
+    fn of(
+        verb: Verb,
+        path: &PathTemplate,
+        params: &[(&ParamSyntax<'_>, TypeRef)],
+        defs: &[TypeDef],
+    ) -> Self {
+        let has_file = params.iter().any(|(_, ty)| encoding(&ty.ty, defs) == Encoding::File);
+        if !(verb.has_body() || verb == Verb::Delete && has_file) {
+            return Self::None;
+        }
+        let free = |param: &ParamSyntax<'_>| {
+            param.place.is_none() && !path.params().any(|name| name == param.path_name())
+        };
+        if has_file {
+            return Self::Multipart;
+        }
+        let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {
+            Some(kind) => ["body", "text", "bytes"].contains(&kind),
+            None => {
+                free(param) && [Encoding::Data, Encoding::Bytes].contains(&encoding(&ty.ty, defs))
+            }
+        };
+        let decimals =
+            params.iter().filter(|(param, ty)| free(param) && has_decimals(&ty.ty, defs));
+        let has_form = params.iter().any(|(param, _)| param.location() == Some("form"));
+        if params.iter().any(is_body) {
+            Self::Whole
+        } else if decimals.count() == 1 && !has_form {
+            Self::Decimal
+        } else {
+            Self::Form
+        }
+    }
+}
+
+fn has_decimals(ty: &Type, defs: &[TypeDef]) -> bool {
+    !matches!(ty, Type::Option(_)) && is_decimal(ty.item(), defs)
+}
+
+fn place(
+    param: &ParamSyntax<'_>,
+    ty: &Type,
+    path: &PathTemplate,
+    body: Body,
+    defs: &[TypeDef],
+) -> Place {
+    let encoding = encoding(ty, defs);
+    match (param.location(), body) {
+        (Some("path"), _) => Place::Path,
+        (Some("query"), _) if encoding == Encoding::Data => Place::QueryFields,
+        (Some("query"), _) => Place::Query,
+        (Some("header"), _) => Place::Header,
+        (Some("cookie"), _) => Place::Cookie,
+        (Some("form" | "body"), Body::Multipart) => Place::Part,
+        (Some("form"), _) => Place::Form,
+        (Some("text"), _) => Place::Text,
+        (Some("bytes"), _) => Place::Bytes,
+        (Some("body"), _) => Place::Body,
+        _ if path.params().any(|name| name == param.path_name()) => Place::Path,
+        (_, Body::Multipart) => Place::Part,
+        (_, Body::None) if encoding == Encoding::Data => Place::QueryFields,
+        (_, Body::None) if encoding == Encoding::File => Place::Part,
+        _ if encoding == Encoding::Bytes => Place::Bytes,
+        _ if encoding == Encoding::Data => Place::Body,
+        (_, Body::Decimal) if has_decimals(ty, defs) => Place::Body,
+        (_, Body::Form) => Place::Form,
+        _ => Place::Query,
+    }
+}
+
+/// The encoding class of a type, which decides the locations it supports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Encoding {
+    /// A scalar.
+    Text,
+    /// An optional scalar.
+    OptionalText,
+    /// A list of scalars.
+    Texts,
+    /// A structured value, which can only be sent as JSON.
+    Data,
+    /// An upload, an optional upload or a list of uploads.
+    File,
+    /// Raw bytes.
+    Bytes,
+}
+
+fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
+    match ty {
+        Type::Option(inner) | Type::List(inner, None)
+            if encoding(inner, defs) == Encoding::File && **inner == Type::Upload =>
+        {
+            Encoding::File
+        }
+        Type::Option(inner) if encoding(inner, defs) == Encoding::Text => Encoding::OptionalText,
+        Type::List(inner, None) if encoding(inner, defs) == Encoding::Text => Encoding::Texts,
+        ty if is_text(ty, defs) => Encoding::Text,
+        Type::Upload => Encoding::File,
+        ty if *ty.item() == Type::Bytes => Encoding::Bytes,
+        _ => Encoding::Data,
+    }
+}
+
+/// Rejects a type that its location cannot carry.
+fn misplaced(
+    place: Place,
+    ty: &TypeRef,
+    param: &ParamSyntax<'_>,
+    verb: Verb,
+    defs: &[TypeDef],
+) -> Option<Diagnostic> {
+    let name = &ident_text(param.ident);
+    let refuse =
+        |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
+    let encoding = encoding(&ty.ty, defs);
+    if let Some((what, help)) = response_only(&ty.ty, defs) {
+        return refuse(format!("{what} can only be a result, not a parameter"), help);
+    }
+    let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part)
+        && !matches!(param.location(), Some("body" | "bytes"));
+    let help = redundant_option(&ty.ty, defs).filter(|_| takes_lists);
+    if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, encoding)) {
+        return refuse(format!("the type of `{name}` isn't supported in this location"), help);
+    }
+    match place {
+        Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
+            if !verb.has_body() && verb != Verb::Delete =>
+        {
+            refuse(
+                format!("a {} request has no body", verb.as_str()),
+                "take the value from the query, or choose POST, PUT or PATCH",
+            )
+        }
+        Place::Text if !matches!(body_type(ty), (Type::String, [])) => {
+            refuse(format!("the text body `{name}` has an unsupported type"), "take a `String`")
+        }
+        Place::Bytes if !is_bytes(ty) => refuse(
+            format!("the binary body `{name}` has an unsupported type"),
+            "take a `bytes::Bytes` or a `Vec<u8>`",
+        ),
+        Place::Text | Place::Bytes => None,
+        Place::Part if encoding != Encoding::Bytes || ty.ty == Type::Bytes => None,
+        _ if encoding == Encoding::Bytes => refuse(
+            format!("`{name}` is `Bytes`, which can only be the whole body"),
+            "write `#[body(bytes)]`, or take a `doudou_rt::Base64`",
+        ),
+        _ if encoding == Encoding::File => refuse(
+            format!("`{name}` is a file, which can only be a part of a multipart form"),
+            "remove its attribute; the other parameters become parts of the same form",
+        ),
+        Place::Path if encoding != Encoding::Text => refuse(
+            format!("the path parameter `{name}` must be a scalar"),
+            "take a number, a `String`, an enum without data or a newtype of these; never an `Option`",
+        ),
+        Place::Cookie if encoding == Encoding::Texts || encoding == Encoding::Data => refuse(
+            format!("the cookie `{name}` must be a scalar"),
+            "take a scalar or an `Option` of one",
+        ),
+        Place::Form if encoding == Encoding::Data => refuse(
+            format!("`{name}` can't be written as text"),
+            "take one `#[form]` parameter per field: a scalar, an `Option` or a `Vec` of one",
+        ),
+        Place::Query | Place::Header if encoding == Encoding::Data => refuse(
+            format!("`{name}` can't be written as text"),
+            "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",
+        ),
+        Place::Body
+            if matches!(ty.ty, Type::Option(_))
+                && ty.wrappers.first() != Some(&Wrapper::Option) =>
+        {
+            refuse(
+                format!("the optional body `{name}` must be a plain `Option`"),
+                "make `Option` the outermost type",
+            )
+        }
+        Place::QueryFields => query_fields(ty, name, defs),
+        _ => None,
+    }
+}
+
+/// Rejects a type that cannot be split into query parameters.
+fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic> {
+    let refuse =
+        |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
+    let fields = match &ty.ty {
+        Type::Named(id) => match &defs[id.0].kind {
+            TypeKind::Struct(fields) => Some(fields),
+            _ => None,
+        },
+        _ => None,
+    };
+    let Some(fields) = fields else {
+        return refuse(
+            format!("`{name}` can't be written as query parameters"),
+            "take a struct of scalars, or choose POST",
+        );
+    };
+    let data = fields.fields.iter().find(|field| {
+        field.ty.is_maybe()
+            || !is_json_number(field.ty.ty.item(), defs)
+                && ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
+                    .contains(&encoding(&field.ty.ty, defs))
+    })?;
+    refuse(
+        format!("`{}` of `{name}` can't be written as a query parameter", data.name),
+        "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST",
+    )
+}
+
+/// Describes a response-only type and its replacement in requests.
+fn response_only(ty: &Type, defs: &[TypeDef]) -> Option<(&'static str, &'static str)> {
+    match ty {
+        Type::Download => Some(("a `Download`", "take an `Upload`")),
+        Type::Events(_) => Some(("an `EventStream`", "take a `Vec`")),
+        Type::Named(id) if matches!(defs[id.0].kind, TypeKind::Reply(_)) => Some((
+            "a type that describes a response",
+            "take each header as a parameter: `#[header] name: String`",
+        )),
+        _ => None,
+    }
+}
+
+/// Returns help if the Rust type has containers that the location's decoder cannot build.
+fn unsupported_wrapper(place: Place, ty: &TypeRef, encoding: Encoding) -> Option<&'static str> {
+    match (encoding, &ty.wrappers[..]) {
+        (Encoding::File, [Wrapper::Collection(_)]) => Some("take a `Vec<Upload>`"),
+        _ if place == Place::Body => None,
+        (Encoding::Texts, [_, Wrapper::Slice, ..]) => None,
+        (_, [outer, ..])
+            if outer.is_pointer()
+                && (encoding == Encoding::Texts || matches!(ty.ty, Type::Option(_))) =>
+        {
+            Some("take the `Option` or the list without the pointer around it")
+        }
+        _ => None,
+    }
+}
+
+/// Returns help for an `Option` that a location without `null` cannot represent.
+fn redundant_option(ty: &Type, defs: &[TypeDef]) -> Option<&'static str> {
+    let Type::Option(inner) = ty else { return None };
+    match encoding(inner, defs) {
+        Encoding::Texts => Some("take the list without the `Option`: it is empty when absent"),
+        Encoding::OptionalText => Some("take a single `Option`"),
+        _ => None,
+    }
+}
+
+/// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.
+fn misplaced_limit(place: Place, param: &ParamSyntax<'_>, span: Span) -> Option<Diagnostic> {
+    let limited = matches!(place, Place::Body | Place::Text | Place::Bytes | Place::Part);
+    param.limit.filter(|_| !limited).map(|_| {
+        Diagnostic::error(
+            "`#[limit]` applies only to a body or a multipart part",
+            span,
+            "this is neither",
+        )
+        .with_help("limit the length of a string with `#[garde(length(chars, max = 64))]`")
+    })
+}

@@ -1,0 +1,274 @@
+//! The state of parsing, and the reporting of its errors. The modules above add their methods.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proc_macro2::Span as SynSpan;
+use syn::spanned::Spanned;
+use syn::{Expr, Ident};
+
+use super::Options;
+use super::attributes::{example, serde};
+use super::finding::Finding;
+use super::modules::{ItemId, ModuleId, Modules};
+use crate::diagnostics::{Diagnostic, Reporter, Span};
+use crate::model::{ErrorDef, Type, TypeDef, TypeId, TypeRef};
+
+/// The state of type parsing.
+pub(crate) struct Types<'a> {
+    pub(crate) modules: Modules,
+    pub(crate) defs: Vec<TypeDef>,
+    pub(crate) errors: Vec<ErrorDef>,
+    pub(super) options: &'a Options,
+    /// Whether the current type is in a method signature, so generated code must be able to name
+    /// it.
+    pub(super) in_signature: bool,
+    /// Whether the current type is reached from the result of a method.
+    pub(super) in_result: bool,
+    /// Whether the current field is base64-encoded and may therefore be `Bytes`.
+    pub(super) as_base64: bool,
+    /// Whether other code than serde's own reads and writes the current field.
+    pub(super) is_adapted: bool,
+    /// The aliases being expanded, for cycle detection.
+    pub(super) aliases: BTreeSet<ItemId>,
+    /// For each valid alias, the last alias of its chain `type A = B; type B = C; …`.
+    pub(super) alias_ends: BTreeMap<ItemId, ItemId>,
+    /// The type arguments of the current generic type, by parameter name.
+    pub(super) bound: BTreeMap<String, TypeRef>,
+    /// Type ids by declaration and type arguments.
+    pub(super) known: BTreeMap<(ItemId, String), TypeId>,
+    /// The origin of each entry in `defs`.
+    pub(super) origins: Vec<Origin>,
+    /// The declaration of each entry in `errors`.
+    pub(super) error_items: Vec<ItemId>,
+    /// The types whose bodies have not been parsed yet.
+    pub(super) pending: Vec<Pending>,
+    /// The type whose body is being read.
+    pub(super) current: Option<TypeId>,
+    /// Generic types already reported as growing without bound.
+    pub(super) endless: BTreeSet<ItemId>,
+    /// Checks that wait for pending types.
+    pub(super) deferred: Vec<Deferred>,
+    /// For each checked type, whether it or a nested type has rules.
+    pub(super) ruled: Vec<bool>,
+    /// Like `ruled`, but only for rules on serialized fields. The first release ignored the others,
+    /// so a place where they can't be checked is only a warning.
+    pub(super) field_ruled: Vec<bool>,
+    /// For each checked type, whether serde's internal buffer cannot hold it.
+    pub(super) unbuffered: Vec<bool>,
+    /// The number of checked entries in `defs`.
+    pub(super) settled: usize,
+    /// The source of each field's default, by field span.
+    pub(super) defaults: BTreeMap<Span, DefaultSource>,
+    /// Indices into `errors`, by enum or alias.
+    pub(super) known_errors: BTreeMap<ItemId, usize>,
+    /// Spans of newtype variant values that have `#[garde(dive)]`.
+    pub(super) dives: BTreeSet<Span>,
+    /// The crate's trait implementations, once a check has needed them.
+    pub(super) impls: Option<Impls>,
+    /// The paths that `extern_type` could give for the types that were read.
+    pub(super) seen_paths: BTreeSet<String>,
+    /// Whether each used type is a reply. Finding that out reads all its fields or variants.
+    pub(super) replies: BTreeMap<ItemId, bool>,
+    pub(super) steps: usize,
+    pub(super) depth: usize,
+}
+
+/// The trait implementations found in the user's crate.
+#[derive(Default)]
+pub(super) struct Impls {
+    /// Pairs of type and trait name.
+    pub(super) traits: BTreeSet<(ItemId, String)>,
+    /// The identifiers passed to macros, which may implement any trait.
+    pub(super) macro_words: BTreeSet<String>,
+    /// Whether an alias, or a file that a macro brings in, may hide an implementation.
+    pub(super) is_incomplete: bool,
+}
+
+/// The declaration and type arguments behind a `TypeDef`.
+pub(crate) struct Origin {
+    pub(super) item: ItemId,
+    /// The declared name.
+    pub(super) name: String,
+    pub(super) arguments: Vec<Type>,
+    /// The type in whose body this type was first used.
+    pub(super) parent: Option<TypeId>,
+    /// Whether the type has `#[serde(transparent)]`, so a wrapped `Option` may be absent.
+    pub(super) transparent: bool,
+    pub(super) default: DefaultImpl,
+}
+
+/// A type whose body has not been parsed yet.
+pub(crate) struct Pending {
+    pub(super) number: TypeId,
+    pub(super) bound: BTreeMap<String, TypeRef>,
+}
+
+/// A check that waits until the body of a type is parsed.
+#[derive(Debug)]
+pub(crate) enum Deferred {
+    /// The type must be usable as a map key.
+    Key(Type, Span),
+    /// The type must support `#[serde(flatten)]`.
+    Flatten(Type, Span),
+    /// The type must be an object that can hold the named internal tag.
+    Tagged(Type, String, Span),
+    /// The type must be usable as a response header.
+    Header(Type, Span),
+}
+
+/// The source of a type's `Default` implementation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum DefaultImpl {
+    /// Derived on a struct.
+    Derived,
+    /// Derived on an enum, with the `#[default]` variant.
+    Variant(String),
+    /// Implemented manually or not at all.
+    Unknown,
+}
+
+/// The source of a field's default value.
+pub(crate) enum DefaultSource {
+    /// The value comes from the type's `Default` implementation.
+    Type(Type),
+    /// The value comes from an expression, which is evaluated in the given module.
+    Expression(Type, ModuleId, Box<Expr>),
+}
+
+impl<'a> Types<'a> {
+    pub(crate) fn new(modules: Modules, options: &'a Options) -> Self {
+        Self {
+            modules,
+            options,
+            defs: Vec::new(),
+            errors: Vec::new(),
+            in_signature: true,
+            in_result: false,
+            as_base64: false,
+            is_adapted: false,
+            aliases: BTreeSet::new(),
+            alias_ends: BTreeMap::new(),
+            bound: BTreeMap::new(),
+            known: BTreeMap::new(),
+            origins: Vec::new(),
+            error_items: Vec::new(),
+            pending: Vec::new(),
+            current: None,
+            endless: BTreeSet::new(),
+            deferred: Vec::new(),
+            ruled: Vec::new(),
+            field_ruled: Vec::new(),
+            unbuffered: Vec::new(),
+            settled: 0,
+            defaults: BTreeMap::new(),
+            known_errors: BTreeMap::new(),
+            dives: BTreeSet::new(),
+            impls: None,
+            seen_paths: BTreeSet::new(),
+            replies: BTreeMap::new(),
+            steps: 0,
+            depth: 0,
+        }
+    }
+
+    /// Rejects the attributes in `unsupported`, which would have no effect on this item.
+    pub(super) fn reject_attributes(
+        &mut self,
+        module: ModuleId,
+        attrs: &[syn::Attribute],
+        unsupported: &[&str],
+    ) {
+        for attribute in attrs {
+            let name = attribute.path().get_ident().map(ToString::to_string);
+            if let Some(name) = name.filter(|name| unsupported.contains(&&**name)) {
+                let message = format!("`#[{name}]` has no meaning here");
+                let help = match &*name {
+                    "header" => {
+                        "put it on a field of a result struct, or of a variant with `#[status]`"
+                    }
+                    "body" => {
+                        "put it on the one field of a result or error that isn't a `#[header]`"
+                    }
+                    "schema" => "put it on a type that is serialized, or on one of its fields",
+                    "garde" => "remove it: responses aren't validated",
+                    _ => "put it on a type or on a named field",
+                };
+                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+            }
+        }
+    }
+
+    /// Parses the value of `#[example(…)]`. Reports an invalid value and returns `None` for it.
+    pub(super) fn read_example(
+        &mut self,
+        module: ModuleId,
+        attrs: &[syn::Attribute],
+    ) -> Option<serde_json::Value> {
+        let read = example::read(attrs);
+        match read {
+            Ok(example) => example,
+            Err(finding) => {
+                self.modules.found(module, finding, Reporter::Build);
+                None
+            }
+        }
+    }
+
+    /// Returns a path to the item that is visible to generated code, or reports that there is none.
+    pub(crate) fn reach(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        span: SynSpan,
+        name: &Ident,
+    ) -> Option<String> {
+        self.modules.reach(id).or_else(|| {
+            let message = format!("`{name}` is private: the generated code can't name it");
+            let help = format!("make `{name}` and the modules around it `pub`, or re-export it: `pub use …::{name};`");
+            self.refuse(module, span, message, Some(help))
+        })
+    }
+
+    pub(super) fn read_serde(
+        &mut self,
+        module: ModuleId,
+        attrs: &[syn::Attribute],
+        on: serde::On,
+    ) -> serde::SerdeAttributes {
+        let mut findings = Vec::new();
+        let read = serde::read(attrs, on, &mut findings);
+        for finding in findings {
+            self.modules.found(module, finding, Reporter::Build);
+        }
+        read
+    }
+
+    pub(super) fn refuse<T>(
+        &mut self,
+        module: ModuleId,
+        span: SynSpan,
+        message: impl Into<String>,
+        help: Option<String>,
+    ) -> Option<T> {
+        let finding = Finding { help, ..Finding::new(span, message, "") };
+        self.modules.found(module, finding, Reporter::Build);
+        None
+    }
+
+    /// Warns of a mistake that a released version accepted.
+    pub(super) fn tolerate(
+        &mut self,
+        module: ModuleId,
+        span: SynSpan,
+        message: impl Into<String>,
+        help: impl Into<String>,
+    ) {
+        let finding = Finding::new(span, message, "").with_help(help).tolerated();
+        self.modules.found(module, finding, Reporter::Build);
+    }
+
+    /// Reports an error at a span from the model.
+    pub(super) fn report(&mut self, span: Span, message: impl Into<String>, help: &str) {
+        self.modules.diagnostics.push(Diagnostic::error(message, span, "").with_help(help));
+    }
+}

@@ -1,0 +1,386 @@
+//! Types from the standard library, the runtime and other crates.
+
+use serde_json::{Value, json};
+use syn::spanned::Spanned;
+use syn::{GenericArgument, PathArguments};
+
+use crate::diagnostics::{Reporter, Span};
+use crate::model::{ExternType, Integer, Type, TypeRef, Wrapper, formats};
+use crate::parse::finding::Finding;
+use crate::parse::inspect::types_of;
+use crate::parse::modules::{ModuleId, Resolved, segments_of};
+use crate::parse::state::{Deferred, Types};
+
+/// Returns the built-in schema of a well-known external type.
+///
+/// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1 and
+/// `serde_json` 1.
+fn known(name: &str) -> Option<ExternType> {
+    match name {
+        "serde_json::Value" | "serde_json::value::Value" => Some(ExternType::any()),
+        "serde_json::Number" | "serde_json::value::Number" => Some(ExternType::number()),
+        "serde_json::Map" | "serde_json::map::Map" => Some(ExternType::object()),
+        "std::net::IpAddr" => Some(of_schema(
+            &json!({"type": "string", "anyOf": [{"format": "ipv4"}, {"format": "ipv6"}]}),
+        )),
+        "rust_decimal::Decimal" => Some(of_schema(&decimal())),
+        "std::time::Duration" => Some(of_schema(&duration())),
+        _ => {
+            let name = name.replacen("chrono::naive::", "chrono::", 1);
+            let (format, _) = formats::FORMAT_TYPES.iter().find(|it| it.1 == name)?;
+            let pattern = formats::pattern(format);
+            Some(ExternType { pattern, ..ExternType::string().with_format(*format) })
+        }
+    }
+}
+
+fn of_schema(schema: &Value) -> ExternType {
+    ExternType::schema(&schema.to_string())
+}
+
+/// The schema of `Decimal`. Crate features decide whether it is written as a string or a number;
+/// both are accepted up to 96 bits.
+fn decimal() -> Value {
+    // `Decimal::MAX`, rounded towards zero.
+    const MAX: f64 = 7.922_816_251_426_433e28;
+    json!({
+        "anyOf": [
+            {"type": "string", "format": "decimal", "pattern": formats::pattern("decimal")},
+            {"type": "number", "minimum": -MAX, "maximum": MAX}
+        ]
+    })
+}
+
+/// The schema of `Duration`.
+fn duration() -> Value {
+    json!({
+        "type": "object",
+        "properties": {
+            "secs": {"type": "integer", "format": "uint64", "minimum": 0, "maximum": u64::MAX},
+            "nanos": {"type": "integer", "format": "uint32", "minimum": 0, "maximum": 999_999_999}
+        },
+        "required": ["secs", "nanos"],
+        "additionalProperties": false
+    })
+}
+
+impl Types<'_> {
+    pub(crate) fn read_extern(
+        &mut self,
+        module: ModuleId,
+        full: &[String],
+        path: &syn::Path,
+        span: Span,
+    ) -> Option<TypeRef> {
+        let made = |ty, rust: String| Some(TypeRef::new(ty, rust, span));
+        let last = full.last().cloned().unwrap_or_default();
+        let name = canonical(full);
+        // `extern_type` may use the written path or the canonical one.
+        let rust = full.join("::");
+        let declared = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
+        self.seen_paths.extend([rust.clone(), name.clone()]);
+        let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
+        if let Some(declared) = declared.cloned().or_else(built_in) {
+            let arguments = self.spell_arguments(module, path)?;
+            let ty = self.extern_type(module, path, &declared, &last)?;
+            return made(ty, format!("::{rust}{arguments}"));
+        }
+        if let Some(scalar) = scalar(&name) {
+            let rust = if full.len() == 1 { last } else { format!("::{rust}") };
+            return made(scalar, rust);
+        }
+        let whole = match &*name {
+            "bytes::Bytes" | "doudou_rt::codec::Bytes" => Some(Type::Bytes),
+            "doudou_rt::Upload" => Some(Type::Upload),
+            "doudou_rt::Download" => Some(Type::Download),
+            _ => None,
+        };
+        if let Some(whole) = whole {
+            return made(whole, format!("::{rust}"));
+        }
+        let rust = if full.len() == 1 { rust } else { format!("::{rust}") };
+        let holder = match &*name {
+            "Option" | "std::option::Option" => Wrapper::Option,
+            "doudou_rt::Maybe" => Wrapper::Maybe,
+            "Vec" | "std::vec::Vec" => Wrapper::Vec,
+            "std::collections::VecDeque"
+            | "std::collections::LinkedList"
+            | "std::collections::BTreeSet" => Wrapper::Collection(true),
+            "std::collections::HashSet" | "std::collections::BinaryHeap" => {
+                Wrapper::Collection(false)
+            }
+            "Box" | "std::boxed::Box" => Wrapper::Box,
+            "std::rc::Rc" => Wrapper::Rc,
+            "std::sync::Arc" => Wrapper::Arc,
+            "std::borrow::Cow" => Wrapper::Cow,
+            "std::collections::HashMap" | "std::collections::BTreeMap" => {
+                return self.read_map(module, path, span, &rust);
+            }
+            "std::num::NonZero" => return self.read_nonzero(module, path, span, &rust),
+            "doudou_rt::EventStream" => {
+                let [event] = types_of(path)[..] else {
+                    return self.unsupported(module, path, &name);
+                };
+                let event = self.read_part(module, event)?;
+                let rust = format!("{rust}<{}>", event.rust);
+                let stream = TypeRef::new(Type::Events(Box::new(event.ty)), rust, span);
+                return Some(stream.wrapping(Wrapper::Events(event.rust), event.wrappers));
+            }
+            _ => return self.unsupported(module, path, &name),
+        };
+        self.read_held(module, path, span, holder, &rust)
+    }
+
+    /// Parses the type argument of an option, list or pointer.
+    fn read_held(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        span: Span,
+        holder: Wrapper,
+        rust: &str,
+    ) -> Option<TypeRef> {
+        let [held] = types_of(path)[..] else {
+            let message = format!("`{rust}` takes one type");
+            return self.refuse(module, path.span(), message, Some(format!("write `{rust}<T>`")));
+        };
+        let lifetime = lifetime_of(path);
+        if let Some(lifetime) = lifetime.filter(|lifetime| lifetime.ident != "static") {
+            let message = format!("a deserialized value can't borrow for `{lifetime}`");
+            let help = "write `Cow<'static, str>` or `String`";
+            return self.refuse(module, lifetime.span(), message, Some(help.into()));
+        }
+        let lifetime = lifetime.map(|_| "'static, ").unwrap_or_default();
+        let inner = match (holder.is_pointer(), held) {
+            (true, syn::Type::Path(text)) if text.path.is_ident("str") => {
+                TypeRef::new(Type::String, "str".into(), span).wrapping(Wrapper::Str, Vec::new())
+            }
+            (true, syn::Type::Slice(slice)) => {
+                let item = self.read_part(module, &slice.elem)?;
+                let rust = format!("[{}]", item.rust);
+                TypeRef::new(Type::List(Box::new(item.ty), None), rust, span)
+                    .wrapping(Wrapper::Slice, item.wrappers)
+            }
+            (true, syn::Type::Path(held)) if self.is_raw_value(module, &held.path) => {
+                let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
+                TypeRef::new(Type::Extern(ty), "::serde_json::value::RawValue".into(), span)
+            }
+            // `Upload` may be nested in these two containers, and a binary body may be optional.
+            (false, _) => {
+                let read = self.read_any(module, held)?;
+                let is_allowed = read.ty == Type::Upload
+                    || (read.ty == Type::Bytes && (self.as_base64 || holder == Wrapper::Option));
+                match self.nesting_error(&read.ty).filter(|_| !is_allowed) {
+                    None => read,
+                    Some((message, help)) => {
+                        return self.refuse(module, held.span(), message, Some(help));
+                    }
+                }
+            }
+            (true, _) => self.read_part(module, held)?,
+        };
+        self.check_element(rust, &inner)?;
+        let rust = format!("{rust}<{lifetime}{}>", inner.rust);
+        let ty = match holder {
+            Wrapper::Option | Wrapper::Maybe => Type::Option(Box::new(inner.ty)),
+            Wrapper::Vec | Wrapper::Collection(_) => Type::List(Box::new(inner.ty), None),
+            _ => inner.ty,
+        };
+        let ty = self.nested(module, path.span(), ty)?;
+        Some(TypeRef::new(ty, rust, span).wrapping(holder, inner.wrappers))
+    }
+
+    fn is_raw_value(&mut self, module: ModuleId, path: &syn::Path) -> bool {
+        matches!(
+            self.modules.resolve(module, &segments_of(path)),
+            Some(Resolved::Extern(full)) if full == ["serde_json", "value", "RawValue"]
+        )
+    }
+
+    fn read_map(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        span: Span,
+        rust: &str,
+    ) -> Option<TypeRef> {
+        let [key, value] = types_of(path)[..] else {
+            let message = format!("`{rust}` takes the types of its keys and of its values");
+            return self.refuse(
+                module,
+                path.span(),
+                message,
+                Some(format!("write `{rust}<K, V>`")),
+            );
+        };
+        // Parse both before returning so that both errors are reported.
+        let (key, value) = (self.read_part(module, key), self.read_part(module, value));
+        let (key, value) = (key?, value?);
+        self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
+        self.check_element(rust, &key)?;
+        let wrapper = Wrapper::Map(rust.ends_with("BTreeMap"));
+        let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
+        let ty = Type::Map(Box::new(key.ty), Box::new(value.ty));
+        self.nested(module, path.span(), ty)
+            .map(|ty| TypeRef::new(ty, rust, span).wrapping(wrapper, value.wrappers))
+    }
+
+    fn read_nonzero(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        span: Span,
+        rust: &str,
+    ) -> Option<TypeRef> {
+        let [held] = types_of(path)[..] else {
+            return self.unsupported(module, path, "std::num::NonZero");
+        };
+        let held = self.read_part(module, held)?;
+        let Type::Integer(integer) = held.ty else {
+            let message = "`NonZero` needs an integer type";
+            return self.refuse(module, path.span(), message, Some("write `NonZero<u32>`".into()));
+        };
+        let ty = Type::Integer(Integer { nonzero: true, ..integer });
+        Some(TypeRef::new(ty, format!("{rust}<{}>", held.rust), span))
+    }
+
+    /// Names an external type and validates the schema that build.rs gave for it.
+    pub(crate) fn extern_type(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        declared: &ExternType,
+        name: &str,
+    ) -> Option<Type> {
+        if let Some(Err(problem)) = declared.schema.as_deref() {
+            let message =
+                format!("the schema that build.rs gives for `{name}` isn't one: {problem}");
+            let help =
+                "write it as a JSON object: `ExternType::schema(r#\"{\"type\": \"string\"}\"#)`";
+            return self.refuse(module, path.span(), message, Some(help.into()));
+        }
+        if let Some((message, help)) = super::extern_check::problem(declared, name) {
+            self.tolerate(module, path.span(), message, help);
+        }
+        Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
+    }
+
+    /// Returns the type arguments of an external type as Rust code. They need no schema: `Utc` in
+    /// `DateTime<Utc>` is never serialized itself.
+    fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
+        let mut texts = Vec::new();
+        for ty in types_of(path) {
+            let foreign = match ty {
+                syn::Type::Path(path)
+                    if path.qself.is_none()
+                        && path.path.segments.iter().all(|part| part.arguments.is_none()) =>
+                {
+                    match self.modules.resolve(module, &segments_of(&path.path)) {
+                        Some(Resolved::Extern(full)) if full.len() > 1 => Some(full.join("::")),
+                        _ => None,
+                    }
+                }
+                _ => None,
+            };
+            texts.push(match foreign {
+                Some(full) => format!("::{full}"),
+                None => self.read_part(module, ty)?.rust,
+            });
+        }
+        Some(if texts.is_empty() { String::new() } else { format!("<{}>", texts.join(", ")) })
+    }
+
+    /// Parses the type of a base64 field: bytes or optional bytes.
+    pub(crate) fn read_base64(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let span = self.modules.span(module, ty.span());
+        let bytes = Type::Extern(ExternType {
+            name: "Base64".into(),
+            ..ExternType::string().with_format("byte")
+        });
+        self.as_base64 = true;
+        let read = self.read_any(module, ty);
+        self.as_base64 = false;
+        let read = self.check_maybe(read?, 0)?;
+
+        let is_bytes = |ty: &Type| {
+            *ty == Type::Bytes || matches!(ty, Type::List(item, None) if **item == Type::BYTE)
+        };
+        let ty = match &read.ty {
+            ty if is_bytes(ty) => bytes,
+            Type::Option(inner) if is_bytes(inner) => Type::Option(Box::new(bytes)),
+            _ => {
+                let finding = Finding::over(ty, "only bytes can be encoded as base64", "")
+                    .with_help("write `Bytes`, `Vec<u8>` or an `Option` of them");
+                self.modules.found(module, finding, Reporter::Build);
+                return None;
+            }
+        };
+        Some(TypeRef::new(ty, read.rust, span))
+    }
+}
+
+/// Returns the canonical path of a type that has several, such as `core::` and `std::`.
+fn canonical(full: &[String]) -> String {
+    let mut full: Vec<&str> = full.iter().map(|part| &**part).collect();
+    if let [first @ ("alloc" | "core"), ..] = &mut full[..] {
+        *first = "std";
+    }
+    // `std::collections::hash_map::HashMap` is `std::collections::HashMap`.
+    if let ["std", "collections", inner, _] = full[..]
+        && inner.contains('_')
+    {
+        full.remove(2);
+    }
+    if let ["chrono" | "rust_decimal", "prelude", _] = full[..] {
+        full.remove(1);
+    }
+    full.join("::")
+}
+
+fn lifetime_of(path: &syn::Path) -> Option<&syn::Lifetime> {
+    let PathArguments::AngleBracketed(arguments) = &path.segments.last()?.arguments else {
+        return None;
+    };
+    arguments.args.iter().find_map(|argument| match argument {
+        GenericArgument::Lifetime(lifetime) => Some(lifetime),
+        _ => None,
+    })
+}
+
+/// Whether the name is a supported primitive or prelude type.
+pub(crate) fn is_builtin(name: &str) -> bool {
+    scalar(name).is_some() || ["Box", "Option", "Vec"].contains(&name)
+}
+
+pub(crate) fn scalar(name: &str) -> Option<Type> {
+    let integer = |bits, signed, nonzero| Some(Type::Integer(Integer { bits, signed, nonzero }));
+    if let Some(bits) = name.strip_prefix("std::num::NonZero") {
+        let signed = bits.starts_with('I');
+        return match bits.get(1..)? {
+            "8" => integer(8, signed, true),
+            "16" => integer(16, signed, true),
+            "32" => integer(32, signed, true),
+            "64" | "size" => integer(64, signed, true),
+            "128" => integer(128, signed, true),
+            _ => None,
+        };
+    }
+    match name {
+        "bool" => Some(Type::Bool),
+        "char" => Some(Type::Char),
+        "String" | "std::string::String" => Some(Type::String),
+        "f32" => Some(Type::Float(32)),
+        "f64" => Some(Type::Float(64)),
+        "u8" => integer(8, false, false),
+        "u16" => integer(16, false, false),
+        "u32" => integer(32, false, false),
+        "u64" | "usize" => integer(64, false, false),
+        "u128" => integer(128, false, false),
+        "i8" => integer(8, true, false),
+        "i16" => integer(16, true, false),
+        "i32" => integer(32, true, false),
+        "i64" | "isize" => integer(64, true, false),
+        "i128" => integer(128, true, false),
+        _ => None,
+    }
+}

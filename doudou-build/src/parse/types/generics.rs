@@ -1,0 +1,245 @@
+//! Generic types: each instantiation gets its own schema and name.
+//!
+//! `Page<User>` is named `PageUser` and `Page<Vec<User>>` is named `PageListUser`. Types that share
+//! a name are all prefixed with the shortest distinguishing module path (`VoUser`, `AdminUser`), so
+//! names do not depend on declaration order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proc_macro2::Span as SynSpan;
+use syn::GenericParam;
+use syn::spanned::Spanned;
+
+use crate::model::{Integer, Type, TypeRef, ident_text, pascal};
+use crate::parse::inspect::{last_name, types_of};
+use crate::parse::modules::{ItemId, ModuleId};
+use crate::parse::state::Types;
+
+/// Maximum nesting depth of lists, maps and options.
+const MAX_DEPTH: usize = 32;
+
+/// Maximum number of times a generic type may contain itself with different arguments.
+const MAX_RECURSIONS: usize = 8;
+
+/// Maximum length of a type in generated code, in bytes.
+const MAX_LENGTH: usize = 2_000;
+
+/// The arguments of a generic type.
+#[derive(Default)]
+pub(crate) struct Arguments {
+    pub(crate) types: Vec<TypeRef>,
+    /// The arguments by type parameter name.
+    pub(crate) bound: BTreeMap<String, TypeRef>,
+}
+
+impl Arguments {
+    /// Identifies an instantiation by the wire types of its arguments.
+    pub(crate) fn key(&self) -> String {
+        let types: Vec<&Type> = self.types.iter().map(|argument| &argument.ty).collect();
+        if types.is_empty() { String::new() } else { format!("{types:?}") }
+    }
+
+    /// Returns the type arguments as Rust code.
+    pub(crate) fn text(&self) -> String {
+        let types: Vec<&str> = self.types.iter().map(|argument| &*argument.rust).collect();
+        if types.is_empty() { String::new() } else { format!("<{}>", types.join(", ")) }
+    }
+}
+
+impl Types<'_> {
+    /// Parses the type arguments of a path, filling in defaults.
+    pub(crate) fn read_arguments(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        path: &syn::Path,
+        generics: &syn::Generics,
+    ) -> Option<Arguments> {
+        let name = last_name(path);
+        let given = types_of(path);
+        let mut given = given.into_iter();
+        let mut arguments = Arguments::default();
+        let mut is_valid = true;
+        for param in &generics.params {
+            let refused = match param {
+                GenericParam::Lifetime(param) => Some((
+                    format!(
+                        "`{name}` has the lifetime `{}`: deserialized values must be owned",
+                        param.lifetime
+                    ),
+                    "write types that own their data, such as `String` and `Vec`",
+                )),
+                GenericParam::Const(param) => Some((
+                    format!(
+                        "`{name}` has the const parameter `{}`: const generics aren't supported",
+                        param.ident
+                    ),
+                    "write a struct for each number, or use a `Vec`",
+                )),
+                GenericParam::Type(_) => None,
+            };
+            if let Some((message, help)) = refused {
+                return self.refuse(module, path.span(), message, Some(help.into()));
+            }
+            let GenericParam::Type(param) = param else { continue };
+            let read = match (given.next(), &param.default) {
+                (Some(ty), _) => self.read_part(module, ty),
+                (None, Some((_, default))) => {
+                    let bound = std::mem::replace(&mut self.bound, arguments.bound.clone());
+                    let read = self.read_part(id.0, default);
+                    self.bound = bound;
+                    read
+                }
+                (None, None) => {
+                    let message = format!("`{name}` needs a type for `{}`", param.ident);
+                    let help = format!("write `{name}<…>`");
+                    self.refuse(module, path.span(), message, Some(help))
+                }
+            };
+            // Continue after an error so that all errors are reported.
+            match read {
+                Some(read) => {
+                    arguments.bound.insert(ident_text(&param.ident), read.clone());
+                    arguments.types.push(read);
+                }
+                None => is_valid = false,
+            }
+        }
+        is_valid.then_some(arguments)
+    }
+
+    /// Rejects a generic type with infinitely many instantiations.
+    pub(crate) fn check_growth(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        path: &syn::Path,
+        arguments: &Arguments,
+        rust: &str,
+    ) -> Option<()> {
+        if arguments.types.is_empty() {
+            return Some(());
+        }
+        if self.endless.contains(&id) {
+            return None;
+        }
+        let mut turns = 0;
+        let mut around = self.current;
+        while let Some(outer) = around.map(|outer| &self.origins[outer.0]) {
+            turns += usize::from(outer.item == id);
+            // Arguments can't grow through a type that has none.
+            around = outer.parent.filter(|_| !outer.arguments.is_empty());
+        }
+        if turns <= MAX_RECURSIONS && rust.len() <= MAX_LENGTH {
+            return Some(());
+        }
+        self.endless.insert(id);
+        let message = format!("`{}` contains itself with ever larger arguments", last_name(path));
+        let help =
+            "use the same type arguments in the recursion, or write a type without parameters";
+        self.refuse(module, path.span(), message, Some(help.into()))
+    }
+
+    /// Returns `ty`, or reports that it is nested too deeply.
+    pub(crate) fn nested(&mut self, module: ModuleId, span: SynSpan, ty: Type) -> Option<Type> {
+        let mut depth = 0;
+        let mut inner = &ty;
+        while let Type::Option(next) | Type::List(next, _) | Type::Map(_, next) = inner {
+            depth += 1;
+            inner = next;
+        }
+        if depth <= MAX_DEPTH {
+            return Some(ty);
+        }
+        let help = "write a struct for a part of it";
+        self.refuse(module, span, "this type is nested too deeply", Some(help.into()))
+    }
+
+    /// Returns the schema name of an instantiated generic type: `PageUser` for `Page<User>`.
+    pub(crate) fn instance_name(&self, name: &str, arguments: &[Type]) -> String {
+        let arguments = arguments.iter().map(|argument| self.spelled(argument));
+        std::iter::once(name.to_owned()).chain(arguments).collect()
+    }
+
+    /// Returns the part of a schema name that stands for a type argument.
+    fn spelled(&self, ty: &Type) -> String {
+        match ty {
+            Type::Bool => "Boolean".into(),
+            Type::Integer(Integer { bits, signed, nonzero }) => format!(
+                "{}{}{bits}",
+                if *nonzero { "NonZero" } else { "" },
+                if *signed { "Int" } else { "Uint" }
+            ),
+            Type::Float(32) => "Float".into(),
+            Type::Float(_) => "Double".into(),
+            Type::Char => "Char".into(),
+            Type::String => "String".into(),
+            Type::Option(inner) => format!("Option{}", self.spelled(inner)),
+            Type::List(item, None) => format!("List{}", self.spelled(item)),
+            Type::List(item, Some(length)) => format!("Array{length}{}", self.spelled(item)),
+            Type::Map(key, value) if **key == Type::String => format!("Map{}", self.spelled(value)),
+            Type::Map(key, value) => format!("Map{}{}", self.spelled(key), self.spelled(value)),
+            Type::Named(id) => self.defs[id.0].name.clone(),
+            Type::Extern(ty) => pascal(&ty.name),
+            Type::Bytes => "Bytes".into(),
+            Type::Upload => "Upload".into(),
+            Type::Download => "Download".into(),
+            Type::Events(event) => format!("Events{}", self.spelled(event)),
+        }
+    }
+
+    /// Assigns the final schema names once all types are known.
+    pub(crate) fn finish_names(&mut self) {
+        let items = self.origins.iter().map(|origin| (origin.item, origin.name.clone()));
+        let names = self.distinct_names(items.collect());
+        for number in 0..self.defs.len() {
+            let origin = &self.origins[number];
+            let base = names.get(&origin.item).unwrap_or(&origin.name);
+            // Arguments have lower ids, so their names are already final.
+            self.defs[number].name = self.instance_name(base, &origin.arguments);
+        }
+        for def in &mut self.defs {
+            let crate::model::TypeKind::Enum(item) = &mut def.kind else { continue };
+            for variant in &mut item.variants {
+                variant.schema = format!("{}{}", def.name, ident_text(&variant.ident));
+            }
+        }
+        let errors = self.error_items.iter().zip(&self.errors);
+        let errors = errors.map(|(item, error)| (*item, error.name.clone()));
+        let names = self.distinct_names(errors.collect());
+        for (item, error) in self.error_items.iter().zip(&mut self.errors) {
+            let base = names.get(item).unwrap_or(&error.name);
+            for variant in &mut error.variants {
+                variant.schema = format!("{base}{}", ident_text(&variant.ident));
+            }
+        }
+    }
+
+    /// Returns module-prefixed names for items that share a name.
+    fn distinct_names(&self, items: Vec<(ItemId, String)>) -> BTreeMap<ItemId, String> {
+        let mut groups: BTreeMap<String, BTreeSet<ItemId>> = BTreeMap::new();
+        for (item, name) in items {
+            groups.entry(name).or_default().insert(item);
+        }
+        let mut names = BTreeMap::new();
+        for (name, group) in groups.iter().filter(|(_, group)| group.len() > 1) {
+            let paths = group.iter().map(|item| self.modules.path(item.0));
+            let paths: Vec<Vec<String>> =
+                paths.map(|path| path.iter().map(|part| pascal(part)).collect()).collect();
+            let longest = paths.iter().map(Vec::len).max().unwrap_or(0);
+            let prefixes = |length: usize| -> Vec<String> {
+                let last = |path: &Vec<String>| path[path.len().saturating_sub(length)..].concat();
+                paths.iter().map(last).collect()
+            };
+            let distinct = |prefixes: &Vec<String>| {
+                prefixes.iter().collect::<BTreeSet<_>>().len() == group.len()
+            };
+            let lengths = (1..=longest).map(prefixes);
+            let Some(prefixes) = lengths.into_iter().find(distinct) else { continue };
+            for (item, prefix) in group.iter().zip(prefixes) {
+                names.insert(*item, format!("{prefix}{name}"));
+            }
+        }
+        names
+    }
+}

@@ -1,0 +1,302 @@
+//! Converts the uses of Rust types to model types.
+//!
+//! A declared type gets its id at first use, and its body is parsed later from a work list. This
+//! allows recursive types and keeps the stack shallow.
+
+mod aliases;
+pub(super) mod extern_check;
+mod extern_paths;
+pub(super) mod externs;
+mod generics;
+mod unknown;
+
+use syn::Item;
+use syn::spanned::Spanned;
+
+use super::attributes::garde;
+use super::defaults;
+use super::inspect::{self, derives, last_name};
+use super::modules::{ItemId, ModuleId, Resolved, segments_of};
+use super::state::{Origin, Pending, Types};
+use crate::diagnostics::Span;
+use crate::model::{Fields, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text};
+use generics::Arguments;
+
+/// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
+/// aliases can grow exponentially.
+const MAX_STEPS: usize = 300_000;
+
+/// Maximum depth of a type with its aliases expanded. It takes under 4 MiB of stack.
+const MAX_DEPTH: usize = 256;
+
+/// Length of the longest array for which serde implements its traits.
+const MAX_ARRAY_LENGTH: usize = 32;
+
+impl Types<'_> {
+    /// Parses a nested type, which must have a JSON representation.
+    pub(super) fn read_part(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let read = self.read_field_type(module, ty)?;
+        self.check_maybe(read, 0)
+    }
+
+    /// Parses the type of a field, which unlike other nested types may be a `Maybe`.
+    pub(super) fn read_field_type(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let read = self.read_any(module, ty)?;
+        match self.nesting_error(&read.ty) {
+            None => self.check_maybe(read, 1),
+            Some((message, help)) => self.refuse(module, ty.span(), message, Some(help)),
+        }
+    }
+
+    /// Returns `ty`, unless it has a `Maybe` after its first `allowed` containers.
+    pub(super) fn check_maybe(&mut self, ty: TypeRef, allowed: usize) -> Option<TypeRef> {
+        if !ty.wrappers.iter().skip(allowed).any(|wrapper| *wrapper == Wrapper::Maybe) {
+            return Some(ty);
+        }
+        let message = "`Maybe` must be the type of a named field in JSON, which can be absent";
+        self.report(ty.span, message, "write `Option`");
+        None
+    }
+
+    /// Returns a message and help if the type cannot be nested in another.
+    pub(super) fn nesting_error(&self, ty: &Type) -> Option<(String, String)> {
+        let error = |message: &str, help: &str| Some((message.to_owned(), help.to_owned()));
+        match ty {
+            Type::Upload => error(
+                "an `Upload` can't be nested in another type",
+                "take it as a parameter of its own: `Upload`, `Option<Upload>` or `Vec<Upload>`",
+            ),
+            Type::Download => error(
+                "a `Download` can't be nested in another type",
+                "return it as the whole result: `Result<Download>`",
+            ),
+            Type::Events(_) => error(
+                "an `EventStream` can't be nested in another type",
+                "return it as the whole result: `Result<EventStream<T>>`",
+            ),
+            Type::Bytes => error(
+                "`Bytes` would be a list of numbers in JSON",
+                "write `doudou_rt::Base64`, or put `#[serde(with = \"doudou_rt::base64\")]` on the field",
+            ),
+            Type::Option(inner) | Type::List(inner, _) => self.nesting_error(inner),
+            Type::Named(id) => match &self.defs[id.0] {
+                TypeDef { kind: TypeKind::Reply(_), name, .. } => Some((
+                    format!("`{name}` is a whole response: it can't be nested in another type"),
+                    format!("return it as the whole result: `Result<{name}>`"),
+                )),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
+    pub(super) fn read_any(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        self.steps += 1;
+        if self.steps <= MAX_STEPS && self.depth < MAX_DEPTH {
+            self.depth += 1;
+            let read = self.read_syntax(module, ty);
+            self.depth -= 1;
+            return read;
+        }
+        let message = match self.steps.saturating_sub(MAX_STEPS) {
+            0 => format!("aliases and generics are nested more than {MAX_DEPTH} levels deep here"),
+            1 => "this type expands to too many types".to_owned(),
+            // The work limit is reported only once.
+            _ => return None,
+        };
+        let help = "reduce the nesting of aliases and generics";
+        self.refuse(module, ty.span(), message, Some(help.into()))
+    }
+
+    fn read_syntax(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
+        let span = self.modules.span(module, ty.span());
+        match ty {
+            syn::Type::Paren(inner) => self.read_any(module, &inner.elem),
+            syn::Type::Group(inner) => self.read_any(module, &inner.elem),
+            syn::Type::Array(array) => {
+                let item = self.read_part(module, &array.elem);
+                let length = self.read_length(module, &array.len)?;
+                let item = item?;
+                if length > MAX_ARRAY_LENGTH && !self.is_adapted {
+                    let message =
+                        format!("serde supports arrays of up to {MAX_ARRAY_LENGTH} items");
+                    let help = format!("use a `Vec` with `#[garde(length(equal = {length}))]`");
+                    return self.refuse(module, ty.span(), message, Some(help));
+                }
+                let rust = format!("[{}; {length}]", item.rust);
+                self.nested(module, ty.span(), Type::List(Box::new(item.ty), Some(length)))
+                    .map(|ty| TypeRef::new(ty, rust, span).wrapping(Wrapper::Array, item.wrappers))
+            }
+            syn::Type::Path(path) if path.qself.is_none() => {
+                self.read_path(module, &path.path, span)
+            }
+            syn::Type::Reference(reference) => {
+                let help = match &*reference.elem {
+                    syn::Type::Slice(_) => "write a `Vec`",
+                    syn::Type::Path(path) if path.path.is_ident("str") => "write `String`",
+                    _ => "use an owned type",
+                };
+                let message = "a reference can't be serialized";
+                self.refuse(module, ty.span(), message, Some(help.into()))
+            }
+            syn::Type::Tuple(tuple) if !tuple.elems.is_empty() => self.refuse(
+                module,
+                ty.span(),
+                "tuples aren't supported",
+                Some("write a struct with named fields".into()),
+            ),
+            _ => self.refuse(
+                module,
+                ty.span(),
+                "this type can't be serialized",
+                Some("use a struct, an enum or a standard type".into()),
+            ),
+        }
+    }
+
+    /// Evaluates an array length, which must be a literal or a constant.
+    fn read_length(&mut self, module: ModuleId, length: &syn::Expr) -> Option<usize> {
+        let value = self.constant(module, length).and_then(|value| value.as_u64());
+        value.and_then(|length| usize::try_from(length).ok()).or_else(|| {
+            self.refuse(
+                module,
+                length.span(),
+                "the length of an array must be a literal, or a constant defined as one",
+                Some("write the number itself, or use a `Vec`".into()),
+            )
+        })
+    }
+
+    fn read_path(&mut self, module: ModuleId, path: &syn::Path, span: Span) -> Option<TypeRef> {
+        if let Some(bound) = path.get_ident().and_then(|name| self.bound.get(&ident_text(name))) {
+            return Some(TypeRef { span, ..bound.clone() });
+        }
+        match self.modules.resolve(module, &segments_of(path)) {
+            Some(Resolved::Item(item)) => self.read_item(module, item, path, span),
+            Some(Resolved::Extern(full)) => self.read_extern(module, &full, path, span),
+            None => self.unknown(module, path),
+        }
+    }
+
+    fn read_item(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        path: &syn::Path,
+        span: Span,
+    ) -> Option<TypeRef> {
+        let item = self.modules.item(id);
+        let (name, generics) = match &*item {
+            Item::Struct(item) => (&item.ident, &item.generics),
+            Item::Enum(item) => (&item.ident, &item.generics),
+            Item::Type(item) => (&item.ident, &item.generics),
+            other => {
+                let kind = if matches!(other, Item::Trait(_)) { "a trait" } else { "a union" };
+                let message = format!("`{}` is {kind}: it can't be serialized", last_name(path));
+                return self.refuse(
+                    module,
+                    path.span(),
+                    message,
+                    Some("write a struct or an enum".into()),
+                );
+            }
+        };
+        let arguments = self.read_arguments(module, id, path, generics)?;
+        let rust = match self.in_signature {
+            true => self.reach(module, id, path.span(), name)?,
+            false => {
+                // The mock names the fields of results and the event types behind aliases.
+                let in_reply = self
+                    .current
+                    .is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
+                let public = (in_reply || !self.aliases.is_empty()).then(|| self.modules.reach(id));
+                public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
+            }
+        };
+        let rust = rust + &arguments.text();
+        let declared = self.modules.path_to(id.0, &ident_text(name));
+        self.seen_paths.insert(declared.clone());
+        if let Some(declared) = self.options.externs.get(&declared).cloned() {
+            let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
+            return Some(TypeRef::new(ty, rust, span));
+        }
+        if matches!(*item, Item::Type(_)) {
+            if self.aliases.contains(&id) {
+                let message = format!("`{name}` is an alias of itself");
+                return self.refuse(
+                    module,
+                    path.span(),
+                    message,
+                    Some("use a struct, an enum or a standard type".into()),
+                );
+            }
+            let bound = std::mem::replace(&mut self.bound, arguments.bound);
+            let previous = std::mem::replace(&mut self.in_signature, false);
+            let target = self.read_alias(id);
+            self.in_signature = previous;
+            self.bound = bound;
+            return target.map(|target| TypeRef { rust, span, ..target });
+        }
+        let ty = self.instance(module, id, path, &item, arguments, &rust)?;
+        Some(TypeRef::new(Type::Named(ty), rust, span))
+    }
+
+    /// Returns the id of a declared type with these arguments, registering it at first use.
+    fn instance(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        path: &syn::Path,
+        item: &Item,
+        arguments: Arguments,
+        rust: &str,
+    ) -> Option<TypeId> {
+        // Generated code names the field types of a reply, so `Box<str>` and `String` differ there.
+        let is_reply = *self.replies.entry(id).or_insert_with(|| inspect::is_reply(item));
+        let key = (id, if is_reply { arguments.text() } else { arguments.key() });
+        if let Some(known) = self.known.get(&key) {
+            return Some(*known);
+        }
+        self.check_growth(module, id, path, &arguments, rust)?;
+        let (ident, attrs) = match item {
+            Item::Struct(item) => (&item.ident, &item.attrs),
+            Item::Enum(item) => (&item.ident, &item.attrs),
+            _ => return None,
+        };
+        let number = TypeId(self.defs.len());
+        let types: Vec<Type> = arguments.types.iter().map(|argument| argument.ty.clone()).collect();
+        let name = ident_text(ident);
+        // Needed before the body is parsed, because it restricts where the type may be used.
+        let kind = match is_reply {
+            true => TypeKind::Reply(Box::default()),
+            false => TypeKind::Struct(Fields::default()),
+        };
+        self.known.insert(key, number);
+        self.defs.push(TypeDef {
+            name: self.instance_name(&name, &types),
+            rust: rust.to_owned(),
+            docs: inspect::docs(attrs),
+            span: self.modules.span(id.0, ident.span()),
+            deprecated: inspect::is_deprecated(attrs),
+            example: None,
+            ruled: false,
+            missing_derives: Vec::new(),
+            skipped_rc: None,
+            openings: None,
+            is_opaque: false,
+            garde: garde::options(attrs),
+            validates: derives(attrs).any(|name| name == "Validate"),
+            kind,
+        });
+        self.origins.push(Origin {
+            item: id,
+            name,
+            arguments: types,
+            parent: self.current,
+            transparent: false,
+            default: defaults::of_item(item),
+        });
+        self.pending.push(Pending { number, bound: arguments.bound });
+        Some(number)
+    }
+}

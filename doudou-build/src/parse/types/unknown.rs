@@ -1,0 +1,97 @@
+//! Diagnostics for types that cannot be resolved or have no schema.
+
+use syn::spanned::Spanned;
+
+use crate::parse::inspect::last_name;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+/// Supported types that need an import, by module.
+const IMPORTS: [(&str, &[&str]); 13] = [
+    ("bytes", &["Bytes"]),
+    ("chrono", &["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime", "Utc"]),
+    ("doudou_rt", &["Base64", "Context", "Download", "Error", "EventStream", "Maybe", "Upload"]),
+    ("rust_decimal", &["Decimal"]),
+    ("serde_json", &["Value"]),
+    ("std::borrow", &["Cow"]),
+    ("std::collections", &["BTreeMap", "BTreeSet", "HashMap", "HashSet", "VecDeque"]),
+    ("std::net", &["IpAddr", "Ipv4Addr", "Ipv6Addr"]),
+    ("std::num", &["NonZero"]),
+    ("std::sync", &["Arc"]),
+    ("std::time", &["Duration"]),
+    ("url", &["Url"]),
+    ("uuid", &["Uuid"]),
+];
+
+impl Types<'_> {
+    /// Reports a type name that does not resolve.
+    pub(crate) fn unknown<T>(&mut self, module: ModuleId, path: &syn::Path) -> Option<T> {
+        let name = last_name(path);
+        let import = IMPORTS.iter().find(|(_, names)| names.contains(&&*name));
+        let in_scope = self.modules.names_in_scope(module).chain(["String", "Option", "Vec"]);
+        let similar =
+            self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
+        let help = match (import, similar) {
+            (Some((from, _)), _) => format!("write `use {from}::{name};`"),
+            (None, Some(similar)) => format!("did you mean `{similar}`?"),
+            _ if self.modules.has_globs(module) => format!(
+                "declare it, or import it by name (`use …::{name};`): the build script can't \
+                 see what `*` imports from another crate"
+            ),
+            _ => "declare it in this crate, or import it with `use`".to_owned(),
+        };
+        self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
+    }
+
+    /// Reports an external type without a schema. `name` is its canonical path.
+    pub(crate) fn unsupported<T>(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        name: &str,
+    ) -> Option<T> {
+        let (message, help) = match name {
+            "doudou_rt::Context" => (
+                "a `Context` is always there, and can only be the first parameter",
+                "take it without the `Option` or any other wrapper: `context: Context`",
+            ),
+            "doudou_rt::EventStream" => {
+                ("`EventStream` needs the type of its events", "write `EventStream<Note>`")
+            }
+            "doudou_rt::Bytes" => ("`doudou_rt` has no `Bytes`", "write `bytes::Bytes`"),
+            "doudou_rt::Body" | "doudou_rt::Response" => (
+                "a method can't take or return a raw HTTP message",
+                "take `#[body(bytes)] data: Vec<u8>`, or return a `Download`",
+            ),
+            "doudou_rt::Error" | "doudou_rt::Problem" => {
+                ("an error can't be used as data", "return it as the `Err` of the method")
+            }
+            "Result" | "doudou_rt::Result" | "std::result::Result" => (
+                "a `Result` can only be the return type of a method",
+                "declare an enum for the outcomes, or return `Result<T, E>`",
+            ),
+            "std::num::NonZero" => ("`NonZero` needs an integer type", "write `NonZero<u32>`"),
+            "str" => ("`str` has no fixed size", "write `String`"),
+            _ if !name.contains("::") => return self.unknown(module, path),
+            _ if name.split("::").next() == self.modules.library.as_deref() => (
+                "this type is in the package's library, which is another crate: its schema is unknown",
+                "move the service to the library (`pub mod svc;` in lib.rs, not in main.rs), and \
+                 start the type's path with `crate::`",
+            ),
+            _ => {
+                let message =
+                    format!("`{name}` is declared in another crate: its schema is unknown");
+                let declare = match self.in_signature {
+                    true => "wrap it in a newtype with `#[schema(as = \"String\")]`",
+                    false => "put `#[schema(as = \"String\")]` on the field",
+                };
+                let help = format!(
+                    "{declare}, or give its schema in build.rs: \
+                     `.extern_type(\"{name}\", ExternType::string())`"
+                );
+                return self.refuse(module, path.span(), message, Some(help));
+            }
+        };
+        self.refuse(module, path.span(), message, Some(help.to_owned()))
+    }
+}

@@ -1,8 +1,10 @@
 //! Checks of the repository itself: its documentation and its module structure.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod databases;
 mod docs;
 mod modules;
+mod source;
 
 use std::path::{Path, PathBuf};
 

@@ -1,144 +1,63 @@
-//! Checks that a top-level module uses only the modules below it.
+//! Checks that a module uses only the modules below it.
 //!
 //! ARCHITECTURE.md gives the order, in one `text` block per crate. The first line of a block is
-//! `<crate>, from the top down:`. Each further line lists modules that may use those of later
-//! lines. Modules on one line may use each other only if the line ends with `(vocabulary)`.
+//! `<crate>, from the top down:`, or `<crate>::<module>, from the top down:` for the children of a
+//! large module. Each further line lists modules that may use those of later lines. Modules on one
+//! line may use each other only if the line ends with `(vocabulary)`.
+//!
+//! Uses are found by their paths, so a call of a method doesn't count.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
-use super::{files, read, root};
+use super::read;
+use super::source::{Sources, code, crates, item_length, paths};
 
+const TITLE: &str = ", from the top down:";
 const VOCABULARY: &str = "(vocabulary)";
 
-/// Returns the length in bytes of the first token, comment or literal of `text`.
-fn token_length(text: &str) -> usize {
-    let past = |start: usize, end: &str| {
-        text[start..].find(end).map_or(text.len(), |at| start + at + end.len())
-    };
-    let word = text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
-    let hashes = text[word..].bytes().take_while(|&byte| byte == b'#').count();
-    if matches!(&text[..word], "r" | "br" | "cr") && text[word + hashes..].starts_with('"') {
-        return past(word + hashes + 1, &format!("\"{}", "#".repeat(hashes)));
-    }
-    match text.as_bytes() {
-        [b'/', b'/', ..] => past(2, "\n"),
-        [b'/', b'*', ..] => past(2, "*/"),
-        [b':', b':', ..] => 2,
-        [b'\'', b'\\', ..] => past(3, "'"),
-        [b'\'', ..] if text.chars().nth(2) == Some('\'') => past(1, "'"),
-        bytes @ [b'"', ..] => {
-            let mut at = 1;
-            while bytes[at] != b'"' {
-                at += if bytes[at] == b'\\' { 2 } else { 1 };
-            }
-            at + 1
-        }
-        _ => word.max(text.chars().next().unwrap().len_utf8()),
-    }
-}
-
-/// Splits source code into tokens, without comments and whitespace.
-fn tokenize(mut text: &str) -> Vec<&str> {
-    let mut tokens = Vec::new();
-    while !text.is_empty() {
-        let (token, rest) = text.split_at(token_length(text));
-        if !token.starts_with("//") && !token.starts_with("/*") && !token.trim().is_empty() {
-            tokens.push(token);
-        }
-        text = rest.trim_start();
-    }
-    tokens
-}
-
-/// Returns the number of tokens in the first item, field or entry of a list.
-fn item_length(tokens: &[&str]) -> usize {
-    let mut depth = 0;
-    for (at, &token) in tokens.iter().enumerate() {
-        match (token, depth) {
-            ("}", 1) | (";", 0) => return at + 1,
-            (",", 0) if !tokens[..at].iter().any(|it| ["fn", "impl"].contains(it)) => {
-                return at + 1;
-            }
-            ("}" | ")" | "]", 0) => return at,
-            ("}" | ")" | "]", _) => depth -= 1,
-            ("{" | "(" | "[", _) => depth += 1,
-            _ => {}
-        }
-    }
-    tokens.len()
-}
-
-/// The non-test content of a source file.
-#[derive(Default)]
-struct Outline {
-    /// The modules that it declares with `mod name;`.
-    children: BTreeSet<String>,
-    /// The modules that it declares for tests only.
-    test_children: BTreeSet<String>,
-    /// The names that it takes from the crate root.
-    uses: BTreeSet<String>,
-}
-
-impl Outline {
-    /// Reads the tokens of a module that is `depth` levels below the crate root.
-    fn scan(&mut self, mut tokens: &[&str], depth: usize) {
-        while !tokens.is_empty() {
-            let mut length = 1;
-            match tokens {
-                ["#", "[", "cfg", "(", "test", ..]
-                | ["#", "[", "cfg", "(", "all", "(", "test", ..] => {
-                    length = item_length(tokens);
-                    if let [.., "mod", name, ";"] = tokens[..length] {
-                        self.test_children.insert(name.to_owned());
-                    }
-                }
-                ["mod", name, ";", ..] => self.children.extend([(*name).to_owned()]),
-                ["mod", _, "{", ..] => {
-                    length = item_length(tokens);
-                    self.scan(&tokens[3..length], depth + 1);
-                }
-                // The paths in a template belong to the generated code.
-                ["quote" | "parse_quote", "!", "{", ..] => length = item_length(tokens),
-                ["crate", "::", path @ ..] => self.add_path(path),
-                ["super", "::", ..] => {
-                    length = 2 * tokens.chunks(2).take_while(|it| *it == ["super", "::"]).count();
-                    if length == 2 * depth {
-                        self.add_path(&tokens[length..]);
-                    }
-                }
-                _ => {}
-            }
-            tokens = &tokens[length..];
-        }
-    }
-
-    /// Records the first segment of a path, or of each path in a `{…}` group.
-    fn add_path(&mut self, path: &[&str]) {
-        let ["{", group @ ..] = path else { return self.uses.extend([path[0].to_owned()]) };
-        let mut rest = group;
-        while rest[0] != "}" {
-            if rest[0] != "," {
-                self.add_path(rest);
-            }
-            rest = &rest[item_length(rest)..];
-        }
-    }
-}
-
-/// Maps each name that the crate root imports to the module or crate that it comes from. An inline
-/// module is mapped to the origins of all its imports.
-fn reexports<'s>(mut tokens: &[&'s str]) -> Vec<(&'s str, &'s str)> {
+/// Returns the paths that a module takes from its crate, each relative to the crate root.
+fn uses<'s>(mut tokens: &[&'s str], module: &[&'s str]) -> Vec<Vec<&'s str>> {
     let mut found = Vec::new();
     while !tokens.is_empty() {
         let mut length = 1;
         match tokens {
             ["mod", name, "{", ..] => {
                 length = item_length(tokens);
-                found.extend(reexports(&tokens[3..length]).iter().map(|it| (*name, it.1)));
+                found.extend(uses(&tokens[3..length], &[module, &[name]].concat()));
+            }
+            // The paths in a template belong to the generated code.
+            ["quote" | "parse_quote", "!", "{", ..] => length = item_length(tokens),
+            // A visibility is no use.
+            ["pub", "(", "in", ..] => length = 4,
+            ["crate", "::", path @ ..] => found.extend(paths(path)),
+            ["super", "::", ..] => {
+                let levels = tokens.chunks(2).take_while(|it| *it == ["super", "::"]).count();
+                length = 2 * levels;
+                let base = &module[..module.len().saturating_sub(levels)];
+                found.extend(paths(&tokens[length..]).iter().map(|path| [base, path].concat()));
+            }
+            _ => {}
+        }
+        tokens = &tokens[length..];
+    }
+    found
+}
+
+/// Maps each name that a module imports to the child or the crate that it comes from. An inline
+/// module is mapped to the origins of all its imports.
+fn reexports<'s>(mut tokens: &[&'s str], is_root: bool) -> Vec<(&'s str, &'s str)> {
+    let mut found = Vec::new();
+    while !tokens.is_empty() {
+        let mut length = 1;
+        match tokens {
+            ["mod", name, "{", ..] => {
+                length = item_length(tokens);
+                let inner = reexports(&tokens[3..length], is_root);
+                found.extend(inner.iter().map(|it| (*name, it.1)));
             }
             // A module for generated code may repeat the whole root.
             ["use", "crate", "::", "*", ..] => {}
+            ["use", "crate" | "super", ..] if !is_root => {}
             ["use", "crate" | "self" | "super", "::", path @ ..] | ["use", path @ ..] => {
                 let path = &path[..item_length(path)];
                 assert!(path[0] != "{" && !path.contains(&"*"), "name each re-export: {path:?}");
@@ -156,9 +75,8 @@ fn reexports<'s>(mut tokens: &[&'s str]) -> Vec<(&'s str, &'s str)> {
     found
 }
 
-/// Checks a library against the lines of its order. The keys of `sources` are module paths such as
-/// `server/listen`, and `lib` for the root.
-fn violations(order: &str, sources: &BTreeMap<String, String>) -> Vec<String> {
+/// Checks the children of the module `parent` against the lines of their order.
+fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
     assert!(order.matches(VOCABULARY).count() <= 1, "only one line can be the vocabulary");
     let mut floors = BTreeMap::new();
     for (number, line) in order.lines().enumerate() {
@@ -167,57 +85,65 @@ fn violations(order: &str, sources: &BTreeMap<String, String>) -> Vec<String> {
             assert!(floors.insert(name, floor).is_none(), "`{name}` is listed twice");
         }
     }
-    let (tokens, mut library) = (tokenize(&sources["lib"]), Outline::default());
-    library.scan(&tokens, 0);
-    let reexports = reexports(&tokens);
-    let missing = library.children.iter().filter(|name| !floors.contains_key(name.as_str()));
-    let unknown = floors.keys().filter(|name| !library.children.contains(**name));
+    let code = code(sources);
+    let Some(tokens) = code.get(&*parent.join("/")) else { return vec!["no such module".into()] };
+    let declarations = tokens.windows(3).filter(|it| matches!(it, ["mod", _, ";"]));
+    let children: BTreeSet<_> = declarations.map(|it| it[1]).collect();
+    let missing = children.iter().filter(|name| !floors.contains_key(*name));
+    let unknown = floors.keys().filter(|name| !children.contains(*name));
     let mut found: Vec<_> = missing.map(|name| format!("`{name}` is not in the order")).collect();
     found.extend(unknown.map(|name| format!("`{name}` is not a module")));
 
-    // Parents sort before their children, so test modules are known before they are reached.
-    let mut test_modules = Vec::new();
-    for (path, source) in sources {
-        let module = path.split('/').next().unwrap();
-        let Some(&(floor, is_vocabulary)) = floors.get(module) else { continue };
-        if test_modules.iter().any(|it| Path::new(path).starts_with(it)) {
-            continue;
-        }
-        let mut outline = Outline::default();
-        outline.scan(&tokenize(source), path.split('/').count());
-        test_modules.extend(outline.test_children.iter().map(|name| format!("{path}/{name}")));
+    let (of_root, of_parent) = (reexports(&code[""], true), reexports(tokens, parent.is_empty()));
+    // Returns the name that a path takes from the parent, also through the crate root.
+    let name_in_parent = |path: &Vec<_>| match path.strip_prefix(parent) {
+        Some(rest) => rest.first().copied(),
+        None => Some(path[0]).filter(|name| of_root.contains(&(name, parent[0]))),
+    };
+    for (file, tokens) in &code {
+        let module: Vec<_> = file.split('/').collect();
+        let Some([child, ..]) = module.strip_prefix(parent) else { continue };
+        let Some(&(floor, is_vocabulary)) = floors.get(child) else { continue };
+        let names: BTreeSet<_> = uses(tokens, &module).iter().filter_map(name_in_parent).collect();
         for (&used, &(other, _)) in &floors {
-            let is_allowed = used == module || other > floor || (other == floor && is_vocabulary);
-            let names_it =
-                |it: &&String| *it == used || *it == "*" || reexports.contains(&(it, used));
-            if !is_allowed && let Some(name) = outline.uses.iter().find(names_it) {
-                found.push(format!("{path} uses `{used}` (`crate::{name}`)"));
+            let is_allowed = used == *child || other > floor || (other == floor && is_vocabulary);
+            let names_it = |it: &&&str| [used, "*"].contains(it) || of_parent.contains(&(it, used));
+            if !is_allowed && let Some(name) = names.iter().find(names_it) {
+                found.push(format!("{file} uses `{used}` (as `{name}`)"));
             }
         }
     }
     found
 }
 
+/// Checks crates against the blocks of a page. Each crate needs one.
+fn check(page: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
+    let blocks = page.split("```text\n").filter_map(|it| it.split("```").next()?.split_once(TITLE));
+    let orders: BTreeMap<_, _> = blocks.collect();
+    let missing = crates.keys().filter(|name| !orders.contains_key(name.as_str()));
+    let mut found: Vec<_> = missing.map(|name| format!("no block `{name}{TITLE}`")).collect();
+    for (title, order) in orders {
+        let path: Vec<_> = title.split("::").collect();
+        let violations = match crates.get(path[0]) {
+            Some(sources) => violations(order, &path[1..], sources),
+            None => vec!["no such crate".into()],
+        };
+        found.extend(violations.iter().map(|it| format!("{title}: {it}")));
+    }
+    found
+}
+
 #[test]
 fn modules_use_only_modules_below_them() {
-    let architecture = read("ARCHITECTURE.md");
-    let mut found = Vec::new();
-    let crates = ["doudou-rt", "doudou-build", "doudou-ddl"].map(|name| (name, name));
-    for (name, folder) in crates.into_iter().chain([("doudou-db", "doudou-rt/db")]) {
-        let title = format!("{name}, from the top down:");
-        let Some((_, block)) = architecture.split_once(&title) else {
-            panic!("ARCHITECTURE.md has no block that starts with `{title}`");
-        };
-        let folder = root().join(folder).join("src");
-        let sources = files(&folder, "rs").into_iter().map(|file| {
-            let path = file.strip_prefix(&folder).unwrap().with_extension("");
-            let path = path.to_str().unwrap().replace('\\', "/");
-            (path.trim_end_matches("/mod").to_owned(), read(&file))
-        });
-        let violations = violations(block.split("```").next().unwrap(), &sources.collect());
-        found.extend(violations.iter().map(|it| format!("{name}: {it}")));
-    }
+    let found = check(&read("ARCHITECTURE.md"), &crates());
     assert!(found.is_empty(), "the code breaks the order in ARCHITECTURE.md: {found:#?}");
+}
+
+#[test]
+fn the_product_is_the_published_libraries_and_programs() {
+    let crates = crates();
+    let names = ["doudou", "doudou-macros", "doudou-rt", "doudou-tests", "example-svc"];
+    assert_eq!(names.map(|name| crates.contains_key(name)), [true, true, true, false, false]);
 }
 
 #[test]
@@ -225,8 +151,8 @@ fn the_check_finds_each_kind_of_violation() {
     let count = |order, code: &str| {
         let library = "mod a; mod b; pub use a::{x::{self, X}, Y as Z}; mod c { use crate::a::W; }";
         let low = format!("#[cfg(test)] mod tests; {code}");
-        let sources = [("lib", library), ("a", ""), ("b", &low), ("b/tests", "use crate::a;")];
-        violations(order, &sources.map(|(path, code)| (path.into(), code.into())).into()).len()
+        let sources = [("", library), ("a", ""), ("b", &low), ("b/tests", "use crate::a;")];
+        violations(order, &[], &sources.map(|(path, code)| (path.into(), code.into())).into()).len()
     };
     for (code, expected) in [
         ("use crate::a::X;", 1),
@@ -250,5 +176,38 @@ fn the_check_finds_each_kind_of_violation() {
         [("b\na", 0), ("a b", 1), ("a b (vocabulary)", 0), ("b", 1), ("b\na gone", 1)]
     {
         assert_eq!(count(order, "use crate::a;"), expected, "{order}");
+    }
+}
+
+#[test]
+fn the_check_covers_each_crate_and_the_children_of_listed_modules() {
+    let count = |titles: &[&str], code: &str| {
+        let sources = [
+            ("", "mod big; pub use big::High;"),
+            ("big", "mod high; mod low; pub use high::High; use crate::{high, other::Other};"),
+            ("big/high", ""),
+            ("big/low", "mod inner;"),
+            ("big/low/inner", code),
+        ];
+        let sources = Sources::from(sources.map(|(path, code)| (path.into(), code.into())));
+        let page = titles.iter().map(|title| {
+            let order = if title.contains("::") { "high\nlow" } else { "big" };
+            format!("```text\n{title}{TITLE}\n{order}\n```\n")
+        });
+        check(&page.collect::<String>(), &[("one".to_owned(), sources)].into()).len()
+    };
+    for (code, expected) in [
+        ("use crate::big::high::X;", 1),
+        ("use crate::{big::{low, high}, X};", 1),
+        ("use super::super::High;", 1),
+        ("use crate::High;", 1),
+        ("use super::high;", 0),
+        ("use crate::high;", 0),
+        ("pub(in crate::big) use super::super::Other;", 0),
+    ] {
+        assert_eq!(count(&["one", "one::big"], code), expected, "{code}");
+    }
+    for titles in [&[][..], &["one::big"], &["one", "two"], &["one", "one::gone"]] {
+        assert_eq!(count(titles, ""), 1, "{titles:?}");
     }
 }

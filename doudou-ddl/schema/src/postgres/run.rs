@@ -180,7 +180,7 @@ impl Run<'_> {
             }
         }
         let query = format!(
-            "SELECT oid::regclass, oid FROM pg_class \
+            "SELECT oid::regclass AS name, oid FROM pg_class \
              WHERE oid IN {} AND pg_has_role(relowner, 'USAGE') ORDER BY oid",
             list(wanted.keys())
         );

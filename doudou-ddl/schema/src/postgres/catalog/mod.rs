@@ -128,7 +128,7 @@ fn table(row: &Row) -> Table {
     }
 }
 
-/// Reads a row of [`queries::types`]. The text of a type with modifiers is left empty.
+/// Reads a row of [`queries::types`]. The result is complete after [`Type::spelled`].
 pub(super) fn ty(row: &Row) -> Type {
     let category = row.number("typcategory");
     match row.optional("typname") {
@@ -144,10 +144,7 @@ pub(super) fn ty(row: &Row) -> Type {
     }
 }
 
-fn column(row: &Row, mut ty: Type, sequences: &[Row]) -> Column {
-    if ty.sql.is_empty() {
-        ty.sql = row.text("type").to_owned();
-    }
+fn column(row: &Row, ty: Type, sequences: &[Row]) -> Column {
     let expression = row.optional("expression").map(|sql| Sql::new(read::without_brackets(sql)));
     let counter = sequences.iter().find_map(|sequence| {
         let kind = match (row.text("attidentity"), sequence.flag("is_identity")) {
@@ -177,7 +174,7 @@ fn column(row: &Row, mut ty: Type, sequences: &[Row]) -> Column {
     Column {
         name: row.text("attname").to_owned(),
         stored: row.text("attname").to_owned(),
-        ty,
+        ty: ty.spelled(row.text("type")),
         collation: row.optional("collation").and_then(read::collation),
         is_required: row.flag("attnotnull"),
         default,

@@ -48,7 +48,7 @@ impl Compared {
     }
 
     /// Marks the inherited columns, and gives each partition the indexes of its parent.
-    pub(super) fn inherit(&mut self, declared: &[declared::Table]) {
+    pub(super) fn inherit(&mut self, declared: &[declared::Table], prune: bool) {
         let positions = self.positions();
         let others: HashMap<_, _> = self.catalog.tables.iter().map(|it| (&it.name, it)).collect();
         let mut taken: HashSet<Name> =
@@ -56,7 +56,8 @@ impl Compared {
         for at in 0..self.pairs.len() {
             let (earlier, [pair, ..]) = self.pairs.split_at_mut(at) else { continue };
             let table = &mut pair.new;
-            if pair.declared.is_none_or(|at| declared[at].partition_by.is_none()) {
+            // Pruning leaves nothing that isn't declared.
+            if pair.declared.is_none_or(|at| declared[at].partition_by.is_none() && !prune) {
                 table.partition_key = pair.old.as_ref().and_then(|old| old.partition_key.clone());
             }
             for name in table.parents.clone() {

@@ -115,7 +115,7 @@ pub(super) async fn compare(
     compared.add_undeclared_partitions();
     compared.sort_by_depth();
     compared.rename_columns();
-    compared.inherit(declared);
+    compared.inherit(declared, options.prune);
     compared.resolve_meanings(session).await?;
     compared.merge_inherited_keys();
     Ok(compared)

@@ -26,12 +26,9 @@ impl Compared {
         for (sql, results) in texts.into_iter().zip(results.chunks(2)) {
             let ty = match (&results[0], &results[1]) {
                 (Ok(plan), Ok(rows)) => {
-                    let mut ty = rows.first().map(catalog::ty).unwrap_or_default();
-                    if ty.sql.is_empty() {
-                        let printed = read::cast(&read::without_brackets(&output(plan)));
-                        ty.sql = printed.map_or_else(|| sql.clone(), |(_, ty)| ty);
-                    }
-                    Ok(ty)
+                    let printed = read::cast(&read::without_brackets(&output(plan)));
+                    let ty = rows.first().map(catalog::ty).unwrap_or_default();
+                    Ok(ty.spelled(printed.as_ref().map_or(&sql, |(_, ty)| ty)))
                 }
                 (Err(fault), _) | (_, Err(fault)) => {
                     // Another column's enum may be created by this plan.

@@ -154,7 +154,7 @@ pub(crate) struct Type {
     pub(crate) sql: String,
     /// The type without its modifiers.
     pub(crate) plain: String,
-    /// The type beneath all domains.
+    /// The type beneath all domains, with its modifiers.
     pub(crate) base: String,
     /// `pg_type.typcategory`: `N` for numbers, `S` for strings, `A` for arrays, and so on.
     pub(crate) category: char,
@@ -174,6 +174,15 @@ impl Type {
             category: if is_array { 'A' } else { 'E' },
             enumeration: Some(name),
             ..Self::default()
+        }
+    }
+
+    /// Adds the modifiers to a type of the catalogue. `sql` is the server's spelling of both.
+    pub(crate) fn spelled(self, sql: &str) -> Self {
+        match self {
+            Self { enumeration: Some(_), .. } => self,
+            Self { is_domain: true, .. } => Self { sql: sql.to_owned(), ..self },
+            _ => Self { sql: sql.to_owned(), base: sql.to_owned(), ..self },
         }
     }
 

@@ -26,7 +26,7 @@ macro_rules! environment {
     () => {
         "\
 Environment variables (DATABASE_URL and DB_* are also read from `.env`):
-  DATABASE_URL  mysql://user:password@host:port/database, mariadb://… or `sqlite://file`
+  DATABASE_URL  mysql://user:password@host/database, postgres://…, mariadb://… or `sqlite://file`
   DB_HOST       the host, if no URL is set
   DB_PORT       the port (default: 3306)
   DB_USER       the account

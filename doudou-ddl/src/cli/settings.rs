@@ -5,9 +5,8 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
-use doudou_ddl::database::{ConnectOptions, Tls};
 use doudou_schema::plan::Error;
-use doudou_schema::target::{Target, Variable};
+use doudou_schema::target::{Target, TlsFlags, Variable};
 use doudou_text::dotenv::{self, Files};
 
 use super::arguments::Common;
@@ -124,48 +123,20 @@ pub(crate) fn target(common: &Common, variables: &Variables) -> Result<(Target, 
             (chosen.target, chosen.origin)
         }
     };
-    let has_files =
-        [&common.tls_ca, &common.tls_cert, &common.tls_key].iter().any(|it| it.is_some());
-    match &mut target {
-        Target::MySql(options) => apply_tls_flags(common, options)?,
-        Target::Postgres(_) if has_files || common.tls.is_some() => {
-            return Err(Failure::new(
-                "the --tls flags are for MySQL; for PostgreSQL, add `sslmode`, `sslrootcert`, \
-                 `sslcert` and `sslkey` to the URL",
-            ));
-        }
-        Target::Postgres(_) | Target::Sqlite(_) => {}
-    }
+    let flags = TlsFlags {
+        mode: common.tls,
+        ca: common.tls_ca.clone(),
+        certificate: common.tls_cert.clone(),
+        key: common.tls_key.clone(),
+    };
+    flags.apply(&mut target).map_err(failed)?;
     Ok((target, origin))
-}
-
-fn apply_tls_flags(common: &Common, options: &mut ConnectOptions) -> Result<(), Failure> {
-    if let Some(tls) = common.tls {
-        options.tls = tls;
-    }
-    match options.tls {
-        _ if common.tls_ca.is_none() => {}
-        Tls::Disabled => {
-            return Err(Failure::new("--tls-ca needs TLS, which is disabled: use --tls verify_ca"));
-        }
-        Tls::VerifyIdentity => {}
-        _ => options.tls = Tls::VerifyCa,
-    }
-    for (path, given) in [
-        (&mut options.tls_ca, &common.tls_ca),
-        (&mut options.tls_cert, &common.tls_cert),
-        (&mut options.tls_key, &common.tls_key),
-    ] {
-        if given.is_some() {
-            path.clone_from(given);
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
+    use doudou_ddl::database::{ConnectOptions, Tls};
 
     use super::super::arguments::Arguments;
     use super::*;

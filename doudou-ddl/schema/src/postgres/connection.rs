@@ -166,11 +166,7 @@ impl Connection {
     ///
     /// # Errors
     /// The tables can't be read.
-    pub async fn describe(
-        &mut self,
-        declared: &[Table],
-        prefix: &str,
-    ) -> Result<Described, Error> {
+    pub async fn describe(&mut self, declared: &[Table], prefix: &str) -> Result<Described, Error> {
         self.begin_reading().await?;
         let described = async {
             let home = self.home().await?;

@@ -1,5 +1,7 @@
 //! The database that a program uses, from a URL or from its variables.
 
+#[cfg(feature = "mysql")]
+mod flags;
 #[cfg(all(test, feature = "mysql", feature = "postgres", feature = "sqlite"))]
 mod tests;
 mod variables;
@@ -14,6 +16,8 @@ use crate::mysql::database::ConnectOptions;
 use crate::plan::Error;
 #[cfg(feature = "postgres")]
 use crate::postgres::connect;
+#[cfg(feature = "mysql")]
+pub use flags::TlsFlags;
 pub use variables::{Chosen, Lookup, Variable};
 
 const EXAMPLES: &str = "postgres://user:password@host/database, \

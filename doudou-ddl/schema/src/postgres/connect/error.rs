@@ -4,6 +4,7 @@ use sqlx::error::DatabaseError;
 
 use super::{Options, relay};
 use crate::network;
+use crate::postgres::names::identifier;
 
 /// The driver's message, and the relay's, for a server without TLS.
 pub(super) const NO_TLS: &str = "server does not support TLS";
@@ -59,7 +60,7 @@ fn describe_driver_error(error: &sqlx::Error) -> String {
 /// Describes a failed login.
 pub(super) fn of_login(error: &sqlx::Error, options: &Options) -> String {
     let text = describe(error);
-    let (database, user) = (quoted(&options.database), quoted(&options.user));
+    let (database, user) = (identifier(&options.database), identifier(&options.user));
     match error.as_database_error().and_then(DatabaseError::code).as_deref() {
         Some("3D000") => {
             format!("there is no such database; create it: CREATE DATABASE {database} OWNER {user}")
@@ -83,10 +84,6 @@ pub(super) fn set_on_role(options: &Options, name: &str, value: &str) -> String 
     format!(
         "a pooler doesn't pass `options` and `schema` on; make the setting the role's default, \
          and let the pooler reconnect: ALTER ROLE {} SET {name} = {value}",
-        quoted(&options.user)
+        identifier(&options.user)
     )
-}
-
-pub(super) fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }

@@ -8,6 +8,7 @@ use super::options::{Host, Options};
 use super::tls::Mode;
 use super::{error, relay};
 use crate::network;
+use crate::postgres::names::identifier;
 use crate::relay::Route;
 
 /// Logs in. If `prefer` ends up without TLS on a network, that is added to `warnings`.
@@ -20,7 +21,7 @@ pub(super) async fn log_in(
     let Some(schema) = options.schema.as_ref().filter(|_| !options.is_pooled) else {
         return negotiate(account, options, host, warnings).await;
     };
-    let with_schema = account.clone().options([("search_path", error::quoted(schema))]);
+    let with_schema = account.clone().options([("search_path", identifier(schema))]);
     match negotiate(with_schema, options, host, warnings).await {
         // A pooler refuses `options`. The schema may be the role's default, which is checked later.
         Err(error) if error::has_state(&error, error::PROTOCOL_VIOLATION) => {

@@ -7,6 +7,7 @@ use super::options::{Host, Options, Wanted};
 use super::{error, login, syntax};
 use crate::network;
 use crate::plan::Error;
+use crate::postgres::names::{identifier, string};
 
 /// The oldest supported version, as in `server_version_num`.
 const OLDEST: u32 = 140_000;
@@ -108,7 +109,7 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, String> {
     let is_pooled = is_pooled || options.is_pooled;
     if let Some(wanted) = options.schema.as_ref().filter(|wanted| Some(*wanted) != schema.as_ref())
     {
-        let (wanted, user) = (error::quoted(wanted), error::quoted(&options.user));
+        let (wanted, user) = (identifier(wanted), identifier(&options.user));
         return Err(match is_pooled {
             true => error::set_on_role(options, "search_path", &wanted),
             false => format!(
@@ -127,17 +128,16 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, String> {
 
 /// Fails unless the settings of `options` are in effect. A pooler may drop them silently.
 async fn check_settings(connection: &mut PgConnection, options: &Options) -> Result<(), String> {
-    let literal = |text: &str| format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"));
     for (name, value) in syntax::settings(options.startup.as_deref().unwrap_or_default()) {
         // `set_config` returns the server's spelling of the value, and lasts for this statement.
         let sql = format!(
             "SELECT current_setting({0}, true) IS NOT DISTINCT FROM set_config({0}, {1}, true)",
-            literal(&name),
-            literal(&value)
+            string(&name),
+            string(&value)
         );
         let row = connection.fetch_one(AssertSqlSafe(sql)).await;
         if !row.and_then(|row| row.try_get::<bool, _>(0)).map_err(|it| error::describe(&it))? {
-            let value = if name == "search_path" { value } else { literal(&value) };
+            let value = if name == "search_path" { value } else { string(&value) };
             return Err(error::set_on_role(options, &name, &value));
         }
     }

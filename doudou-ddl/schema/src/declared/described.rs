@@ -1,6 +1,6 @@
 //! Existing tables as declarations, from which structs are written.
 
-use super::{IndexKey, IndexPart, Table};
+use super::{Index, IndexKey, IndexPart, Table};
 use crate::plan::Kept;
 
 /// The tables of a database as declarations.
@@ -27,9 +27,24 @@ impl Table {
             let [IndexPart { key: IndexKey::Column(name), .. }] = &*index.parts else {
                 return false;
             };
+            // The attributes of one field would merge unless both have names.
+            let merges = |other: &&Index| other.is_like(index);
+            if self.indexes.iter().filter(merges).count() > usize::from(!index.is_named) {
+                return false;
+            }
             let at = self.columns.iter().position(|column| column.name == *name);
             at.is_some_and(|at| at <= std::mem::replace(&mut last, at))
         });
         self.indexes.len() - on_fields.count()
+    }
+}
+
+impl Index {
+    /// Whether the attributes of two indexes can't be told apart by their names and columns.
+    #[must_use]
+    pub fn is_like(&self, other: &Self) -> bool {
+        !(self.is_named && other.is_named)
+            && self.kind == other.kind
+            && self.columns().eq(other.columns())
     }
 }

@@ -10,6 +10,7 @@ use doudou_schema::declared::{
 
 use super::random::{NAMES, Random, TEXTS};
 use super::{Scratch, files, unformatted};
+use crate::emit::types::element;
 use crate::emit::{FileEdit, update_declared, write};
 use crate::parse::{Parsed, declare};
 
@@ -109,6 +110,7 @@ fn index(random: &mut Random, columns: &[String], kind: IndexKind, number: usize
     };
     if kind == IndexKind::Primary || kind == IndexKind::Unique && random.one_in(2) {
         index.parts = keys.map(IndexPart::new).collect();
+        index.is_named |= number > 1;
         (index.is_constraint, index.deferral) = (true, random.deferral());
         return index;
     }
@@ -204,6 +206,11 @@ fn tables(random: &mut Random) -> Vec<Table> {
         add_keys(random, &mut table, &names, &tables);
         tables.push(table);
     }
+    // An enum defines its type only if a column doesn't state another.
+    for ty in &enums {
+        let mut columns = tables.iter_mut().flat_map(|table| &mut table.columns);
+        columns.rfind(|it| element(&it.ty) == ty).into_iter().for_each(|it| it.sql_type = None);
+    }
     tables
 }
 
@@ -228,7 +235,10 @@ fn plain(mut tables: Vec<Table>) -> Vec<Table> {
     for table in &mut tables {
         table.columns.sort_by(|one, other| one.name.cmp(&other.name));
         table.columns.iter_mut().for_each(|column| column.is_comment_stated = false);
-        table.primary_key.iter_mut().for_each(|key| key.is_constraint = false);
+        for index in table.primary_key.iter_mut().chain(&mut table.indexes) {
+            index.is_constraint |=
+                index.kind == IndexKind::Primary || index.deferral != Deferral::Never;
+        }
         let indexes = table.primary_key.iter_mut().chain(&mut table.indexes);
         indexes.filter(|it| !it.is_named).for_each(|index| index.name.clear());
         table.foreign_keys.iter_mut().filter(|it| !it.is_named).for_each(|key| key.name.clear());

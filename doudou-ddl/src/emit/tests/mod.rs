@@ -6,6 +6,8 @@ mod random;
 #[allow(dead_code, reason = "the other fixtures are for doudou-schema")]
 #[path = "../../../schema/src/mysql/normalise/servers.rs"]
 mod servers;
+#[cfg(feature = "cli")]
+mod sqlite;
 
 use crate::model::{Charsets, Flavor};
 use std::path::{Path, PathBuf};

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use doudou_build::syntax::{hold, segments_of};
 use doudou_schema::declared::{self, Column, Table, TableName};
+use syn::punctuated::Pair;
 use syn::{Item as SynItem, ItemEnum, Type};
 
 use super::index::{self, Address};
@@ -42,7 +43,11 @@ pub(super) fn of_column(column: &Column) -> Option<(&TableName, Wanted<'_>)> {
 pub(super) fn used<'a>(
     tables: impl IntoIterator<Item = &'a Table>,
 ) -> BTreeMap<&'a TableName, Wanted<'a>> {
-    tables.into_iter().flat_map(|table| &table.columns).filter_map(of_column).collect()
+    let columns = tables.into_iter().flat_map(|table| &table.columns);
+    let mut enums: Vec<_> = columns.filter_map(of_column).collect();
+    // The last entry wins: one column without `type` makes the enum exact.
+    enums.sort_by_key(|(_, wanted)| wanted.is_exact);
+    enums.into_iter().collect()
 }
 
 /// Returns the enums of a file that are among `used`. `module` is the file's path in the domain.
@@ -160,39 +165,26 @@ fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
     found.cloned()
 }
 
+/// Adds a variant after the one at the position `anchor`, or as the first.
 fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
+    let indent = item.variants.first().map_or_else(|| "    ".into(), |it| source.indent(start(it)));
     // With `rename_all`, every new variant needs an explicit name.
-    let has_rule = item.attrs.iter().any(|it| source.snippet(bytes(it)).contains("rename_all"));
-    let shown = |indent: &str| match has_rule {
-        true => render::renamed_variant(name, label, indent),
-        false => render::variant(name, label, indent),
+    let text = match item.attrs.iter().any(|it| source.snippet(bytes(it)).contains("rename_all")) {
+        true => render::renamed_variant(name, label, &indent),
+        false => render::variant(name, label, &indent),
     };
-    let mut pairs = item.variants.pairs();
-    match anchor.and_then(|at| pairs.nth(at)) {
-        Some(pair) => {
-            let start = start(pair.value());
-            let text = shown(&source.indent(start));
-            let text = format!("\n{}", text.trim_end());
-            match pair.punct() {
-                Some(comma) => {
-                    let at = source.end_of_line(bytes(*comma).end);
-                    source.insert(at, text);
-                }
-                None => source.insert(bytes(*pair.value()).end, format!(",{text}")),
-            }
+    let text = format!("\n{}", text.trim_end());
+    match anchor.and_then(|at| item.variants.pairs().nth(at)) {
+        Some(Pair::Punctuated(_, comma)) => {
+            source.insert(source.end_of_line(bytes(comma).end), text)
         }
-        None => match item.variants.first() {
-            Some(first) => {
-                let at = start(first);
-                let indent = source.indent(at);
-                let text = shown(&indent);
-                source.insert(at, format!("{}{indent}", text.trim_start()));
-            }
-            None => {
-                let open = item.brace_token.span.open().byte_range().end;
-                source.insert(open, format!("\n{}", shown("    ")));
-            }
-        },
+        Some(Pair::End(last)) => {
+            source.insert(bytes(last).end, format!(",{}", text.trim_end_matches(',')))
+        }
+        None => {
+            let open = item.brace_token.span.open().byte_range().end;
+            source.insert(source.end_of_line(open), text);
+        }
     }
 }
 

@@ -28,9 +28,10 @@ pub(super) fn edit_type(
         name = spell(source, &fresh, task);
         source.lost.extend(written.split(|c: char| !c.is_alphanumeric()).map(str::to_owned));
     } else if let declared::Type::Enum { labels, .. } = &declared.ty
-        && let Some((_, wanted)) = enums::of_column(actual).filter(|it| it.1.labels != labels)
+        && let Some((ty, own)) = enums::of_column(actual).filter(|it| it.1.labels != labels)
     {
-        enums::edit_named_by(source, inner, labels, &wanted);
+        let shared = task.enums.get(ty).filter(|shared| shared.labels == own.labels);
+        enums::edit_named_by(source, inner, labels, shared.unwrap_or(&own));
     }
     let optional = if declared.nullable == actual.nullable { is_option } else { actual.nullable };
     if name != written || optional != is_option {

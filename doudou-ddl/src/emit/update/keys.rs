@@ -22,9 +22,8 @@ impl Differences {
             wrong.primary_key.clone_from(&declared.primary_key);
             missing.primary_key.clone_from(&actual.primary_key);
         }
-        (wrong.indexes, missing.indexes) = split(&declared.indexes, &actual.indexes, |a, b| {
-            !a.is_named && !b.is_named && a.kind == b.kind && a.columns().eq(b.columns())
-        });
+        (wrong.indexes, missing.indexes) =
+            split(&declared.indexes, &actual.indexes, Index::is_like);
         (wrong.foreign_keys, missing.foreign_keys) =
             split(&declared.foreign_keys, &actual.foreign_keys, |a, b| {
                 !a.is_named && !b.is_named && a.columns == b.columns
@@ -87,7 +86,8 @@ fn split<T: Clone + PartialEq>(
     actual: &[T],
     alike: impl Fn(&T, &T) -> bool,
 ) -> (Vec<T>, Vec<T>) {
-    let differing: Vec<_> = declared.iter().filter(|it| !actual.contains(it)).collect();
+    let all = declared.iter().chain(actual);
+    let differing: Vec<_> = all.filter(|it| declared.contains(it) != actual.contains(it)).collect();
     let is_wrong = |it: &T| differing.iter().any(|other| *other == it || alike(other, it));
     let (wrong, kept): (Vec<_>, Vec<_>) = declared.iter().cloned().partition(is_wrong);
     (wrong, actual.iter().filter(|it| !kept.contains(it)).cloned().collect())

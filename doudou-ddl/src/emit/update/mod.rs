@@ -146,20 +146,21 @@ impl<'a> Run<'a> {
         for (path, tables) in &whole {
             edits.extend(self.overwrite(path, tables, &defined)?);
         }
+        let enums = &enums::used(tables);
         for table in tables {
             let Some(&(declared, site)) = self.structs.get(&table.full_name()) else { continue };
             if declared != table && !whole.contains_key(&*site.file) {
                 let source = Self::source(&mut self.sources, &site.file)?;
                 let module = root::module_path(self.domain, &site.file);
-                let task = Task { site, module: &module, declared, actual: table };
+                let task = Task { site, module: &module, enums, declared, actual: table };
                 structs::edit(source, &task, &mut self.naming);
             }
         }
         // These enums may be in other files than the structs that use them.
-        for (name, wanted) in enums::used(tables) {
+        for (name, wanted) in enums {
             let Some(it) = defined.get(name) else { continue };
             if it.labels != wanted.labels && !whole.contains_key(&*it.file) {
-                enums::edit_at(Self::source(&mut self.sources, &it.file)?, it, &wanted);
+                enums::edit_at(Self::source(&mut self.sources, &it.file)?, it, wanted);
             }
         }
         let modules = fresh::modules(&new, modules, &mut self.naming);

@@ -163,9 +163,15 @@ impl Source {
         let (path, lost) = (self.path.clone(), std::mem::take(&mut self.lost));
         let mut edit = self.apply();
         if !lost.is_empty() {
+            const GAP: &str = "\n\n\n";
+            let had_gap = edit.after.contains(GAP);
             let mut source = Self::new(&path, edit.after)?;
             imports::prune(&mut source, &lost);
             edit.after = source.apply().after;
+            // A group of imports leaves the empty lines on both its sides.
+            if !had_gap {
+                edit.after = edit.after.replace(GAP, "\n\n");
+            }
         }
         Ok(edit)
     }

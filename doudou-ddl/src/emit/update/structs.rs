@@ -1,11 +1,12 @@
 //! Edits one struct to match its table.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use doudou_schema::declared::{Column, Table};
+use doudou_schema::declared::{Column, Table, TableName};
 use syn::{Attribute, Fields, ItemStruct};
 
 use super::attributes::{self, Changes};
+use super::enums::Wanted;
 use super::fields;
 use super::keys::{Differences, is_key};
 use super::source::{Source, bytes};
@@ -22,6 +23,8 @@ pub(super) struct Task<'a> {
     pub(super) site: &'a Site,
     /// The path of the file's module, from the root of the domain.
     pub(super) module: &'a [String],
+    /// The enums of all tables in the database.
+    pub(super) enums: &'a BTreeMap<&'a TableName, Wanted<'a>>,
     pub(super) declared: &'a Table,
     /// The table in the database.
     pub(super) actual: &'a Table,

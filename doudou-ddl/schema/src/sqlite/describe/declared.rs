@@ -53,7 +53,29 @@ pub async fn describe(
         described.tables.push(table);
     }
     share_enums(&mut described.tables, declared);
+    remove_unfit_keys(&mut described);
     Ok(described)
+}
+
+/// Removes the foreign keys of other tools between an inferred type and another one that a struct
+/// has chosen. Their tables still enforce them.
+fn remove_unfit_keys(Described { tables, approximate, .. }: &mut Described) {
+    let mut types = BTreeMap::new();
+    for table in tables.iter() {
+        let key =
+            |column: &declared::Column| (table.name.to_ascii_lowercase(), column.name.clone());
+        types.extend(table.columns.iter().map(|it| (key(it), it.ty.clone())));
+    }
+    let ty =
+        |table: &str, column: &String| types.get(&(table.to_ascii_lowercase(), column.clone()));
+    for table in tables.iter_mut().filter(|table| approximate.contains(&table.name)) {
+        table.foreign_keys.retain(|key| {
+            key.columns.iter().zip(&key.references).all(|(own, referenced)| {
+                let referenced = ty(&key.parent.name, referenced);
+                referenced.is_none() || referenced == ty(&table.name, own)
+            })
+        });
+    }
 }
 
 /// Structs omit the attributes that equal a server's defaults. SQLite's tables have no others.

@@ -15,6 +15,9 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// The database that accepts the most declarations.
+    pub const TOLERANT: Self = Self::Postgres;
+
     /// Returns the mistakes in the tables, and what this database can't hold.
     #[must_use]
     pub fn check(self, tables: &[Table]) -> Vec<Finding> {
@@ -27,6 +30,12 @@ impl Kind {
         let mut found = declared::check(tables, fold);
         found.extend(own);
         found
+    }
+
+    /// Whether existing rows get `0000-00-00` in a new required date or time.
+    #[must_use]
+    pub fn has_zero_dates(self) -> bool {
+        self == Self::MySql
     }
 
     /// Returns the most tolerant database that a package links. `has` tells whether the package

@@ -3,6 +3,8 @@
 //! This crate is an implementation detail of doudou-ddl and doudou-db. Use their interfaces: this
 //! one can change in any release.
 
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub mod connection;
 pub mod declared;
 mod kind;
 pub mod matching;
@@ -19,4 +21,6 @@ pub mod sqlite;
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub mod target;
 
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub use connection::Connection;
 pub use kind::{Kind, is_required};

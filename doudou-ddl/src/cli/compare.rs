@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use doudou_ddl::database::{self, ConnectOptions, Connection, Error};
-use doudou_ddl::{Allow, Kept, Options, Parsed, Plan, Server};
+use doudou_ddl::Parsed;
+use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::plan::{Allow, Error, Options, Plan, fills};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};
@@ -13,18 +14,18 @@ use super::{document, domain, output, script, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
-pub(crate) struct Compared<C = Connection> {
+pub(crate) struct Compared<'a> {
     pub(crate) declared: Parsed,
     /// The database's address for display, without the password.
     pub(crate) database: String,
-    pub(crate) connection: C,
+    pub(crate) connection: &'a mut Connection,
     pub(crate) options: Options,
     pub(crate) plan: Plan,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
 
-impl<C> Compared<C> {
+impl Compared<'_> {
     /// Returns the line that names the plan's database.
     fn heading(&self) -> String {
         output::tame(&format!("database: {}", self.database)).replace('\n', " ")
@@ -36,38 +37,33 @@ impl<C> Compared<C> {
     }
 }
 
-/// Compares the database with the structs.
+/// Compares the database with the structs, and passes the result to `then`.
 pub(crate) async fn compare(
     session: &Session<'_>,
     compare: &Compare,
-    lock_wait_timeout: Option<u32>,
-) -> Result<Compared, Failure> {
+    waits: Waits,
+    then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
+) -> Result<Outcome, Failure> {
+    // The structs come first, so that invalid ones create no database file.
     let declared = domain::declared(session)?;
-    let target: ConnectOptions = session.target()?;
-    let mut connection = session.connect(target, lock_wait_timeout).await?;
-    let options = options(session, compare);
-    let planned = database::plan(&mut connection, &declared.schema, &options).await;
-    let warnings = connection.take_warnings();
-    output::warn(warnings.clone());
-    let planned = planned.map_err(|error| failure(&error, &declared.places))?;
-    let mut plan = planned.plan;
-    plan.kept.extend(managed(planned.inexpressible, &session.prefix, connection.server()));
-    let database = connection.options().to_string();
-    Ok(Compared { declared, database, connection, options, plan, warnings })
-}
-
-pub(crate) fn options(session: &Session<'_>, compare: &Compare) -> Options {
+    let target = session.database()?;
     let mut options = Options::default();
     options.prefix.clone_from(&session.prefix);
     options.ignore_order = compare.ignore_order;
     options.prune = compare.prune;
-    options
-}
-
-/// Keeps the entries whose table name has the prefix.
-pub(crate) fn managed(mut kept: Vec<Kept>, prefix: &str, server: &Server) -> Vec<Kept> {
-    kept.retain(|kept| server.has_prefix(&kept.table, prefix));
-    kept
+    let work = async |connection: &mut Connection| {
+        let planned = connection.plan(&declared.declared, &options).await;
+        let warnings = connection.take_warnings();
+        output::warn(warnings.clone());
+        let plan = planned.map_err(|error| failure(&error, &declared.places))?;
+        let fills = fills(&plan, &declared.declared).into_iter();
+        output::warn(
+            fills.filter(|it| it.may_be_unreadable(target.kind())).map(|it| it.to_string()),
+        );
+        let database = target.to_string();
+        then(Compared { declared, database, connection, options, plan, warnings }).await
+    };
+    session.connected(waits, work).await
 }
 
 /// Formats a planning error with the source locations of the structs.
@@ -103,27 +99,29 @@ pub(crate) async fn show(
     session: &Session<'_>,
     arguments: &arguments::Plan,
 ) -> Result<Outcome, Failure> {
-    let compared = compare(session, &arguments.compare, None).await?;
-    let plan = &compared.plan;
-    let shown = match arguments.format {
-        PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
-        PlanFormat::Sql => format!("-- {}\n{}", compared.heading(), script::plan(plan)),
-        PlanFormat::Json => {
-            document::plan(plan, &compared.database, Some(compared.connection.server())).map_err(
-                |error| Failure::new(format!("the plan can't be serialised as JSON: {error}")),
-            )?
-        }
-    };
-    write_plan(session, arguments, plan, shown)
+    let write = async |compared: Compared<'_>| write_plan(session, arguments, &compared);
+    compare(session, &arguments.compare, Waits::default(), write).await
 }
 
-/// Writes a formatted plan to `--out`, or else to standard output.
-pub(crate) fn write_plan(
+/// Writes the plan to `--out`, or else to standard output.
+fn write_plan(
     session: &Session<'_>,
     arguments: &arguments::Plan,
-    plan: &Plan,
-    shown: String,
+    compared: &Compared<'_>,
 ) -> Result<Outcome, Failure> {
+    let Compared { connection, database, plan, .. } = compared;
+    let shown = match arguments.format {
+        PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
+        PlanFormat::Sql => {
+            let statements = connection.script(plan, &script::statement);
+            format!("-- {}\n{}{statements}", compared.heading(), script::head(plan))
+        }
+        PlanFormat::Json => {
+            document::plan(plan, database, connection.server()).map_err(|error| {
+                Failure::new(format!("the plan can't be serialised as JSON: {error}"))
+            })?
+        }
+    };
     let Some(file) = &arguments.out else {
         match arguments.format {
             PlanFormat::Text => output::print(&shown)?,
@@ -142,13 +140,11 @@ pub(crate) fn write_plan(
 }
 
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
-    report_drift(session, &compare(session, side, None).await?)
+    let report = async |compared: Compared<'_>| report_drift(session, &compared);
+    compare(session, side, Waits::default(), report).await
 }
 
-pub(crate) fn report_drift<C>(
-    session: &Session<'_>,
-    compared: &Compared<C>,
-) -> Result<Outcome, Failure> {
+fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {
     let Compared { declared, plan, .. } = compared;
     if plan.is_empty() {
         if !session.common.quiet {
@@ -165,7 +161,7 @@ pub(crate) fn report_drift<C>(
 
 /// Returns the message for an empty plan.
 pub(crate) fn nothing_to_do(declared: &Parsed) -> String {
-    match declared.schema.tables.len() {
+    match declared.declared.len() {
         1 => "nothing to do: the table matches its struct".to_owned(),
         tables => format!("nothing to do: {tables} tables match their structs"),
     }

@@ -1,6 +1,7 @@
 //! JSON output of plans and schemas.
 
-use doudou_ddl::{Kept, Plan, Schema, Server};
+use doudou_ddl::{Kept, Plan, Schema};
+use doudou_schema::connection::Server;
 use serde::Serialize;
 
 /// The format version. Incremented on incompatible changes.
@@ -11,9 +12,9 @@ struct Document<'a, T> {
     version: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     database: Option<&'a str>,
-    /// The server's properties. `None` for SQLite.
+    /// The server's properties. `None` for a database without a server.
     #[serde(skip_serializing_if = "Option::is_none")]
-    server: Option<&'a Server>,
+    server: Option<Server>,
     #[serde(flatten)]
     content: &'a T,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -24,7 +25,7 @@ struct Document<'a, T> {
 pub(crate) fn plan(
     plan: &Plan,
     database: &str,
-    server: Option<&Server>,
+    server: Option<Server>,
 ) -> serde_json::Result<String> {
     write(&Document {
         version: VERSION,
@@ -39,15 +40,9 @@ pub(crate) fn plan(
 pub(crate) fn schema(
     schema: &Schema,
     inexpressible: &[Kept],
-    server: &Server,
+    server: Option<Server>,
 ) -> serde_json::Result<String> {
-    write(&Document {
-        version: VERSION,
-        database: None,
-        server: Some(server),
-        content: schema,
-        inexpressible,
-    })
+    write(&Document { version: VERSION, database: None, server, content: schema, inexpressible })
 }
 
 fn write(document: &impl Serialize) -> serde_json::Result<String> {

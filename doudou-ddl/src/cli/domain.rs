@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use doudou_ddl::Parsed;
-use doudou_ddl::parse::parse;
+use doudou_ddl::model::Mapping;
+use doudou_ddl::parse::{declare, has_wide_columns};
+use doudou_schema::Kind;
+use doudou_schema::target::Target;
 
 use super::outcome::Failure;
 use super::output;
@@ -13,14 +16,17 @@ use super::session::Session;
 pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
     let folder = folder(session.common.domain.as_deref())?;
     let parsed = read(&folder, session)?;
-    let tables = parsed.schema.tables.len();
+    let tables = parsed.declared.len();
     session.detail(&format!("{} declares {tables} tables", folder.display()));
     Ok(parsed)
 }
 
 /// Parses the structs in `folder` and prints all diagnostics. Fails if any of them is an error.
 pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failure> {
-    let parsed = parse(folder, &session.prefix).map_err(|error| Failure::new(error.to_string()))?;
+    // Mistakes in the structs are reported before those in the settings.
+    let kind = session.database().map_or(Kind::TOLERANT, Target::kind);
+    let parsed =
+        declare(folder, &session.prefix, kind).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;
     for found in diagnostics.iter() {
         output::tell(&format!("{}\n", output::tame(&diagnostics.render(found))));
@@ -60,4 +66,9 @@ fn find(named: Option<&Path>) -> Option<PathBuf> {
 pub(crate) fn target(named: Option<&Path>) -> PathBuf {
     let fresh = || PathBuf::from(if Path::new("src").is_dir() { "src/domain" } else { "domain" });
     find(named).or(named.map(Path::to_owned)).unwrap_or_else(fresh)
+}
+
+/// Returns the default column types of the package that holds `folder`.
+pub(crate) fn mapping(folder: &Path) -> Mapping {
+    if has_wide_columns(folder) { Mapping::Wide } else { Mapping::Narrow }
 }

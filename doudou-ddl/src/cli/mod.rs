@@ -15,7 +15,6 @@ mod reverse;
 mod script;
 mod session;
 mod settings;
-mod sqlite;
 mod sync;
 mod text;
 mod wrap;
@@ -97,9 +96,6 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
         .map_err(|error| Failure::new(format!("can't start the async runtime: {error}")))?;
     let session = Session::begin(common)?;
     runtime.block_on(async {
-        if let Some(url) = session.sqlite_url()? {
-            return sqlite::execute(&session, command, &url).await;
-        }
         match command {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,
             Command::Sync(sync) => sync::sync(&session, sync).await,

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_ddl::database::{Progress, Stage};
-use doudou_ddl::{Plan, Statement};
+use doudou_schema::plan::{Plan, Progress, Stage, Statement};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 
 use super::output::{DIM, tame, tell};

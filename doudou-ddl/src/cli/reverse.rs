@@ -4,9 +4,9 @@ use doudou_ddl::database::{inspect_for_structs, server_spelling};
 use doudou_ddl::emit::{EmitError, FileEdit, update_understood, write};
 use doudou_ddl::model::Table;
 use doudou_ddl::{Parsed, Server};
+use doudou_schema::connection::{Connection, Waits};
 
 use super::arguments::Sync;
-use super::compare::managed;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{domain, edits, output, text};
@@ -17,8 +17,24 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         true => domain::read(&folder, session)?,
         false => Parsed::default(),
     };
-    let mut connection = session.connect(session.target()?, None).await?;
-    let inspected = inspect_for_structs(&mut connection, &declared.schema, &session.prefix).await;
+    session
+        .connected(Waits::default(), async |it: &mut Connection| {
+            edit(session, arguments, &declared, it).await
+        })
+        .await
+}
+
+async fn edit(
+    session: &Session<'_>,
+    arguments: &Sync,
+    declared: &Parsed,
+    connection: &mut Connection,
+) -> Result<Outcome, Failure> {
+    let folder = domain::target(session.common.domain.as_deref());
+    let Connection::MySql(doudou_schema::mysql::Connection(connection)) = connection else {
+        return Err(Failure::new("`sync --reverse` needs MySQL or MariaDB"));
+    };
+    let inspected = inspect_for_structs(connection, &declared.schema, &session.prefix).await;
     output::warn(connection.take_warnings());
     let inspected = inspected.map_err(|error| Failure::new(error.to_string()))?;
     let actual = inspected.schema;
@@ -30,7 +46,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     let mut edits = update(&[], connection.server())?;
     if !edits.is_empty() {
         // The differences may be in spelling only.
-        let respelled = server_spelling(&mut connection, &declared.schema, &actual).await;
+        let respelled = server_spelling(connection, &declared.schema, &actual).await;
         let respelled = respelled.map_err(|error| Failure::new(error.to_string()))?;
         edits = update(&respelled, connection.server())?;
     }
@@ -38,7 +54,8 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     if !arguments.dry_run {
         write(&edits).map_err(|error| failed(&error))?;
     }
-    let kept = managed(inspected.inexpressible, prefix, connection.server());
+    let mut kept = inspected.inexpressible;
+    kept.retain(|kept| connection.server().has_prefix(&kept.table, prefix));
     if !session.common.quiet || arguments.dry_run {
         let changes = edits::edits(&edits, arguments.dry_run);
         output::print(&format!("{changes}{}{}\n", text::kept(&kept), summary(&edits)))?;

@@ -1,45 +1,28 @@
-//! SQL output of plans and schemas.
+//! The comments and statements of a plan's script.
 
 use std::fmt::Write as _;
 
-use doudou_ddl::database::STRICT;
-use doudou_ddl::{Plan, Schema, Server, sql};
+use doudou_schema::plan::{Plan, Statement};
 
 use super::text;
 
-/// Formats a plan as a script, with changes and risks as comments.
-pub(crate) fn plan(plan: &Plan) -> String {
-    let head =
-        format!("-- {}\nSET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n", text::summary(plan));
-    head + &statements(plan)
-}
-
-/// Formats the statements of a plan, without session settings.
-pub(crate) fn statements(plan: &Plan) -> String {
-    let mut script = String::new();
+/// Formats the summary and the kept differences as comments.
+pub(crate) fn head(plan: &Plan) -> String {
+    let mut script = format!("-- {}\n", text::summary(plan));
     for kept in &plan.kept {
         comment(&mut script, &format!("kept: {}: {}", kept.table, kept.reason));
-    }
-    for statement in &plan.statements {
-        script.push('\n');
-        for change in &statement.changes {
-            let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
-            let title = text::title(change);
-            comment(&mut script, &format!("{}: {title}{risk}", statement.table));
-        }
-        let _ = writeln!(script, "{};", super::wrap::wrap(&statement.sql));
     }
     script
 }
 
-/// Formats a script with a `CREATE TABLE` statement for every table.
-pub(crate) fn schema(schema: &Schema, server: &Server) -> String {
-    // A table may reference one that is created later.
-    let mut script = "SET NAMES utf8mb4;\nSET foreign_key_checks = 0;\n".to_owned();
-    for table in &schema.tables {
-        let _ = write!(script, "\n{};\n", sql::create_table(table, true, server));
+/// Formats a statement, with its changes and risks as comments.
+pub(crate) fn statement(statement: &Statement) -> String {
+    let mut script = "\n".to_owned();
+    for change in &statement.changes {
+        let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
+        comment(&mut script, &format!("{}: {}{risk}", statement.table, text::title(change)));
     }
-    script.push_str("\nSET foreign_key_checks = 1;\n");
+    let _ = writeln!(script, "{};", super::wrap::wrap(&statement.sql));
     script
 }
 
@@ -56,8 +39,6 @@ mod tests {
     fn a_plan_is_a_script() {
         let expected = "\
 -- 1 to create, 1 to change, 0 to drop
-SET NAMES utf8mb4;
-SET sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO';
 -- kept: biz_old: no struct declares it; `--prune` would drop it
 
 -- biz_dept: table: 1 column, 0 indexes
@@ -75,13 +56,17 @@ ALTER TABLE `biz_user`
   MODIFY COLUMN `name` varchar(40) NOT NULL DEFAULT 'a,b',
   ADD UNIQUE KEY `no_idx` (`no`, `name`);
 ";
-        assert_eq!(plan(&text::tests::example()), expected);
+        let plan = text::tests::example();
+        assert_eq!(
+            head(&plan) + &String::from_iter(plan.statements.iter().map(statement)),
+            expected
+        );
     }
 
     #[test]
     fn a_newline_in_a_reason_cannot_escape_its_sql_comment() {
         let mut example = text::tests::example();
         example.kept[0].reason = "a\nDROP TABLE b;".to_owned();
-        assert!(plan(&example).contains("-- kept: biz_old: a DROP TABLE b;\n"));
+        assert!(head(&example).contains("-- kept: biz_old: a DROP TABLE b;\n"));
     }
 }

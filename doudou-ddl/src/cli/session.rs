@@ -1,10 +1,8 @@
 //! State shared by all commands.
 
 use std::cell::OnceCell;
-use std::time::Duration;
 
-use doudou_ddl::database::{ConnectOptions, Connection};
-use doudou_ddl::model::Flavor;
+use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::target::Target;
 
 use super::arguments::Common;
@@ -43,42 +41,20 @@ impl<'a> Session<'a> {
         Ok(self.target.get_or_init(|| target))
     }
 
-    /// Returns the URL if the database is SQLite.
-    pub(crate) fn sqlite_url(&self) -> Result<Option<String>, Failure> {
-        Ok(if let Ok(Target::Sqlite(url)) = self.database() { Some(url.clone()) } else { None })
-    }
-
-    /// Resolves the connection options without connecting.
-    pub(crate) fn target(&self) -> Result<ConnectOptions, Failure> {
-        match self.database()? {
-            Target::MySql(options) => Ok((**options).clone()),
-            other => Err(Failure::new(format!("this command can't use {other} yet"))),
-        }
-    }
-
-    /// Connects. `lock_wait_timeout`, in seconds, overrides the value in `target`.
-    pub(crate) async fn connect(
+    /// Connects, does the work, and closes the connection.
+    pub(crate) async fn connected<T>(
         &self,
-        mut target: ConnectOptions,
-        lock_wait_timeout: Option<u32>,
-    ) -> Result<Connection, Failure> {
-        if let Some(seconds) = lock_wait_timeout {
-            target.lock_wait_timeout = Duration::from_secs(seconds.into());
-        }
-        let connection = Connection::open(&target).await;
-        let mut connection = connection.map_err(|error| Failure::new(error.to_string()))?;
+        waits: Waits,
+        work: impl AsyncFnOnce(&mut Connection) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let mut connection = Connection::open(self.database()?, waits).await?;
         warn(connection.take_warnings());
-        let server = connection.server();
-        if target.lock_wait_timeout.is_zero() && !server.is_mariadb() {
-            return Err(Failure::new("MySQL has no lock wait timeout of 0: use a value from 1 on"));
+        if let Some(server) = connection.server() {
+            self.detail(&format!("the server is {server}"));
         }
-        let name = match server.flavor {
-            Flavor::MySql => "MySQL",
-            Flavor::MariaDb => "MariaDB",
-        };
-        let (major, minor, patch) = server.version;
-        self.detail(&format!("the server is {name} {major}.{minor}.{patch}"));
-        Ok(connection)
+        let result = work(&mut connection).await;
+        let closed = connection.close().await;
+        result.and_then(|done| Ok(closed.map(|()| done)?))
     }
 
     /// Prints a note unless `--quiet` is set.

@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use doudou_ddl::database::{self, ApplyOptions, Error, RefusedChange, Report};
-use doudou_ddl::{Plan, Statement};
+use doudou_schema::connection::Waits;
+use doudou_schema::plan::{ApplyOptions, Error, Plan, RefusedChange, Report, Statement};
 
 use super::arguments::Sync;
 use super::compare::{Compared, compare, failure, nothing_to_do};
@@ -17,27 +17,30 @@ use super::text;
 use super::wrap::wrap;
 
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
-    let allow = arguments.allowed();
-    let quiet = session.common.quiet;
-    let compared = compare(session, &arguments.compare, arguments.lock_wait_timeout).await?;
-    let confirmed = match review(session, arguments, &compared)? {
-        Continue(confirmed) => confirmed,
-        Break(outcome) => return Ok(outcome),
+    let seconds = |seconds: Option<u32>| seconds.map(|it| Duration::from_secs(it.into()));
+    let waits = Waits { run: seconds(arguments.wait), table: seconds(arguments.lock_wait_timeout) };
+    let run = async |compared: Compared<'_>| {
+        let confirmed = match review(session, arguments, &compared)? {
+            Continue(confirmed) => confirmed,
+            Break(outcome) => return Ok(outcome),
+        };
+        let options = ApplyOptions {
+            allow: arguments.allowed(),
+            confirmed,
+            algorithm: arguments.algorithm,
+            lock: arguments.lock,
+            wait: waits.run.unwrap_or(ApplyOptions::default().wait),
+        };
+        apply(compared, &options, !arguments.no_advisory_lock, session.common.quiet).await
     };
-    let mut options = ApplyOptions { allow, confirmed, ..ApplyOptions::default() };
-    options.algorithm = arguments.algorithm;
-    options.lock = arguments.lock;
-    if let Some(seconds) = arguments.wait {
-        options.wait = Duration::from_secs(seconds.into());
-    }
-    apply(compared, &options, !arguments.no_advisory_lock, quiet).await
+    compare(session, &arguments.compare, waits, run).await
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
-pub(crate) fn review<C>(
+fn review(
     session: &Session<'_>,
     arguments: &Sync,
-    compared: &Compared<C>,
+    compared: &Compared<'_>,
 ) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
     let (allow, quiet) = (arguments.allowed(), session.common.quiet);
     if compared.plan.is_empty() {
@@ -71,13 +74,13 @@ pub(crate) fn review<C>(
     Ok(Continue(asks.then(|| compared.plan.clone())))
 }
 
-pub(crate) fn refused(refusals: &[String]) -> Outcome {
+fn refused(refusals: &[String]) -> Outcome {
     tell(&format!("{RED}refused{RED:#}: nothing was changed\n  {}", refusals.join("\n  ")));
     Outcome::Refused
 }
 
 async fn apply(
-    mut compared: Compared,
+    mut compared: Compared<'_>,
     options: &ApplyOptions,
     lock: bool,
     quiet: bool,
@@ -85,11 +88,8 @@ async fn apply(
     let mut watch = Watch::new(Interrupt::listen(), quiet);
     let Compared { connection, declared, options: diff, .. } = &mut compared;
     let applied = match lock {
-        true => database::apply(connection, &declared.schema, diff, options, &mut watch).await,
-        false => {
-            database::apply_without_lock(connection, &declared.schema, diff, options, &mut watch)
-                .await
-        }
+        true => connection.apply(&declared.declared, diff, options, &mut watch).await,
+        false => connection.apply_without_lock(&declared.declared, diff, options, &mut watch).await,
     };
     drop(watch);
     let warnings = compared.connection.take_warnings().into_iter();
@@ -100,6 +100,10 @@ async fn apply(
         Err(Error::Graver(changes)) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
             Ok(refused(&lines(&changes)))
+        }
+        Err(error @ Error::Conflicts(_)) => {
+            let failure = failure(&error, &compared.declared.places);
+            Err(Failure::new(format!("{failure}\nnothing was changed")))
         }
         Err(error) => Err(failure(&error, &compared.declared.places)),
     }

@@ -1,6 +1,8 @@
 //! MySQL and MariaDB: their model of a table, its SQL, its comparison, and a session.
 
 #[cfg(feature = "mysql")]
+mod connection;
+#[cfg(feature = "mysql")]
 pub mod database;
 pub mod describe;
 pub mod diff;
@@ -9,3 +11,6 @@ pub mod lower;
 pub mod model;
 pub mod normalise;
 pub mod sql;
+
+#[cfg(feature = "mysql")]
+pub use connection::Connection;

@@ -2,6 +2,7 @@
 
 mod cost;
 mod error;
+mod fills;
 mod options;
 mod policy;
 mod run;
@@ -9,6 +10,7 @@ pub(crate) mod wording;
 
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
+pub use fills::{Fill, fills};
 pub use options::{Conflict, Options};
 pub use policy::{admit, refused};
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage};

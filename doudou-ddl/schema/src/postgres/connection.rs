@@ -12,6 +12,7 @@ use super::diff::{self, Planned};
 use super::run::{self, Framing, Run};
 use super::session::{Fault, SETTINGS, Session};
 use super::{connect, describe, lock};
+use crate::connection::Server;
 use crate::declared::{Described, Table};
 use crate::plan::{
     ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
@@ -73,9 +74,21 @@ impl Connection {
         std::mem::take(&mut self.warnings)
     }
 
+    pub(crate) fn server(&self) -> Option<Server> {
+        Some(Server::Postgres { version: self.version() })
+    }
+
+    pub(crate) fn database(&self) -> &str {
+        &self.options.database
+    }
+
     /// Ends the session.
-    pub async fn close(self) {
+    ///
+    /// # Errors
+    /// Never: the server ends the session of a lost connection too.
+    pub async fn close(self) -> Result<(), Error> {
         let _ = self.session.connection.close().await;
+        Ok(())
     }
 
     /// Compares the database with the tables, and counts the rows at stake. It only reads.

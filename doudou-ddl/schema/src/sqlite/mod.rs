@@ -12,6 +12,7 @@
 mod alter;
 mod catalog;
 mod changes;
+mod connection;
 mod convert;
 mod definition;
 mod dependents;
@@ -29,8 +30,10 @@ mod verify;
 mod write;
 
 #[doc(hidden)]
+pub use connection::{Connection, Lender};
+#[doc(hidden)]
 pub use describe::declared::describe as describe_declared;
 pub use describe::describe;
 pub use error::Error;
 pub use open::{connect_options, open};
-pub use run::{apply, definitions, foreign_tables, plan};
+pub use run::{apply, definitions, plan};

@@ -32,8 +32,7 @@ pub async fn definitions(
 }
 
 /// Returns the names of the tables that another tool made and that [`apply`] would convert.
-#[doc(hidden)]
-pub async fn foreign_tables(
+pub(super) async fn foreign_tables(
     connection: &mut SqliteConnection,
     desired: &Schema,
 ) -> Result<Vec<String>, Error> {

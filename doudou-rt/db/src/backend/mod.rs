@@ -1,11 +1,13 @@
 //! The databases, and the choice among them. No other module names one.
 
-pub(crate) mod mysql;
+mod admin;
+mod mysql;
 pub(crate) mod sqlite;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use self::admin::Admin;
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::{Options, Target};
@@ -54,6 +56,17 @@ pub(crate) async fn open(options: &Options) -> Result<Arc<Pool>> {
     match &options.target {
         Target::Sqlite(url) => sqlite::open(url, options).await,
         Target::MySql(target) => mysql::open(target, options).await,
+        Target::Postgres(_) => Err(Error::Unsupported("PostgreSQL has no backend yet".into())),
+    }
+}
+
+/// The database of tests unless `DB_TEST_URL` names another.
+pub(crate) const TEST_URL: &str = "sqlite::memory:";
+
+pub(crate) fn admin(target: &Target) -> Result<&dyn Admin> {
+    match target {
+        Target::Sqlite(_) => Ok(&sqlite::SqliteAdmin),
+        Target::MySql(target) => Ok(&**target),
         Target::Postgres(_) => Err(Error::Unsupported("PostgreSQL has no backend yet".into())),
     }
 }

@@ -9,6 +9,7 @@ mod lease;
 mod page;
 mod read;
 mod schema;
+mod scratch;
 mod session;
 mod sqlite;
 mod transaction;

@@ -1,18 +1,14 @@
-//! Brings tables up to date, and makes test databases.
+//! Brings tables up to date.
 
-use std::hash::{BuildHasher as _, RandomState};
-use std::time::Instant;
-
-use doudou_schema::mysql::database::{self, ApplyOptions, ConnectOptions};
-use doudou_schema::mysql::model::Schema;
-use doudou_schema::plan::{Change, Kept, Plan, Sign, Statement};
-use doudou_schema::sqlite;
-use sqlx::{AssertSqlSafe, Executor as _};
+use doudou_schema::declared::Table;
+use doudou_schema::plan::{
+    self, ApplyOptions, Change, Effect, Kept, Object, Plan, Sign, Statement,
+};
 
 use super::handle::Db;
-use crate::backend::{self, mysql};
+use crate::backend;
 use crate::error::{Error, Result};
-use crate::options::{Options, SyncMode, Target};
+use crate::options::SyncMode;
 use crate::table::Tables;
 
 fn failed(error: impl std::fmt::Display) -> Error {
@@ -20,20 +16,25 @@ fn failed(error: impl std::fmt::Display) -> Error {
 }
 
 /// Logs a statement that has run.
-fn log(Statement { table, sql, changes, .. }: &Statement) {
-    let is_new = changes.iter().any(|change| change.sign == Sign::Add && change.object == "table");
-    let verb = match sql.starts_with("CREATE TABLE") {
-        _ if is_new => "created",
-        true => "rebuilt",
-        false => "altered",
+fn log(statement: &Statement) {
+    let verb = match Effect::of(statement) {
+        Effect::Create => "created",
+        Effect::Rebuild => "rebuilt",
+        Effect::Rename | Effect::Alter => "altered",
+        Effect::Drop => "dropped",
     };
-    let describe = |Change { sign, object, reason, .. }: &Change| match sign {
-        _ if object == "table" => reason.clone(),
-        Sign::Add => format!("added {object}: {reason}"),
-        Sign::Change => format!("changed {object}: {reason}"),
-        Sign::Remove => format!("removed {object}: {reason}"),
+    let describe = |change: &Change| {
+        let Change { sign, object, reason, .. } = change;
+        Some(match (Object::of(change), sign) {
+            (Object::Rows, _) => return None,
+            (Object::Table, _) => reason.clone(),
+            (_, Sign::Add) => format!("added {object}: {reason}"),
+            (_, Sign::Change) => format!("changed {object}: {reason}"),
+            (_, Sign::Remove) => format!("removed {object}: {reason}"),
+        })
     };
-    let changes: Vec<String> = changes.iter().map(describe).collect();
+    let Statement { table, changes, .. } = statement;
+    let changes: Vec<String> = changes.iter().filter_map(describe).collect();
     doudou_text::log!(INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
 }
 
@@ -57,61 +58,49 @@ impl Db {
         if self.shared.options.sync == SyncMode::Off {
             return Ok(());
         }
-        let (db, schema) = (self.clone(), tables.schema(&self.shared.options.prefix));
-        // A task of its own cannot be cancelled halfway, with SQLite's foreign keys off.
-        tokio::spawn(async move { db.sync_schema(tables, &schema).await }).await.map_err(failed)?
+        let db = self.clone();
+        // A task of its own cannot be cancelled halfway, with a connection's settings changed.
+        tokio::spawn(async move { db.sync_tables(tables).await }).await.map_err(failed)?
     }
 
-    async fn sync_schema(&self, tables: Tables, schema: &Schema) -> Result<()> {
-        let mut options = doudou_schema::plan::Options::default();
+    async fn sync_tables(&self, tables: Tables) -> Result<()> {
+        let declared = tables.declared(&self.shared.options.prefix);
+        let mut options = plan::Options::default();
         (options.prefix, options.ignore_order) = (self.shared.options.prefix.clone(), true);
         options.keep_undeclared = true;
-        if let Target::MySql(target) = &self.shared.options.target {
-            let mut link = mysql::connect(target).await?;
-            // The pool has logged the warnings about the login.
-            link.take_warnings();
-            let planned = database::plan(&mut link, schema, &options).await.map_err(failed)?;
-            for warning in link.take_warnings() {
-                doudou_text::log!(WARN, "{warning}");
+        let admin = backend::admin(&self.shared.options.target)?;
+        let mut connection = admin.connect(&self.shared.pool).await?;
+        let foreign = connection.foreign_tables(&declared).await.map_err(failed)?;
+        if !foreign.is_empty() {
+            return Err(Error::Schema(format!(
+                "another tool made these tables: `{}`; set DB_SYNC=off to use them as they are, \
+                 or run {} to convert them, after which that tool may fail to write them",
+                foreign.join("`, `"),
+                self.sync_command()
+            )));
+        }
+        let plan = connection.plan(&declared, &options).await.map_err(failed)?;
+        for warning in connection.take_warnings() {
+            doudou_text::log!(WARN, "{warning}");
+        }
+        if self.should_apply(&declared, &plan)? {
+            let mut fills = plan::fills(&plan, &declared);
+            fills.retain(|fill| self.is_unreadable(tables, fill));
+            if !fills.is_empty() {
+                // The check needs a connection of the pool, and this may be its only one.
+                connection.close().await.map_err(failed)?;
+                self.require_no_rows(tables, &fills).await?;
+                connection = admin.connect(&self.shared.pool).await?;
             }
-            if self.should_apply(schema, &planned.plan)? {
-                self.check_additions(tables, &planned.plan).await?;
-                let report =
-                    database::apply(&mut link, schema, &options, &ApplyOptions::default(), &mut ())
-                        .await
-                        .map_err(failed)?;
-                report.done.iter().for_each(|done| log(&done.statement));
-                if let Some(failure) = report.failed {
-                    return Err(failed(format!(
-                        "`{}`: {}",
-                        failure.statement.table, failure.message
-                    )));
-                }
-            }
-        } else {
-            let mut connection = self.shared.pool.acquire(Instant::now()).await?;
-            let link = backend::sqlite::driver(&mut connection).ok_or(Error::Aborted)?;
-            let foreign = sqlite::foreign_tables(link, schema).await.map_err(failed)?;
-            if !foreign.is_empty() {
-                return Err(Error::Schema(format!(
-                    "another tool made these tables: `{}`; set DB_SYNC=off to use them as they are, \
-                     or run {} to convert them, after which that tool may fail to write them",
-                    foreign.join("`, `"),
-                    self.sync_command()
-                )));
-            }
-            let plan = sqlite::plan(link, schema, &options).await.map_err(failed)?;
-            // The check needs a connection, and there may be only one.
-            drop(connection);
-            if self.should_apply(schema, &plan)? {
-                self.check_additions(tables, &plan).await?;
-                let mut connection = self.shared.pool.acquire(Instant::now()).await?;
-                let link = backend::sqlite::driver(&mut connection).ok_or(Error::Aborted)?;
-                let applied = sqlite::apply(link, schema, &options, &[], None).await;
-                applied.map_err(failed)?.statements.iter().for_each(log);
+            let report =
+                connection.apply(&declared, &options, &ApplyOptions::default(), &mut ()).await;
+            let report = report.map_err(failed)?;
+            report.done.iter().for_each(|done| log(&done.statement));
+            if let Some(failure) = report.failed {
+                return Err(failed(format!("`{}`: {}", failure.statement.table, failure.message)));
             }
         }
-        Ok(())
+        connection.close().await.map_err(failed)
     }
 
     fn sync_command(&self) -> String {
@@ -122,7 +111,7 @@ impl Db {
     }
 
     /// Returns whether a plan has anything to run, or an error if it may not run.
-    fn should_apply(&self, schema: &Schema, plan: &Plan) -> Result<bool> {
+    fn should_apply(&self, declared: &[Table], plan: &Plan) -> Result<bool> {
         let applies = self.shared.options.sync == SyncMode::Apply;
         let mut lines = String::new();
         for statement in &plan.statements {
@@ -140,7 +129,7 @@ impl Db {
         }
         if lines.is_empty() {
             for Kept { table, reason } in &plan.kept {
-                if schema.tables.iter().any(|declared| declared.name == *table) {
+                if declared.iter().any(|declared| declared.name == *table) {
                     doudou_text::log!(WARN, table, "{reason}");
                 }
             }
@@ -155,66 +144,5 @@ impl Db {
             "the tables differ from the structs:\n{lines}run {}{advice}",
             self.sync_command()
         )))
-    }
-
-    /// Returns an empty database with these tables, which is removed with the last handle.
-    ///
-    /// It is SQLite in memory, unless `DB_TEST_URL` names a server. `DATABASE_URL` is never used.
-    ///
-    /// # Panics
-    /// If the database cannot be created.
-    pub async fn test(tables: Tables) -> Self {
-        let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))("DB_TEST_URL");
-        Self::test_on(url.as_ref().map_or("sqlite::memory:", |url| &url.value), tables).await
-    }
-
-    /// Like [`test`](Self::test), in a new schema on the server at `url`.
-    ///
-    /// The database or file that the URL names is not touched.
-    pub async fn test_on(url: &str, tables: Tables) -> Self {
-        let create = async {
-            let mut options = Options { sync: SyncMode::Apply, ..Options::new(url)? };
-            let mut scratch = None;
-            match &mut options.target {
-                Target::Sqlite(url) => "sqlite::memory:".clone_into(url),
-                Target::Postgres(_) => {}
-                Target::MySql(target) => {
-                    target.schema = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
-                    administer(target, "CREATE DATABASE {} CHARACTER SET utf8mb4").await?;
-                    scratch = Some(Scratch(target.clone()));
-                }
-            }
-            let db = Self::connect_with(options).await?;
-            db.shared.cleanup.get_or_init(|| Box::new(scratch));
-            db.sync(tables).await.map(|()| db)
-        };
-        Box::pin(create)
-            .await
-            .unwrap_or_else(|error| panic!("cannot create the test database: {error}"))
-    }
-}
-
-/// Runs a statement about the target's schema, whose name replaces `{}`.
-async fn administer(target: &ConnectOptions, sql: &str) -> Result<()> {
-    let server = ConnectOptions { schema: "information_schema".to_owned(), ..target.clone() };
-    let (mut link, _) = mysql::connect(&server).await?.into_driver();
-    let sql = AssertSqlSafe(sql.replace("{}", &target.schema));
-    link.execute(sql).await.map(drop).map_err(|error| Error::Other(error.into()))
-}
-
-/// A test schema on a server.
-struct Scratch(Box<ConnectOptions>);
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        // The test's runtime is about to end, so the work needs its own.
-        let remove = || {
-            let runtime =
-                tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-            runtime.block_on(administer(&self.0, "DROP DATABASE {}")).ok()
-        };
-        if !matches!(std::thread::scope(|scope| scope.spawn(remove).join()), Ok(Some(()))) {
-            doudou_text::log!(WARN, "cannot remove the test database {}", self.0);
-        }
     }
 }

@@ -1,5 +1,6 @@
 //! MySQL and MariaDB.
 
+mod admin;
 mod dialect;
 mod errors;
 mod handwritten;
@@ -25,7 +26,7 @@ pub(super) fn offline_builder() -> Arc<Builder> {
     Builder::new(MySqlDialect::new(None, 64 << 20), "")
 }
 
-pub(crate) async fn connect(target: &ConnectOptions) -> Result<database::Connection> {
+async fn connect(target: &ConnectOptions) -> Result<database::Connection> {
     database::Connection::open(target).await.map_err(|error| Error::Connection(error.to_string()))
 }
 

@@ -1,5 +1,6 @@
 //! SQLite.
 
+mod admin;
 mod arguments;
 mod catalogue;
 mod collations;
@@ -15,12 +16,12 @@ use std::any::Any;
 use std::sync::Arc;
 
 use sqlx::pool::PoolOptions;
-use sqlx::{ConnectOptions as _, SqliteConnection, SqlitePool};
+use sqlx::{ConnectOptions as _, SqlitePool};
 
+pub(super) use self::admin::SqliteAdmin;
 use self::dialect::SqliteDialect;
 use self::file::File;
-use self::link::SqliteLink;
-use crate::driver::{Connection, Pool};
+use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::{Options, Target};
 use crate::sql::Builder;
@@ -73,10 +74,4 @@ pub(crate) fn share(pool: &Pool) -> Option<&SqlitePool> {
     let shared = (&*pool.source as &dyn Any).downcast_ref::<Arc<File>>()?.share();
     pool.sweep();
     Some(shared)
-}
-
-/// Returns the driver's connection to change the tables with, if the database is SQLite.
-pub(crate) fn driver(connection: &mut Connection) -> Option<&mut SqliteConnection> {
-    let link: &mut dyn Any = connection.link().ok()?;
-    Some(link.downcast_mut::<SqliteLink>()?.lend())
 }

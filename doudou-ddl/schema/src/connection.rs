@@ -1,0 +1,241 @@
+//! One connection over all databases: the place that selects one.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::declared::{Described, Table};
+use crate::mysql::model::{Flavor, Mapping, Schema};
+use crate::plan::{ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement};
+use crate::target::Target;
+
+/// A connection that reads and changes the tables of one database.
+#[derive(Debug)]
+pub enum Connection {
+    /// MySQL or MariaDB.
+    #[cfg(feature = "mysql")]
+    MySql(crate::mysql::Connection),
+    /// PostgreSQL.
+    #[cfg(feature = "postgres")]
+    Postgres(Box<crate::postgres::Connection>),
+    /// SQLite.
+    #[cfg(feature = "sqlite")]
+    Sqlite(crate::sqlite::Connection),
+}
+
+/// Evaluates a call on the database's own connection. Each has the methods of [`Connection`].
+macro_rules! each {
+    ($connection:expr, $own:ident => $call:expr) => {
+        match $connection {
+            #[cfg(feature = "mysql")]
+            Connection::MySql($own) => $call,
+            #[cfg(feature = "postgres")]
+            Connection::Postgres($own) => $call,
+            #[cfg(feature = "sqlite")]
+            Connection::Sqlite($own) => $call,
+        }
+    };
+}
+
+/// The longest waits for other sessions. `None` is the database's default.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Waits {
+    /// For another run. A database with an advisory lock uses [`ApplyOptions::wait`] instead.
+    pub run: Option<Duration>,
+    /// For a table that another session uses.
+    pub table: Option<Duration>,
+}
+
+/// The properties of a server. It is displayed as its product and version.
+#[derive(Debug, Clone)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(untagged))]
+pub enum Server {
+    /// MySQL or MariaDB.
+    MySql(Box<crate::mysql::model::Server>),
+    /// PostgreSQL.
+    Postgres {
+        /// The major and the minor version.
+        version: (u32, u32),
+    },
+}
+
+impl fmt::Display for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::MySql(server) => {
+                let name = match server.flavor {
+                    Flavor::MySql => "MySQL",
+                    Flavor::MariaDb => "MariaDB",
+                };
+                let (major, minor, patch) = server.version;
+                write!(f, "{name} {major}.{minor}.{patch}")
+            }
+            Self::Postgres { version: (major, minor) } => write!(f, "PostgreSQL {major}.{minor}"),
+        }
+    }
+}
+
+impl Connection {
+    /// Connects.
+    ///
+    /// # Errors
+    /// The database can't be reached or opened, rejects the login, or is too old.
+    pub async fn open(target: &Target, waits: Waits) -> Result<Self, Error> {
+        Ok(match target {
+            #[cfg(feature = "mysql")]
+            Target::MySql(options) => {
+                Self::MySql(crate::mysql::Connection::open(options, waits).await?)
+            }
+            #[cfg(feature = "postgres")]
+            Target::Postgres(options) => {
+                let mut own = crate::postgres::Connection::open(options).await?;
+                own.lock_wait_timeout = waits.table.unwrap_or(own.lock_wait_timeout);
+                Self::Postgres(Box::new(own))
+            }
+            #[cfg(feature = "sqlite")]
+            Target::Sqlite(url) => Self::Sqlite(crate::sqlite::Connection::open(url, waits).await?),
+        })
+    }
+
+    /// Returns the server's properties, or `None` for a database without a server.
+    #[must_use]
+    pub fn server(&self) -> Option<Server> {
+        each!(self, own => own.server())
+    }
+
+    /// Returns the database's name as the server spells it.
+    #[must_use]
+    pub fn database(&self) -> &str {
+        each!(self, own => own.database())
+    }
+
+    /// Compares the database with the tables, and counts the rows at stake. Managed tables that
+    /// aren't understood are listed in [`Plan::kept`].
+    ///
+    /// # Errors
+    /// The database can't hold a table, a change would break another object, or a query fails.
+    pub async fn plan(&mut self, tables: &[Table], options: &Options) -> Result<Plan, Error> {
+        each!(self, own => own.plan(tables, options).await)
+    }
+
+    /// Takes the lock that serialises runs, plans again, and runs the plan if the
+    /// [policy](crate::plan::admit) admits it.
+    ///
+    /// # Errors
+    /// As [`plan`](Self::plan), or the lock can't be taken, or the plan is refused. Nothing has
+    /// changed after an error. A failure that leaves earlier statements applied is in
+    /// [`Report::failed`] instead.
+    pub async fn apply(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        each!(self, own => own.apply(tables, options, apply, progress).await)
+    }
+
+    /// Like [`apply`](Self::apply), without the advisory lock. No other run may be active.
+    ///
+    /// # Errors
+    /// As [`apply`](Self::apply).
+    pub async fn apply_without_lock(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        each!(self, own => own.apply_without_lock(tables, options, apply, progress).await)
+    }
+
+    /// Returns the names of the tables that [`apply`](Self::apply) would convert to a form that the
+    /// tool that made them may fail to write.
+    ///
+    /// # Errors
+    /// As [`plan`](Self::plan).
+    #[cfg_attr(not(feature = "sqlite"), expect(unused_variables))]
+    pub async fn foreign_tables(&mut self, tables: &[Table]) -> Result<Vec<String>, Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(_) => Ok(Vec::new()),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(_) => Ok(Vec::new()),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(own) => own.foreign_tables(tables).await,
+        }
+    }
+
+    /// Returns the tables with the prefix as declarations, in the spelling of `declared` wherever
+    /// that means the same.
+    ///
+    /// # Errors
+    /// A query fails.
+    #[cfg_attr(not(any(feature = "mysql", feature = "sqlite")), expect(unused_variables))]
+    pub async fn describe(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.describe(declared, prefix, mapping).await,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => own.describe(declared, prefix).await,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(own) => own.describe(declared, prefix, mapping).await,
+        }
+    }
+
+    /// Returns a script that creates the tables with the prefix, and the tables that it omits.
+    ///
+    /// # Errors
+    /// A query fails.
+    pub async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
+        each!(self, own => own.definitions(prefix).await)
+    }
+
+    /// Returns the tables with the prefix in the released model, and the tables that it omits.
+    ///
+    /// # Errors
+    /// The model can't describe this kind of database, or a query fails.
+    #[cfg_attr(not(feature = "mysql"), expect(unused_variables))]
+    pub async fn inspect(&mut self, prefix: &str) -> Result<(Schema, Vec<Kept>), Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.inspect(prefix).await,
+            #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
+            _ => Err(Error::Unsupported(
+                "`inspect --format json` needs MySQL or MariaDB: use `sql` or `rust`".into(),
+            )),
+        }
+    }
+
+    /// Returns the session that holds the lock of [`apply`](Self::apply), or `None` if it is free.
+    ///
+    /// # Errors
+    /// The database doesn't show it, or the query fails.
+    pub async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
+        each!(self, own => own.lock_status().await)
+    }
+
+    /// Returns a plan as a script for the database's own client, with the settings and transactions
+    /// that it needs. `show` formats a statement, including its semicolon.
+    #[must_use]
+    pub fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
+        each!(self, own => own.script(plan, show))
+    }
+
+    /// Removes and returns the warnings collected so far. Show them to the user.
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        each!(self, own => own.take_warnings())
+    }
+
+    /// Ends the session.
+    ///
+    /// # Errors
+    /// A database file can't be written.
+    pub async fn close(self) -> Result<(), Error> {
+        each!(self, own => own.close().await)
+    }
+}

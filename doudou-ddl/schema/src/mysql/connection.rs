@@ -1,0 +1,123 @@
+//! MySQL and MariaDB behind [`crate::Connection`].
+
+use sqlx::Connection as _;
+
+use super::database::{self, ConnectOptions, STRICT};
+use super::model::{Mapping, Schema};
+use super::{lower, sql};
+use crate::connection::{Server, Waits};
+use crate::declared::{Described, Table};
+use crate::plan::{ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement};
+
+/// A connection to one database. The methods are those of [`crate::Connection`].
+#[derive(Debug)]
+pub struct Connection(pub Box<database::Connection>);
+
+fn model(tables: &[Table]) -> Result<Schema, Error> {
+    lower::schema(tables).map_err(Error::Conflicts)
+}
+
+impl Connection {
+    pub(crate) async fn open(options: &ConnectOptions, waits: Waits) -> Result<Self, Error> {
+        let lock_wait_timeout = waits.table.unwrap_or(options.lock_wait_timeout);
+        let options = ConnectOptions { lock_wait_timeout, ..options.clone() };
+        let connection = database::Connection::open(&options).await?;
+        if waits.table.is_some_and(|wait| wait.is_zero()) && !connection.server().is_mariadb() {
+            let message = "MySQL has no lock wait timeout of 0: use a value from 1 on";
+            return Err(Error::Options(message.to_owned()));
+        }
+        Ok(Self(Box::new(connection)))
+    }
+
+    pub(crate) fn server(&self) -> Option<Server> {
+        Some(Server::MySql(Box::new(self.0.server().clone())))
+    }
+
+    pub(crate) fn database(&self) -> &str {
+        self.0.database()
+    }
+
+    pub(crate) async fn plan(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+    ) -> Result<Plan, Error> {
+        let mut planned = database::plan(&mut self.0, &model(tables)?, options).await?;
+        planned.plan.kept.extend(self.managed(planned.inexpressible, &options.prefix));
+        Ok(planned.plan)
+    }
+
+    pub(crate) async fn apply(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        database::apply(&mut self.0, &model(tables)?, options, apply, progress).await
+    }
+
+    pub(crate) async fn apply_without_lock(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        database::apply_without_lock(&mut self.0, &model(tables)?, options, apply, progress).await
+    }
+
+    pub(crate) async fn inspect(&mut self, prefix: &str) -> Result<(Schema, Vec<Kept>), Error> {
+        let database::Inspected { mut schema, inexpressible } =
+            database::inspect(&mut self.0).await?;
+        let server = self.0.server();
+        schema.tables.retain(|table| server.has_prefix(&table.name, prefix));
+        schema.views.retain(|view| server.has_prefix(view, prefix));
+        Ok((schema, self.managed(inexpressible, prefix)))
+    }
+
+    pub(crate) async fn describe(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        database::describe_declared(&mut self.0, declared, prefix, mapping).await
+    }
+
+    pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
+        let (schema, omitted) = self.inspect(prefix).await?;
+        let create = |table| format!("\n{};\n", sql::create_table(table, true, self.0.server()));
+        let tables: String = schema.tables.iter().map(create).collect();
+        // A table may reference one that is created later.
+        let script = format!(
+            "SET NAMES utf8mb4;\nSET foreign_key_checks = 0;\n{tables}\nSET foreign_key_checks = 1;\n"
+        );
+        Ok((script, omitted))
+    }
+
+    pub(crate) async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
+        database::lock_status(&mut self.0).await
+    }
+
+    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
+        let statements: String = plan.statements.iter().map(show).collect();
+        format!("SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n{statements}")
+    }
+
+    pub(crate) fn take_warnings(&mut self) -> Vec<String> {
+        self.0.take_warnings()
+    }
+
+    /// A failure is ignored: the server ends the session of a lost connection too.
+    pub(crate) async fn close(self) -> Result<(), Error> {
+        let _ = self.0.into_driver().0.close().await;
+        Ok(())
+    }
+
+    /// Keeps the entries whose table name has the prefix.
+    fn managed(&self, mut kept: Vec<Kept>, prefix: &str) -> Vec<Kept> {
+        kept.retain(|kept| self.0.server().has_prefix(&kept.table, prefix));
+        kept
+    }
+}

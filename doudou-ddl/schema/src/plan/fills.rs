@@ -1,0 +1,74 @@
+//! Finds the new columns that existing rows get no declared value for.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::{Object, Plan, Sign};
+use crate::Kind;
+use crate::declared::{Column, Table, Type};
+
+/// A new required column without a default. Existing rows get the zero value of its SQL type.
+///
+/// It is displayed as the message for a field that can't read that value.
+#[derive(Debug, Clone, Copy)]
+pub struct Fill<'a> {
+    /// The positions of the table and of its column.
+    pub position: (usize, usize),
+    table: &'a Table,
+    column: &'a Column,
+}
+
+/// Returns such columns among those that a plan adds to existing tables.
+#[must_use]
+pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
+    let mut added = BTreeSet::new();
+    for statement in &plan.statements {
+        let changes = statement.changes.iter().filter(|change| change.sign == Sign::Add);
+        // A server may spell the table's name in lower case.
+        added.extend(changes.map(|change| (statement.table.to_lowercase(), Object::of(change))));
+    }
+    let mut fills = Vec::new();
+    for (table_at, table) in tables.iter().enumerate().filter(|_| !added.is_empty()) {
+        for (at, column) in table.columns.iter().enumerate() {
+            let has_value = column.nullable
+                || column.default.is_some()
+                || column.auto.is_some()
+                || column.generated.is_some();
+            if !has_value
+                && added.contains(&(table.name.to_lowercase(), Object::Column(&column.name)))
+            {
+                fills.push(Fill { position: (table_at, at), table, column });
+            }
+        }
+    }
+    fills
+}
+
+impl Fill<'_> {
+    /// Whether the field's type suggests that it can't read the value. Only the compiled field can
+    /// tell for certain: `serde_json::Value` reads `null`, and most `Json<T>` don't.
+    #[must_use]
+    pub fn may_be_unreadable(&self, kind: Kind) -> bool {
+        match self.column.ty {
+            Type::Date | Type::DateTime | Type::Instant => kind.has_zero_dates(),
+            Type::Json | Type::Char | Type::Address => true,
+            // As text, it is empty.
+            Type::Uuid => {
+                self.column.sql_type.as_ref().is_some_and(|it| it.to_lowercase().contains("char"))
+            }
+            _ => false,
+        }
+    }
+}
+
+impl fmt::Display for Fill<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "the rows of `{}` would get a value for the new column `{}` that its field may not \
+             read; give it a `#[dd(default = …)]`, or add it as an `Option`, fill it, and then \
+             remove the `Option`",
+            self.table.name, self.column.name
+        )
+    }
+}

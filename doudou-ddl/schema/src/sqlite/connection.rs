@@ -1,0 +1,163 @@
+//! SQLite behind [`crate::Connection`].
+
+use std::fmt;
+use std::time::Duration;
+
+use sqlx::{Connection as _, SqliteConnection};
+
+use super::run;
+use crate::connection::{Server, Waits};
+use crate::declared::{Described, Table};
+use crate::mysql::lower;
+use crate::mysql::model::{Mapping, Schema};
+use crate::plan::{
+    ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
+};
+
+/// The default wait for other connections.
+const WAIT: Duration = Duration::from_secs(30);
+
+/// The owner of an open connection, such as the only one to a database in memory.
+pub trait Lender: Send {
+    /// Returns the connection, unless it has been lost.
+    fn lend(&mut self) -> Option<&mut SqliteConnection>;
+}
+
+/// A connection to one database. The methods are those of [`crate::Connection`].
+pub struct Connection(Link);
+
+enum Link {
+    Own(SqliteConnection),
+    Lent(Box<dyn Lender>),
+}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Connection").finish_non_exhaustive()
+    }
+}
+
+impl From<super::Error> for Error {
+    fn from(error: super::Error) -> Self {
+        match error {
+            super::Error::Open(message) => Self::Options(message),
+            super::Error::Conflict(conflict) => Self::Conflicts(vec![conflict]),
+            other => failure(other),
+        }
+    }
+}
+
+fn failure(error: impl fmt::Display) -> Error {
+    Error::Server {
+        doing: "using the database file".into(),
+        code: None,
+        message: error.to_string(),
+    }
+}
+
+fn model(tables: &[Table]) -> Result<Schema, Error> {
+    lower::schema(tables).map_err(Error::Conflicts)
+}
+
+impl Connection {
+    /// SQLite has one lock, so the longer wait counts.
+    pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
+        Ok(Self(Link::Own(super::open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?)))
+    }
+
+    /// Uses the connection of `lender`.
+    #[must_use]
+    pub fn borrow(lender: Box<dyn Lender>) -> Self {
+        Self(Link::Lent(lender))
+    }
+
+    pub(crate) fn driver(&mut self) -> Result<&mut SqliteConnection, Error> {
+        match &mut self.0 {
+            Link::Own(connection) => Ok(connection),
+            Link::Lent(lender) => lender.lend().ok_or_else(|| failure("the connection is lost")),
+        }
+    }
+
+    pub(crate) fn server(&self) -> Option<Server> {
+        None
+    }
+
+    pub(crate) fn database(&self) -> &str {
+        "main"
+    }
+
+    pub(crate) async fn foreign_tables(&mut self, tables: &[Table]) -> Result<Vec<String>, Error> {
+        Ok(run::foreign_tables(self.driver()?, &model(tables)?).await?)
+    }
+
+    pub(crate) async fn plan(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+    ) -> Result<Plan, Error> {
+        Ok(run::plan(self.driver()?, &model(tables)?, options).await?)
+    }
+
+    pub(crate) async fn apply(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        if apply.algorithm.is_some() || apply.lock.is_some() {
+            let message =
+                "SQLite has no `ALGORITHM` and no `LOCK`: omit `--algorithm` and `--lock`";
+            return Err(Error::Unsupported(message.to_owned()));
+        }
+        let admit = |plan: &Plan| admit(plan, apply);
+        Ok(run::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
+    }
+
+    /// SQLite's write lock is no advisory lock, so it is taken all the same.
+    pub(crate) async fn apply_without_lock(
+        &mut self,
+        tables: &[Table],
+        options: &Options,
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        self.apply(tables, options, apply, progress).await
+    }
+
+    pub(crate) async fn describe(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        Ok(super::describe_declared(self.driver()?, declared, prefix, mapping).await?)
+    }
+
+    pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
+        let statements = run::definitions(self.driver()?, prefix).await?;
+        Ok((statements.into_iter().map(|sql| sql + ";\n").collect(), Vec::new()))
+    }
+
+    pub(crate) async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
+        Err(Error::Unsupported("SQLite does not show which program holds its lock".to_owned()))
+    }
+
+    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
+        let statements: String = plan.statements.iter().map(show).collect();
+        // Without `.bail`, the shell would drop a table after failing to copy it.
+        format!(".bail on\nPRAGMA foreign_keys = OFF;\nBEGIN IMMEDIATE;\n{statements}\nCOMMIT;\n")
+    }
+
+    pub(crate) fn take_warnings(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Closing moves the write-ahead log into the file, so that a copy of the file is complete.
+    pub(crate) async fn close(self) -> Result<(), Error> {
+        match self.0 {
+            Link::Own(connection) => connection.close().await.map_err(failure),
+            Link::Lent(_) => Ok(()),
+        }
+    }
+}

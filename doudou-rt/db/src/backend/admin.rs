@@ -1,0 +1,32 @@
+//! The trait for work on a database as a whole.
+
+use std::sync::Arc;
+
+use doudou_schema::Connection;
+use doudou_schema::connection::Waits;
+use futures_util::future::BoxFuture;
+
+use crate::driver::Pool;
+use crate::error::{Error, Result};
+use crate::options::Target;
+
+/// Changes the tables of a database, and makes test databases beside it.
+pub(crate) trait Admin: Send + Sync {
+    /// Returns a connection that reads and changes tables. `pool` is open on this database.
+    fn connect<'a>(&'a self, pool: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>>;
+
+    /// Creates an empty database, and returns it. `name` needs no quoting.
+    fn create<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Target>>;
+
+    /// Removes the database that [`create`](Self::create) made. It may still have connections.
+    fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>>;
+}
+
+/// Opens a connection outside the pool, for [`Admin::connect`] on a server.
+pub(super) async fn separate(target: Target) -> Result<Connection> {
+    let opened = Connection::open(&target, Waits::default()).await;
+    let mut connection = opened.map_err(|error| Error::Connection(error.to_string()))?;
+    // The pool has logged the warnings about the login.
+    connection.take_warnings();
+    Ok(connection)
+}

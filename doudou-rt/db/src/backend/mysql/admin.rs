@@ -1,0 +1,37 @@
+//! Connects to change tables, and makes test databases.
+
+use std::sync::Arc;
+
+use doudou_schema::Connection;
+use doudou_schema::mysql::database::ConnectOptions;
+use futures_util::future::BoxFuture;
+use sqlx::{AssertSqlSafe, Executor as _};
+
+use crate::backend::admin::{Admin, separate};
+use crate::driver::Pool;
+use crate::error::{Error, Result};
+use crate::options::Target;
+
+impl Admin for ConnectOptions {
+    fn connect<'a>(&'a self, _: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>> {
+        Box::pin(separate(Target::MySql(Box::new(self.clone()))))
+    }
+
+    fn create<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Target>> {
+        Box::pin(async move {
+            run(self, format!("CREATE DATABASE {name} CHARACTER SET utf8mb4")).await?;
+            Ok(Target::MySql(Box::new(Self { schema: name.to_owned(), ..self.clone() })))
+        })
+    }
+
+    fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(run(self, format!("DROP DATABASE {name}")))
+    }
+}
+
+/// Runs a statement on the server of `target`, whose own database may not exist.
+async fn run(target: &ConnectOptions, sql: String) -> Result<()> {
+    let server = ConnectOptions { schema: "information_schema".to_owned(), ..target.clone() };
+    let (mut link, _) = super::connect(&server).await?.into_driver();
+    link.execute(AssertSqlSafe(sql)).await.map(drop).map_err(|error| Error::Other(error.into()))
+}

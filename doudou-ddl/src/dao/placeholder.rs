@@ -4,13 +4,13 @@
 //! rustc doesn't report paths that fail in a module with a `compile_error!`, and accepts every use
 //! of them. The module `missing` doesn't exist.
 
+use doudou_build::syntax::identifier;
 use std::collections::BTreeSet;
 
-use super::table::escape;
 use crate::parse::bindings::Bindings;
 
 pub(super) fn write(bindings: &Bindings) -> String {
-    let modules: BTreeSet<_> = bindings.tables.iter().map(|it| escape(&it.module)).collect();
+    let modules: BTreeSet<_> = bindings.tables.iter().map(|it| identifier(&it.module)).collect();
     let mut text =
         format!("pub use self::missing::{{TABLES, {}}};\n", Vec::from_iter(modules).join(", "));
     // A private type has no path.

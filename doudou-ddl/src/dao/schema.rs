@@ -3,9 +3,8 @@
 //! `Db::sync` then compares exactly the model that the command line parses. SQL text would not do:
 //! it depends on the server and has no place for renames.
 
-use doudou_build::syntax::Code;
+use doudou_build::syntax::{Code, identifier};
 
-use super::table::escape;
 use crate::parse::bindings::{PREFIX, TableBinding};
 use doudou_schema::declared::{
     Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
@@ -18,7 +17,7 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         let deleted = fields.iter().position(|field| field.deleted);
         let field_types = match fields.is_empty() {
             true => "&[]".to_owned(),
-            false => format!("super::{}::doudou_fields", escape(module)),
+            false => format!("super::{}::doudou_fields", identifier(module)),
         };
         code.push(&format!(
             "

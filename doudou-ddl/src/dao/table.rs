@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use doudou_build::syntax::Code;
+use doudou_build::syntax::{Code, identifier};
 
 use crate::parse::bindings::{Conversion, FieldBinding, Layout, PREFIX, Source, TableBinding};
 use doudou_schema::declared::{Column, IndexKind, TableName};
@@ -19,7 +19,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
 
     code.push("\n");
     summary(code, &binding.docs, &format!("The table `{name}`."));
-    code.push(&format!("pub mod {} {{\nuse super::doudou_db as db;", escape(&binding.module)));
+    code.push(&format!("pub mod {} {{\nuse super::doudou_db as db;", identifier(&binding.module)));
     if can_import {
         code.push(&format!("use {path};"));
     }
@@ -69,15 +69,6 @@ fn columns(binding: &TableBinding) -> impl Iterator<Item = (&FieldBinding, &Colu
 fn summary(code: &mut Code, docs: &str, fallback: &str) {
     let first = docs.split("\n\n").next().and_then(|text| text.split("```").next());
     code.docs(first.filter(|text| !text.is_empty()).unwrap_or(fallback));
-}
-
-/// Escapes a module name that is a Rust keyword.
-pub(super) fn escape(name: &str) -> String {
-    match name {
-        "crate" | "self" | "super" => format!("{name}_"),
-        _ if name == "gen" || syn::parse_str::<syn::Ident>(name).is_err() => format!("r#{name}"),
-        _ => name.to_owned(),
-    }
 }
 
 /// Returns the struct that a single-column foreign key refers to.

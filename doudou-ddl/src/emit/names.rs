@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use doudou_build::syntax::is_identifier;
+
 /// Names that generated files use for other purposes.
 const TAKEN: &[&str] = &[
     "BigDecimal",
@@ -54,11 +56,6 @@ fn is_legal(c: char) -> bool {
         true => c.is_ascii_alphanumeric() || c == '_',
         false => c.is_alphanumeric() && syn::parse_str::<syn::Ident>(&format!("a{c}")).is_ok(),
     }
-}
-
-fn is_identifier(name: &str) -> bool {
-    // `gen` is a keyword since edition 2024, but syn accepts it.
-    name != "gen" && syn::parse_str::<syn::Ident>(name).is_ok()
 }
 
 /// Converts `group by` to `GroupBy`. Returns `otherwise` if the name has no valid character.

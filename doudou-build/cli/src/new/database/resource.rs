@@ -1,6 +1,7 @@
 //! The names and fields with which the generated API exposes a table.
 
 use doudou_build::syntax::ident_text;
+use doudou_build::syntax::{identifier, is_identifier};
 use doudou_ddl::emit::File;
 use doudou_ddl::model::{Column, ColumnType, DefaultValue, IndexKind, Table, same_name};
 use quote::ToTokens;
@@ -79,24 +80,19 @@ impl Resource {
         });
         let key = key.collect::<Result<_>>()?;
 
-        let is_keyword = |name: &str| name == "gen" || syn::parse_str::<syn::Ident>(name).is_err();
         let mut name = file.name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
         while others.iter().any(|other| other.name == name) {
             name += "_table";
         }
         let mut module = name.clone();
-        while is_keyword(&module)
+        while !is_identifier(&module)
             || RESERVED.contains(&&*module)
             || others.iter().any(|it| it.module == module)
         {
             module += "_table";
         }
         let row = row.ident.to_string();
-        let dao = match doudou_ddl::parse::snake_case(&row) {
-            name if ["crate", "super"].contains(&&*name) => name + "_",
-            name if is_keyword(&name) => format!("r#{name}"),
-            name => name,
-        };
+        let dao = identifier(&doudou_ddl::parse::snake_case(&row));
         Ok(Self { name, module, dao, row, fields, key })
     }
 

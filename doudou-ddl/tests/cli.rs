@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod program;
+mod reverse;
 
 use std::io;
 use std::net::TcpListener;
@@ -220,7 +221,7 @@ fn a_sqlite_url_is_planned_checked_and_synced() {
     expect("inspect", 0, "\"age\" INTEGER");
     expect("sync --allow-drop", 0, "1 to change");
     expect("check", 0, "nothing to do");
-    expect("sync --reverse", 2, "needs MySQL");
+    expect("sync --reverse", 0, "nothing to do");
     assert!(folder.run("check", &[("DB_HOST", "127.0.0.1")]).error().starts_with("two databases"));
 }
 

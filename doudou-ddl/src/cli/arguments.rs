@@ -53,7 +53,7 @@ pub(super) const ENVIRONMENT: &str = environment!();
 ///
 /// Every struct under `src/domain` that derives `Table` is a table. `sync` changes the database to
 /// match the structs; `sync --reverse` changes the structs to match the database. Changes that lose
-/// data run only if a flag allows them. SQLite is supported without `--reverse`.
+/// data run only if a flag allows them.
 #[derive(Debug, Parser)]
 #[command(
     name = "doudou-ddl",

@@ -1,10 +1,11 @@
 //! The `sync --reverse` command: tables → structs.
 
-use doudou_ddl::database::{inspect_for_structs, server_spelling};
-use doudou_ddl::emit::{EmitError, FileEdit, update_understood, write};
-use doudou_ddl::model::Table;
-use doudou_ddl::{Parsed, Server};
+use doudou_ddl::Parsed;
+use doudou_ddl::emit::{EmitError, FileEdit, update_declared, write};
+use doudou_ddl::model::Mapping;
+use doudou_ddl::parse::has_wide_columns;
 use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::declared::Described;
 
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
@@ -13,49 +14,28 @@ use super::{domain, edits, output, text};
 
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
-    let declared = match folder.exists() {
+    let parsed = match folder.exists() {
         true => domain::read(&folder, session)?,
         false => Parsed::default(),
     };
-    session
-        .connected(Waits::default(), async |it: &mut Connection| {
-            edit(session, arguments, &declared, it).await
-        })
-        .await
-}
-
-async fn edit(
-    session: &Session<'_>,
-    arguments: &Sync,
-    declared: &Parsed,
-    connection: &mut Connection,
-) -> Result<Outcome, Failure> {
-    let folder = domain::target(session.common.domain.as_deref());
-    let Connection::MySql(doudou_schema::mysql::Connection(connection)) = connection else {
-        return Err(Failure::new("`sync --reverse` needs MySQL or MariaDB"));
+    let mapping = if has_wide_columns(&folder) { Mapping::Wide } else { Mapping::Narrow };
+    let describe = async |connection: &mut Connection| -> Result<_, Failure> {
+        let described = connection.describe(&parsed.declared, &session.prefix, mapping).await?;
+        output::warn(connection.take_warnings());
+        let fresh = match arguments.overwrite {
+            true => Some(connection.describe(&[], &session.prefix, mapping).await?.tables),
+            false => None,
+        };
+        Ok((described, fresh))
     };
-    let inspected = inspect_for_structs(connection, &declared.schema, &session.prefix).await;
-    output::warn(connection.take_warnings());
-    let inspected = inspected.map_err(|error| Failure::new(error.to_string()))?;
-    let actual = inspected.schema;
-    let prefix = &*session.prefix;
-    let update = |understood: &[Table], server: &Server| {
-        update_understood(&folder, prefix, understood, &actual, server, arguments.overwrite)
-            .map_err(|error| failed(&error))
-    };
-    let mut edits = update(&[], connection.server())?;
-    if !edits.is_empty() {
-        // The differences may be in spelling only.
-        let respelled = server_spelling(connection, &declared.schema, &actual).await;
-        let respelled = respelled.map_err(|error| Failure::new(error.to_string()))?;
-        edits = update(&respelled, connection.server())?;
-    }
+    let (Described { tables, omitted: kept, approximate }, fresh) =
+        session.connected(Waits::default(), describe).await?;
+    let edits = update_declared(&folder, &session.prefix, &parsed, &tables, fresh.as_deref());
+    let edits = edits.map_err(|error| failed(&error))?;
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {
         write(&edits).map_err(|error| failed(&error))?;
     }
-    let mut kept = inspected.inexpressible;
-    kept.retain(|kept| connection.server().has_prefix(&kept.table, prefix));
     if !session.common.quiet || arguments.dry_run {
         let changes = edits::edits(&edits, arguments.dry_run);
         output::print(&format!("{changes}{}{}\n", text::kept(&kept), summary(&edits)))?;
@@ -63,6 +43,13 @@ async fn edit(
         output::warn(
             kept.iter().map(|kept| format!("`{}` is skipped: {}", kept.table, kept.reason)),
         );
+    }
+    if !approximate.is_empty() {
+        session.note(&format!(
+            "another tool made `{}`: the structs fit the rows, but `sync` would convert these \
+             tables; `DB_SYNC=off` uses them as they are",
+            approximate.join("`, `")
+        ));
     }
     if is_new {
         session.note(&format!(

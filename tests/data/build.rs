@@ -2,5 +2,6 @@
 
 fn main() {
     doudou_ddl::compile("domain");
+    doudou_ddl::compile("native");
     doudou_ddl::compile("notes");
 }

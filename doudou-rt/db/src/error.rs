@@ -76,7 +76,8 @@ pub enum Error {
     /// The database does not accept writes.
     #[error("the database is read-only")]
     ReadOnly,
-    /// The server rolled the transaction back to resolve a conflict with another one.
+    /// The server rolled the transaction back to resolve a conflict with another one: a
+    /// deadlock, or a write that its isolation level forbids.
     #[error("deadlock; `Transaction::retries` repeats the transaction")]
     Deadlock,
     /// Another transaction held a lock for too long.

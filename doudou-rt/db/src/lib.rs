@@ -1,5 +1,10 @@
 // The example needs generated code, so the package `tests/data` runs it.
 #![cfg_attr(not(doctest), doc = include_str!("front.md"))]
+// The shared code has what any of the databases needs.
+#![cfg_attr(
+    not(all(feature = "mysql", feature = "postgres", feature = "sqlite")),
+    allow(dead_code, unused_imports)
+)]
 
 mod backend;
 mod db;
@@ -26,7 +31,7 @@ pub use query::{
 };
 pub use sql::Sql;
 pub use table::{Keyed, Shape, Table, Tables};
-pub use value::{Arguments, Bound, Cell, Cells, Field, Json, Number, Read, Value};
+pub use value::{Arguments, Bound, Cell, Cells, Document, Field, Json, Number, Read, Value};
 
 /// Includes the code that `doudou_ddl::compile` generated, as a module.
 ///

@@ -28,11 +28,11 @@ pub enum SyncMode {
 pub enum Isolation {
     /// Reads see uncommitted changes.
     ReadUncommitted,
-    /// Each read sees the latest committed state.
+    /// Each read sees the latest committed state. This is PostgreSQL's default.
     ReadCommitted,
     /// All reads see one snapshot. This is MySQL's default.
     RepeatableRead,
-    /// Reads lock their rows against writers.
+    /// Transactions act as if they ran one after another.
     Serializable,
 }
 

@@ -165,3 +165,20 @@ pub struct Narrow {
     pub stats: doudou_db::Json<std::collections::HashMap<String, Option<f64>>>,
     pub document: Option<serde_json::Value>,
 }
+
+/// Lists, an address and a document. `value` is also a column of SQLite's `json_each`.
+#[derive(Debug, Clone, Default, PartialEq, Table)]
+pub struct Post {
+    #[dd(pk, auto)]
+    pub id: i64,
+    pub value: Vec<String>,
+    pub depts: Vec<Dept>,
+    pub scores: Option<Vec<Option<i64>>>,
+    pub prices: Vec<Decimal>,
+    pub times: Vec<DateTime<Utc>>,
+    pub tokens: Vec<uuid::Uuid>,
+    pub flags: Vec<bool>,
+    pub blobs: Vec<Vec<u8>>,
+    pub address: Option<std::net::IpAddr>,
+    pub document: Option<serde_json::Value>,
+}

@@ -26,9 +26,12 @@
 
 #[allow(missing_docs)]
 pub mod domain;
+#[allow(missing_docs)]
+pub mod native;
 pub mod notes;
 
 doudou_db::include_tables!(pub mod dao, "domain");
+doudou_db::include_tables!(pub mod native_dao, "native");
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../doudou-rt/db/src/front.md")]

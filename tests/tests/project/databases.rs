@@ -10,7 +10,7 @@ use super::source::{Sources, code, crates, paths};
 /// declares the folders and re-exports released paths.
 const SELECTORS: [(&str, &[&str]); 4] = [
     ("doudou", &[]),
-    ("doudou-db", &["", "backend"]),
+    ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &[""]),
     ("doudou-schema", &["", "connection", "kind", "target"]),
 ];

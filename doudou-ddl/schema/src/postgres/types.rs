@@ -168,17 +168,21 @@ fn is_unsigned_int(column: &Column) -> bool {
 }
 
 /// The parts of a type's text.
-pub(super) struct Spelling {
+#[derive(Debug)]
+pub struct Spelling {
     /// The lower-case words outside the brackets. Quoted names keep their quotes.
-    pub(super) name: String,
+    pub name: String,
     /// The numbers or labels in the brackets.
-    pub(super) arguments: Vec<String>,
-    pub(super) is_array: bool,
+    pub arguments: Vec<String>,
+    /// Whether it is an array of that type.
+    pub is_array: bool,
     is_unsigned: bool,
 }
 
 impl Spelling {
-    pub(super) fn of(sql: &str) -> Self {
+    /// Splits a type into its parts.
+    #[must_use]
+    pub fn of(sql: &str) -> Self {
         let (mut words, mut arguments) = (Vec::new(), Vec::new());
         let (mut is_inside, mut is_array, mut is_unsigned) = (false, false, false);
         for spanned in tokens(sql) {

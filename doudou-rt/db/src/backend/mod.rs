@@ -1,11 +1,18 @@
 //! The databases, and the choice among them. No other module names one.
 
 mod admin;
+mod lowered;
+#[cfg(feature = "mysql")]
 mod mysql;
+#[cfg(feature = "postgres")]
+mod postgres;
+#[cfg(feature = "sqlite")]
 pub(crate) mod sqlite;
 
 use std::sync::Arc;
 use std::time::Duration;
+
+use doudou_schema::Kind;
 
 pub(crate) use self::admin::Admin;
 use crate::driver::Pool;
@@ -27,22 +34,25 @@ pub enum Backend {
 
 impl Backend {
     pub(crate) fn of(target: &Target) -> Self {
-        match target {
-            Target::Sqlite(_) => Self::Sqlite,
-            Target::MySql(_) => Self::MySql,
-            Target::Postgres(_) => Self::Postgres,
+        match target.kind() {
+            Kind::MySql => Self::MySql,
+            Kind::Postgres => Self::Postgres,
+            Kind::Sqlite => Self::Sqlite,
         }
     }
 
     /// Returns a builder of statements that needs no connection.
     pub(crate) fn builder(self) -> Result<Arc<Builder>> {
-        Ok(match self {
-            Self::Sqlite => sqlite::offline_builder(),
-            Self::MySql => mysql::offline_builder(),
-            Self::Postgres => {
-                return Err(Error::Unsupported("PostgreSQL has no backend yet".into()));
-            }
-        })
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql => Ok(mysql::offline_builder()),
+            #[cfg(feature = "postgres")]
+            Self::Postgres => Ok(postgres::offline_builder()),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite => Ok(sqlite::offline_builder()),
+            #[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+            _ => Err(Error::Unsupported(format!("the cargo feature for {self:?} is off"))),
+        }
     }
 }
 
@@ -54,9 +64,12 @@ pub(crate) async fn open(options: &Options) -> Result<Arc<Pool>> {
         ));
     }
     match &options.target {
-        Target::Sqlite(url) => sqlite::open(url, options).await,
+        #[cfg(feature = "mysql")]
         Target::MySql(target) => mysql::open(target, options).await,
-        Target::Postgres(_) => Err(Error::Unsupported("PostgreSQL has no backend yet".into())),
+        #[cfg(feature = "postgres")]
+        Target::Postgres(target) => postgres::open(target, options).await,
+        #[cfg(feature = "sqlite")]
+        Target::Sqlite(url) => sqlite::open(url, options).await,
     }
 }
 
@@ -65,8 +78,20 @@ pub(crate) const TEST_URL: &str = "sqlite::memory:";
 
 pub(crate) fn admin(target: &Target) -> Result<&dyn Admin> {
     match target {
-        Target::Sqlite(_) => Ok(&sqlite::SqliteAdmin),
+        #[cfg(feature = "mysql")]
         Target::MySql(target) => Ok(&**target),
-        Target::Postgres(_) => Err(Error::Unsupported("PostgreSQL has no backend yet".into())),
+        #[cfg(feature = "postgres")]
+        Target::Postgres(target) => Ok(&**target),
+        #[cfg(feature = "sqlite")]
+        Target::Sqlite(_) => Ok(&sqlite::SqliteAdmin),
     }
 }
+
+/// Adds the methods to `Db` that only one database has.
+macro_rules! own_methods {
+    ($db:ty) => {
+        #[cfg(feature = "sqlite")]
+        $crate::backend::sqlite::sharing::sharing!($db);
+    };
+}
+pub(crate) use own_methods;

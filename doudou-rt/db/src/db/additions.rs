@@ -14,10 +14,13 @@ fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
     let zeros = [0; 255];
     let content = match &column.ty {
         Type::Date | Type::DateTime { .. } => return !can.has_zero_dates,
-        Type::Native => return true,
-        Type::Integer { .. } | Type::Decimal { .. } | Type::Float { .. } | Type::Time(_) => {
-            Content::Signed(0)
-        }
+        Type::Native | Type::Uuid => return true,
+        Type::Bool
+        | Type::Numeric
+        | Type::Integer { .. }
+        | Type::Decimal { .. }
+        | Type::Float { .. }
+        | Type::Time(_) => Content::Signed(0),
         Type::Binary { length: Some(length), is_fixed: true } => {
             Content::Bytes(&zeros[..zeros.len().min(*length as usize)])
         }
@@ -32,7 +35,7 @@ impl Db {
     pub(super) fn is_unreadable(&self, tables: Tables, fill: &Fill<'_>) -> bool {
         let (table, column) = fill.position;
         let builder = self.shared.pool.source.builder();
-        !reads_initial_value(&tables.0[table].columns()[column], &builder.can)
+        !reads_initial_value(&builder.layout(tables.0[table]).columns[column], &builder.can)
     }
 
     /// Fails if a table that gets one of these columns has rows.

@@ -1,8 +1,8 @@
-//! Finds the violated foreign key on a database that does not name it.
+//! Runs writes, and finds the violated foreign key on a database that does not name it.
 
 use std::sync::Arc;
 
-use doudou_schema::mysql::model::{Action, ForeignKey};
+use doudou_schema::declared::{Action, ForeignKey};
 
 use super::session::Session;
 use crate::driver::Outcome;
@@ -14,7 +14,7 @@ use crate::value::Bound;
 
 impl Session<'_> {
     /// Runs a statement that writes the values `new`, or changes or deletes the rows `old`. Uses
-    /// them to find the name of a violated foreign key.
+    /// them to reserve explicit ids, and to find the name of a violated foreign key.
     pub(super) async fn write(
         &mut self,
         statement: Statement,
@@ -22,6 +22,9 @@ impl Session<'_> {
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Result<Outcome> {
+        for skip in self.builder.skip_ids(statement.shape, new) {
+            Box::pin(self.run(skip, false)).await?;
+        }
         match (statement.shape, self.run(statement, fetch).await) {
             (shape, Err(Error::ForeignKey { constraint: None }))
                 if !self.builder.can.names_foreign_keys =>
@@ -55,7 +58,7 @@ impl Session<'_> {
         for child in shape.domain.0 {
             for (at, key) in child.table().foreign_keys.iter().enumerate() {
                 let action = if new.is_empty() { key.on_delete } else { key.on_update };
-                if key.table == shape.name()
+                if shape.is_parent_of(key)
                     && !matches!(action, Some(Action::Cascade | Action::SetNull))
                     && !self
                         .run(builder.referrer(child, key, old?).ok()?, true)
@@ -74,7 +77,7 @@ impl Session<'_> {
 
 /// Returns the query for the row that `changes` refer to, if they set the whole foreign key.
 fn parent(shape: &Shape, key: &ForeignKey, changes: &Changes) -> Option<Select> {
-    let target = shape.domain.0.iter().find(|target| target.name() == key.table)?;
+    let target = shape.domain.0.iter().find(|target| target.is_parent_of(key))?;
     let value = |name: &String| {
         changes.value(shape.position(name)?).filter(|value| **value != Bound::Null).cloned()
     };

@@ -153,6 +153,8 @@ impl Db {
     }
 }
 
+backend::own_methods!(Db);
+
 impl fmt::Debug for Db {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Db").field(&self.shared.options.target).finish()

@@ -19,6 +19,8 @@ impl Db {
 
     /// Runs handwritten SQL with a `?` for each argument. Returns the number of affected rows.
     ///
+    /// PostgreSQL's operator `?` is written `??`.
+    ///
     /// The text can be built at run time, but values from outside belong in `arguments`. It fails
     /// with `Error::Unsupported` if it would end the open transaction. If it leaves a transaction
     /// open, that is rolled back, and it fails in the same way.

@@ -2,7 +2,6 @@
 
 use std::mem::discriminant;
 
-use doudou_schema::mysql::model::DefaultValue;
 use futures_util::future::BoxFuture;
 
 use super::handle::Db;
@@ -10,29 +9,28 @@ use super::session::Session;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Change, Changes, Function, Node, Projection, Rows, Select, Term};
-use crate::sql::{Capabilities, InsertMode};
-use crate::table::{Column, Shape, Table as _, Type};
+use crate::sql::{Capabilities, InsertMode, Layout};
+use crate::table::{Column, Initial, Shape, Table as _, Type};
 use crate::value::{Bound, Fetched};
 
 /// Limits of one statement of `insert_many`, below those of the database.
 const MAX_ROWS: usize = 1000;
 const MAX_BYTES: usize = 32 << 20;
 
-/// Returns the values of a new row. An `auto` column that is 0 is left to the database.
-pub(super) fn values<I: IntoInsert>(row: I) -> Changes {
-    let (mut changes, columns) = (row.into_insert().0, I::Table::shape().columns());
-    if let Some(at) = changes.0.iter().position(|(column, _)| columns[*column].is_auto)
-        && matches!(changes.0[at].1, Change::To(Bound::Integer(0) | Bound::Null))
-    {
-        changes.0.remove(at);
-    }
-    changes
+/// Removes the values of a new row that are left to the database: an `auto` column that is 0, and
+/// the generated columns of a whole row.
+pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
+    let is_whole = row.0.len() == columns.len();
+    row.0.retain(|(at, change)| match &columns[*at] {
+        column if column.is_auto => !matches!(change, Change::To(Bound::Integer(0) | Bound::Null)),
+        column => !(column.is_generated && is_whole),
+    });
 }
 
 impl Db {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     pub async fn insert<I: IntoInsert>(&self, row: I) -> Result<I::Table> {
-        let (row, mut session) = (values(row), self.session("insert").await?);
+        let (row, mut session) = (row.into_insert().0, self.session("insert").await?);
         let inserted = session.insert(I::Table::shape(), row, None).await;
         session.end_with_row(inserted).await
     }
@@ -45,11 +43,16 @@ impl Db {
         rows: R,
     ) -> BoxFuture<'_, Result<u64>> {
         // The iterator stays out of the future: its closures often keep rustc from proving `Send`.
-        Box::pin(self.insert_rows(I::Table::shape(), rows.into_iter().map(values).collect()))
+        let rows = rows.into_iter().map(|row| row.into_insert().0).collect();
+        Box::pin(self.insert_rows(I::Table::shape(), rows))
     }
 
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
         let mut session = self.session("insert_many").await?;
+        let layout = session.builder.layout(shape);
+        for row in &mut rows {
+            omit_computed(row, &layout.columns);
+        }
         let batches = batches(&mut rows, &session.builder.can);
         let inserted = session.insert_batches(shape, batches).await;
         session.end(inserted).await
@@ -90,13 +93,14 @@ impl Session<'_> {
         shape: &'static Shape,
         batches: Vec<&mut [Changes]>,
     ) -> Result<u64> {
-        let narrow_id = shape.columns().iter().position(Column::outgrows_field);
+        let layout = self.builder.layout(shape);
+        let narrow_id = layout.columns.iter().position(Column::outgrows_field);
         if batches.len() > 1 || narrow_id.is_some() {
             self.begin().await?;
         }
         let mut inserted = 0;
         for batch in batches {
-            self.check_defaults(shape, &batch[0])?;
+            self.check_defaults(shape, &layout.columns, &batch[0])?;
             let statement = self.builder.insert(shape, batch, InsertMode::default())?;
             inserted += self.write(statement, false, batch, None).await?.affected;
         }
@@ -104,15 +108,20 @@ impl Session<'_> {
             let largest = Projection::Terms(vec![Term { column, function: Some(Function::Max) }]);
             let rows = Rows::new(shape, Node::Absent).with_deleted();
             let found = self.select(&Select { projection: largest, ..Select::new(rows) }).await?;
-            shape.columns()[column].check_all(&found)?;
+            layout.columns[column].check_all(&found)?;
         }
         Ok(inserted)
     }
 
     /// Fails if a row would get a literal default that its field cannot read.
-    fn check_defaults(&self, shape: &'static Shape, row: &Changes) -> Result<()> {
-        for (at, column) in shape.columns().iter().enumerate() {
-            if let Some(DefaultValue::Literal(text)) = &column.default
+    fn check_defaults(
+        &self,
+        shape: &'static Shape,
+        columns: &[Column],
+        row: &Changes,
+    ) -> Result<()> {
+        for (at, column) in columns.iter().enumerate() {
+            if let Some(Initial::Literal(text)) = &column.default
                 && !column.is_always_readable
                 && !matches!(column.ty, Type::Time(_))
                 && row.get(at).is_none()
@@ -129,10 +138,12 @@ impl Session<'_> {
     pub(super) async fn insert(
         &mut self,
         shape: &'static Shape,
-        row: Changes,
+        mut row: Changes,
         lock: Option<Index>,
     ) -> Result<Fetched> {
-        let (table, columns) = (shape.name(), shape.columns());
+        let (table, layout) = (shape.name(), self.builder.layout(shape));
+        let Layout { columns, forms, .. } = &*layout;
+        omit_computed(&mut row, columns);
         let returning = self.builder.can.insert_returns && self.shared.uses_returning;
         let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
         if !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known)) {
@@ -141,10 +152,9 @@ impl Session<'_> {
                 self.builder.can.name
             )));
         }
-        self.check_defaults(shape, &row)?;
+        self.check_defaults(shape, columns, &row)?;
         let stored = |at: &usize| Some(self.builder.stored(shape, *at, row.value(*at)?));
         let key: Vec<_> = shape.key().iter().filter(|_| !returning).map(stored).collect();
-        let forms = self.builder.forms(shape);
         let is_unsure = |at: usize| {
             let is_computed = columns[at].may_compute_unreadable();
             (is_computed || forms[at].is_foreign && !columns[at].is_auto) && row.get(at).is_none()

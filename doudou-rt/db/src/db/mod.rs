@@ -11,7 +11,6 @@ mod read;
 mod schema;
 mod scratch;
 mod session;
-mod sqlite;
 mod transaction;
 mod unindexed;
 mod update;

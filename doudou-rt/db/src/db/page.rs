@@ -181,7 +181,7 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
         let value = Bound::from_tagged(part.strip_prefix(&label(select, sort))?)?;
         let compare = |operator| Node::Compare(sort.term, operator, Right::Value(value.clone()));
         let null = Node::IsNull(sort.term, true);
-        let is_nullable = select.rows.shape.columns()[sort.term.column].is_nullable;
+        let is_nullable = select.rows.shape.columns()[sort.term.column].nullable;
         let (farthest_first, equal) = match (&value, sort.descending) {
             (Bound::Null, false) => (vec![Node::IsNull(sort.term, false)], null),
             (Bound::Null, true) => (vec![], null),

@@ -8,7 +8,7 @@ use super::unindexed::warn_if_unindexed;
 use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
-use crate::sql::tree::{Change, Changes, Rows, Select};
+use crate::sql::tree::{Change, Changes, Node, Rows, Select};
 use crate::table::{Keyed, Shape, Table};
 use crate::value::{Bound, Fetched};
 
@@ -19,7 +19,7 @@ fn found(shape: &'static Shape, rows: u64) -> Result<()> {
 /// Returns the change that marks a row as deleted, if the table has a column for it.
 fn mark(shape: &Shape) -> Option<Changes> {
     let column = shape.deleted?;
-    let is_time = shape.columns()[column].is_nullable;
+    let is_time = shape.columns()[column].nullable;
     Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
 }
 
@@ -32,7 +32,8 @@ impl Db {
     ) -> Result<T> {
         let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
         let mut session = self.session("patch").await?;
-        let patched = session.patch(shape, shape.key(), key, &changes, false).await;
+        let patched =
+            session.patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes).await;
         session.end_with_row(patched).await
     }
 
@@ -42,9 +43,10 @@ impl Db {
     pub async fn update<T: Keyed>(&self, row: &T) -> Result<()> {
         let (shape, mut changes) = (T::shape(), whole_row(row));
         let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
-        changes.0.retain(|(column, _)| {
-            !shape.key().contains(column) && !shape.columns()[*column].is_touched
-        });
+        let layout = self.shared.pool.source.builder().layout(shape);
+        changes
+            .0
+            .retain(|(at, _)| !shape.key().contains(at) && !layout.columns[*at].is_maintained());
         let rows = Rows::by(shape, shape.key(), key);
         found(shape, self.change_rows("update", rows, Some(changes)).await?)
     }
@@ -113,12 +115,11 @@ impl Session<'_> {
     /// Updates rows. It may leave a transaction for [`Self::end`].
     async fn update(&mut self, rows: &Rows, changes: &Changes, returning: bool) -> Result<Outcome> {
         let statement = self.builder.update(rows, changes, returning)?;
-        for (at, change) in &changes.0 {
+        for (at, change) in changes.0.iter().filter(|(_, change)| matches!(change, Change::By(_))) {
             // The column accepts sums that its field could not read.
-            let column = &rows.shape.columns()[*at];
-            let is_sure =
-                || column.is_always_readable && !self.builder.forms(rows.shape)[*at].is_foreign;
-            if matches!(change, Change::By(_)) && !is_sure() {
+            let layout = self.builder.layout(rows.shape);
+            let column = &layout.columns[*at];
+            if !column.is_always_readable || layout.forms[*at].is_foreign {
                 self.begin().await?;
                 let preview = self.builder.preview(rows, *at, change.clone())?;
                 column.check_all(&self.run(preview, true).await?.rows)?;
@@ -127,17 +128,16 @@ impl Session<'_> {
         self.write(statement, returning, slice::from_ref(changes), Some(rows)).await
     }
 
-    /// Updates and returns the row that has `values` in the unique `columns`. It may leave a
-    /// transaction for [`Self::end`].
+    /// Updates and returns the row that has `values` in `columns`, which are unique `among` some
+    /// rows. It may leave a transaction for [`Self::end`].
     pub(super) async fn patch(
         &mut self,
-        shape: &'static Shape,
+        among: &Rows,
         columns: &[usize],
         mut values: Vec<Bound>,
         changes: &Changes,
-        with_deleted: bool,
     ) -> Result<Fetched> {
-        let rows = Rows { with_deleted, ..Rows::by(shape, columns, values.clone()) };
+        let (shape, rows) = (among.shape, among.having(columns, values.clone()));
         if changes.0.is_empty() {
             return self.read_back(rows).await;
         }
@@ -153,8 +153,9 @@ impl Session<'_> {
             }
         }
         let returning = self.builder.can.update_returns;
-        let is_unsure = shape.columns().iter().any(|column| !column.is_always_readable)
-            || self.builder.forms(shape).iter().any(|form| form.is_foreign);
+        let layout = self.builder.layout(shape);
+        let is_unsure = layout.columns.iter().any(|column| !column.is_always_readable)
+            || layout.forms.iter().any(|form| form.is_foreign);
         if !returning || is_unsure {
             self.begin().await?;
         }

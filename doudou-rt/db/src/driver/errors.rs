@@ -41,7 +41,7 @@ pub(crate) fn missing(message: &str) -> Error {
 
 /// Returns the error for the index `name`. `table` is used only if the shape is unknown.
 pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) -> Error {
-    let declared = shape.and_then(|shape| shape.table().index(name));
+    let declared = shape.and_then(|shape| shape.index(name));
     Error::Duplicate(Index {
         table: shape.map_or_else(|| intern(table), Shape::name),
         name: declared.map_or_else(|| intern(name), |index| &index.name),

@@ -39,13 +39,19 @@ pub(crate) trait Link: Any + Send {
     fn control(&mut self, step: Step) -> Attempt<'_, ()>;
 
     /// Returns whether the reads of the open transaction take shared locks.
-    fn reads_lock(&self) -> bool;
+    fn reads_lock(&self) -> bool {
+        false
+    }
 
     /// Returns whether [`Link::refresh`] is due.
-    fn is_outdated(&self) -> bool;
+    fn is_outdated(&self) -> bool {
+        false
+    }
 
     /// Reads what the builder of statements must know about the tables.
-    fn refresh(&mut self) -> Attempt<'_, ()>;
+    fn refresh(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Fails unless the database can do the service's work.
     fn check(&mut self) -> Attempt<'_, ()>;
@@ -72,7 +78,7 @@ pub(crate) struct Failure {
 }
 
 /// The extent of the work that a failure may have undone.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Damage {
     Statement,
     Transaction,

@@ -5,6 +5,8 @@ pub(crate) mod errors;
 mod link;
 mod pool;
 mod prepared;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub(crate) mod remote;
 
 pub(crate) use connection::Connection;
 pub(crate) use link::{Attempt, Damage, Failure, Link, Outcome, Script, Source, Step, bind};

@@ -28,26 +28,38 @@ pub(crate) struct Prepared {
     last: u64,
 }
 
+/// Returns the hash and the weight of a statement, unless it is small.
+fn weigh(text: &str, arguments: usize) -> Option<(u64, usize)> {
+    let weight = arguments.max(text.len() / 64);
+    (weight > SMALL).then(|| (BuildHasherDefault::<DefaultHasher>::new().hash_one(text), weight))
+}
+
 impl Prepared {
     /// Keeps a large statement only if it comes twice in a row, as the batches of an import do.
     pub(crate) fn admit(&mut self, text: &str, arguments: usize) -> Keep {
-        let weight = arguments.max(text.len() / 64);
-        if weight <= SMALL {
-            return Keep::Yes;
-        }
-        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(text);
-        if self.kept.contains(&hash) {
-            return Keep::Yes;
-        }
+        let Some((hash, weight)) = self.unknown(text, arguments) else { return Keep::Yes };
         if std::mem::replace(&mut self.last, hash) != hash || weight > BUDGET {
             return Keep::No;
         }
-        let keep = if self.weight + weight > BUDGET { Keep::Alone } else { Keep::Yes };
-        if keep == Keep::Alone {
+        if self.add(hash, weight) { Keep::Alone } else { Keep::Yes }
+    }
+
+    /// Counts a statement that is kept in any case. Returns whether all others must be closed.
+    pub(crate) fn make_room(&mut self, text: &str, arguments: usize) -> bool {
+        self.unknown(text, arguments).is_some_and(|(hash, weight)| self.add(hash, weight))
+    }
+
+    fn unknown(&self, text: &str, arguments: usize) -> Option<(u64, usize)> {
+        weigh(text, arguments).filter(|(hash, _)| !self.kept.contains(hash))
+    }
+
+    fn add(&mut self, hash: u64, weight: usize) -> bool {
+        let is_full = self.weight + weight > BUDGET;
+        if is_full {
             *self = Self::default();
         }
         self.kept.push(hash);
         self.weight += weight;
-        keep
+        is_full
     }
 }

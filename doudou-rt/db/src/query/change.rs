@@ -48,13 +48,10 @@ pub(crate) fn changes<T>(sets: impl IntoIterator<Item = Set<T>>) -> Changes {
     Insert::new(sets).0
 }
 
-/// Returns the values of all columns that are not generated.
+/// Returns the values of all columns.
 pub(crate) fn whole_row<T: Table>(row: &T) -> Changes {
-    let columns = T::shape().columns().iter().enumerate();
-    let stored = columns.filter(|(_, column)| !column.is_generated);
-    let mut changes = Vec::with_capacity(T::WIDTH);
-    changes.extend(stored.map(|(column, _)| (column, Change::To(row.bind_column(column)))));
-    Changes(changes)
+    let columns = 0..T::shape().columns().len();
+    Changes(columns.map(|column| (column, Change::To(row.bind_column(column)))).collect())
 }
 
 /// A row that can be inserted: a table's `New`, an [`Insert`], or a reference to a whole row.

@@ -147,9 +147,12 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
 
     pub(crate) fn relation(self) -> Relation {
         let (column, target) = (self.position(), R::shape());
-        let name = &*T::shape().columns()[column].name;
         let target_column = (T::shape().table().foreign_keys.iter())
-            .find(|key| key.columns == [name] && key.table == target.name())
+            .find(|key| {
+                key.columns.len() == 1
+                    && T::shape().position(&key.columns[0]) == Some(column)
+                    && target.is_parent_of(key)
+            })
             .and_then(|key| target.position(key.references.first()?))
             .expect("the generator sets `R` only for a declared foreign key");
         Relation { column, target, target_column }

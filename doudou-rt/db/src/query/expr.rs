@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 
 use sea_query::BinOper;
+use serde::Serialize;
 
 use super::Marker;
 use super::filter::{Condition, Filter};
@@ -10,7 +11,7 @@ use super::operand::{Maybe, Operand};
 use super::order::Order;
 use crate::sql::tree::{Node, Pattern, Right, Term};
 use crate::table::Table;
-use crate::value::{Field, Value};
+use crate::value::{Bound, Document, Field, Value};
 
 /// A value of type `V` in each row of `T`: a column, or a function of one.
 ///
@@ -123,10 +124,63 @@ impl<T: Table, V: Field<Plain: AsRef<str>>> Expr<T, V> {
             => |term, text| Node::Matches(term, Pattern::StartsWith, text.as_ref().to_owned());
         /// Matches a pattern: `%` is any text, `_` one character, and a backslash escapes.
         ///
-        /// SQLite ignores the case of ASCII letters. MySQL follows the column's collation, which
+        /// PostgreSQL ignores case, and SQLite that of ASCII letters. MySQL follows the column's collation, which
         /// ignores case by default.
         like, like_some(AsRef<str>)
             => |term, pattern| Node::Matches(term, Pattern::Like, pattern.as_ref().to_owned());
+    }
+}
+
+impl<T: Table, V: Field<Plain = Vec<E>>, E: Field> Expr<T, V> {
+    conditions! {
+        /// Matches lists that have this element.
+        ///
+        /// An element that is a JSON array or object is `Error::Unsupported`.
+        includes, includes_some(Operand<T, E::Plain>)
+            => |term, value| includes::<T, E::Plain>(term, true, [value]);
+        /// Matches lists that have each of the elements. Without elements, it matches every row.
+        includes_all, includes_all_some(IntoIterator<Item: Operand<T, E::Plain>>)
+            => |term, values| includes::<T, E::Plain>(term, true, values);
+        /// Matches lists that have at least one of the elements.
+        includes_any, includes_any_some(IntoIterator<Item: Operand<T, E::Plain>>)
+            => |term, values| includes::<T, E::Plain>(term, false, values);
+    }
+}
+
+fn includes<T, E: Value>(
+    term: Term,
+    needs_all: bool,
+    values: impl IntoIterator<Item: Operand<T, E>>,
+) -> Node {
+    let element = |value| match Operand::into_right(value) {
+        Right::Value(value) => value.into_element(E::KIND),
+        _ => Bound::invalid("a list can be searched only for values"),
+    };
+    let elements = values.into_iter().map(element).collect();
+    Node::Includes { column: term.column, needs_all, elements }
+}
+
+impl<T: Table, V: Field<Plain: Document>> Expr<T, V> {
+    /// Matches documents that have a member at this path of object keys, even if it is `null`.
+    ///
+    /// `not()` matches all other rows, also those where the column is `NULL`.
+    pub fn has_member(&self, path: &[&str]) -> Condition<T> {
+        self.member(path, None)
+    }
+
+    /// Matches documents whose member at this path of object keys equals the JSON of a value.
+    ///
+    /// `not()` matches all other rows, also those without the member.
+    pub fn member_eq(&self, path: &[&str], value: impl Serialize) -> Condition<T> {
+        self.member(path, Some(Box::new(Bound::json(&value))))
+    }
+
+    fn member(&self, path: &[&str], value: Option<Box<Bound>>) -> Condition<T> {
+        Filter::new(Node::Member(
+            self.0.column,
+            path.iter().map(|&key| key.into()).collect(),
+            value,
+        ))
     }
 }
 

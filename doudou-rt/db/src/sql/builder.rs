@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use sea_query::{QueryStatement, SqlWriterValues, Value};
+use doudou_schema::declared::TableName;
+use sea_query::{IntoTableRef as _, QueryStatement, SqlWriterValues, TableRef, Value};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::cache::Texts;
 use super::dialect::{Capabilities, Dialect, Form};
 use crate::error::Index;
-use crate::table::Shape;
+use crate::table::{Column, Shape};
 use crate::value::Bound;
 
 /// The text and arguments of a statement, as the database receives them.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Sql {
-    /// The text, with a `?` for each argument.
+    /// The text, with a placeholder for each argument.
     pub text: String,
     /// The arguments, in order.
     pub arguments: Vec<Bound>,
@@ -28,9 +29,16 @@ pub(crate) struct Builder {
     pub(super) dialect: Box<dyn Dialect>,
     pub(crate) can: Capabilities,
     pub(crate) prefix: String,
-    /// The forms of each table's columns, by the address of its shape.
-    forms: RwLock<BTreeMap<usize, Arc<[Form]>>>,
+    /// By the address of the table's shape.
+    layouts: RwLock<BTreeMap<usize, Arc<Layout>>>,
     pub(super) texts: RwLock<Texts>,
+}
+
+/// The columns of a table on one database, and the form of each.
+pub(crate) struct Layout {
+    shape: &'static Shape,
+    pub(crate) columns: Vec<Column>,
+    pub(crate) forms: Vec<Form>,
 }
 
 impl Builder {
@@ -39,7 +47,7 @@ impl Builder {
             can: *dialect.capabilities(),
             dialect: Box::new(dialect),
             prefix: prefix.to_owned(),
-            forms: RwLock::default(),
+            layouts: RwLock::default(),
             texts: RwLock::default(),
         })
     }
@@ -49,15 +57,36 @@ impl Builder {
         [if shape.takes_prefix() { &self.prefix } else { "" }, shape.name()].concat()
     }
 
-    pub(crate) fn forms(&self, shape: &'static Shape) -> Arc<[Form]> {
-        let key = std::ptr::from_ref(shape).addr();
-        if let Some(forms) = self.forms.read().unwrap_or_else(PoisonError::into_inner).get(&key) {
-            return Arc::clone(forms);
+    /// Returns the name of a table with its namespace.
+    pub(super) fn full_name(&self, shape: &Shape) -> TableName {
+        TableName { namespace: shape.table().namespace.clone(), name: self.table(shape) }
+    }
+
+    pub(super) fn table_ref(&self, shape: &Shape) -> TableRef {
+        match self.full_name(shape) {
+            TableName { namespace: Some(namespace), name } => (namespace, name).into_table_ref(),
+            TableName { name, .. } => name.into_table_ref(),
         }
-        let table = self.table(shape);
-        let forms = shape.columns().iter().map(|it| self.dialect.form(&table, it)).collect();
-        let mut all = self.forms.write().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(all.entry(key).or_insert(forms))
+    }
+
+    pub(crate) fn layout(&self, shape: &'static Shape) -> Arc<Layout> {
+        let key = std::ptr::from_ref(shape).addr();
+        if let Some(known) = self.layouts.read().unwrap_or_else(PoisonError::into_inner).get(&key) {
+            return Arc::clone(known);
+        }
+        let (table, columns) =
+            (self.table(shape), shape.typed(self.dialect.columns(shape.table())));
+        let forms = columns.iter().map(|column| self.dialect.form(&table, column)).collect();
+        let mut all = self.layouts.write().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(all.entry(key).or_insert_with(|| Arc::new(Layout { shape, columns, forms })))
+    }
+
+    /// Returns the first table that passes a test, among the domains that were used so far.
+    pub(crate) fn find_table(&self, test: impl Fn(&Shape) -> bool) -> Option<&'static Shape> {
+        let layouts = self.layouts.read().unwrap_or_else(PoisonError::into_inner);
+        let mut domains: Vec<_> = layouts.values().map(|layout| layout.shape.domain.0).collect();
+        domains.dedup_by_key(|domain| domain.as_ptr());
+        domains.into_iter().flatten().copied().find(|shape| test(shape))
     }
 
     pub(super) fn writer(&self) -> Writer<'_> {
@@ -90,9 +119,12 @@ impl Writer<'_> {
     }
 
     /// Makes an insert or update return the whole row.
-    pub(super) fn returning(self, shape: &Shape) -> Self {
-        let names: Vec<_> = shape.columns().iter().map(|it| self.dialect.quote(&it.name)).collect();
-        self.text(" RETURNING ").text(&names.join(", "))
+    pub(super) fn returning(self, layout: &Layout) -> Self {
+        let read = |(column, form): (&Column, &Form)| {
+            form.read.unwrap_or("?").replace('?', &self.dialect.quote(&column.name))
+        };
+        let values: Vec<_> = layout.columns.iter().zip(&layout.forms).map(read).collect();
+        self.text(" RETURNING ").text(&values.join(", "))
     }
 
     pub(super) fn finish(self, shape: &'static Shape) -> Statement {
@@ -109,15 +141,28 @@ pub(crate) struct Statement {
     pub(crate) shape: &'static Shape,
     /// For an insert that locks a conflicting row: the index to report as violated.
     pub(crate) conflict: Option<Index>,
+    pub(crate) effect: Effect,
+}
+
+/// The effect of a statement on its transaction.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// It only reads.
+    None,
+    /// It changes or locks rows.
+    Lasting,
+    /// It takes a lock that should end with it. Its other effects outlast a rollback.
+    Passing,
 }
 
 impl Statement {
     pub(super) fn new(shape: &'static Shape, text: SqlStr, values: Vec<Value>) -> Self {
-        Self { text, values, shape, conflict: None }
+        Self { text, values, shape, conflict: None, effect: Effect::Lasting }
     }
 
     pub(crate) fn into_sql(self) -> Sql {
         let to_bound = |value| match value {
+            Value::Bool(flag) => flag.into(),
             Value::BigInt(number) => number.into(),
             Value::BigUnsigned(number) => number.into(),
             Value::Double(number) => number.into(),

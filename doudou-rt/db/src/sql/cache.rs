@@ -173,7 +173,7 @@ impl Outline {
 
     fn column(&mut self, scope: &Scope<'_>, term: Term, is_ordered: bool) -> Option<()> {
         self.key.push(term.column);
-        let column = &scope.definitions[term.column];
+        let column = &scope.layout.columns[term.column];
         // An enum's order needs more arguments, and JSON has none.
         let is_special = is_ordered && (column.members().is_some() || column.is_json());
         (term.function.is_none() && !is_special).then_some(())

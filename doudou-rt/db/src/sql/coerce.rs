@@ -39,6 +39,8 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         (value @ Bound::Null, _)
         | (value, None | Some(Type::Native))
         | (value @ Integer(_), Some(Type::Integer { .. }))
+        | (value @ Integer(0 | 1), Some(Type::Bool))
+        | (value @ (Uuid(_) | Text(_)), Some(Type::Uuid))
         | (value @ Text(_), Some(Type::Date | Type::DateTime { .. })) => value,
         (value, Some(Type::Integer { .. })) => {
             let text = number_text(value)?;
@@ -55,6 +57,11 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             let own = if purpose == Purpose::Compare { decimal::scale(&text) } else { 0 };
             let exact = decimal::rescale(&text, own.max((*scale).into()));
             Bound::Decimal(exact.ok_or("it is not a decimal number")?)
+        }
+        (value, Some(Type::Numeric)) => {
+            let text = number_text(value)?;
+            let scale = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+            Bound::Decimal(decimal::rescale(&text, scale).ok_or("it is not a decimal number")?)
         }
         // Adding zero turns -0 into 0, which an index can tell apart.
         (Float(number), Some(Type::Float { .. })) => Float(number + 0.0),
@@ -81,7 +88,12 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             Ok(micros) => return coerce(Time(micros), ty, purpose),
             Err(_) => Text(text),
         },
-        (_, Some(Type::Date | Type::DateTime { .. } | Type::Time(_))) => return Err(MISFIT.into()),
+        (Bytes(bytes), Some(Type::Uuid)) => {
+            Uuid(uuid::Uuid::from_slice(&bytes).map_err(|_| MISFIT)?)
+        }
+        (_, Some(Type::Date | Type::DateTime { .. } | Type::Time(_) | Type::Bool | Type::Uuid)) => {
+            return Err(MISFIT.into());
+        }
         // The remaining types hold characters or bytes.
         (value @ (Date(_) | DateTime(_) | Timestamp(_)), _)
         | (value @ Bytes(_), Some(Type::Binary { .. })) => value,
@@ -99,6 +111,11 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             if matches!(ty, Type::Binary { .. }) { Bytes(text.into()) } else { Text(text) }
         }
     })
+}
+
+/// Fails unless a column of this type can hold a point in time.
+pub(crate) fn coerce_now(ty: &Type) -> Result<(), String> {
+    coerce(Bound::DateTime(NaiveDateTime::default()), Some(ty), Purpose::Store).map(drop)
 }
 
 /// Returns a number in plain notation, or a text as it is.

@@ -8,8 +8,9 @@ use sea_query::{Expr, ExprTrait as _, Query};
 use super::coerce::Purpose;
 use super::dialect::Equality;
 use super::scope::{Scope, invalid};
-use super::tree::{Node, Relation, Right, Rows, Term};
-use crate::error::Result;
+use super::tree::{Elements, Node, Pattern, Relation, Right, Rows, Term};
+use crate::error::{Error, Result};
+use crate::table::Type;
 use crate::value::Bound;
 
 /// Joins expressions in a balanced tree: databases limit the depth, and so does the stack.
@@ -33,11 +34,11 @@ impl Scope<'_> {
     }
 
     pub(super) fn equality(&self, term: Term) -> Equality {
-        term.function.map_or(self.forms[term.column].equality, |_| Equality::Operator)
+        term.function.map_or(self.layout.forms[term.column].equality, |_| Equality::Operator)
     }
 
     fn members(&self, term: Term) -> Option<Vec<&str>> {
-        self.definitions[term.column].members().filter(|_| term.function.is_none())
+        self.layout.columns[term.column].members().filter(|_| term.function.is_none())
     }
 
     fn compare(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
@@ -107,11 +108,12 @@ impl Scope<'_> {
     }
 
     fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
-        let table = self.builder.table(rows.shape);
-        let target = self.builder.scope(rows.shape, Some(table.clone().into()));
+        let target = self.builder.scope(rows.shape, Some(self.builder.table(rows.shape).into()));
         let key = target.column(relation.target_column);
         let mut keys = Query::select();
-        keys.expr_as(key.clone(), "k").from(table).and_where(key.is_not_null());
+        keys.expr_as(key.clone(), "k")
+            .from(self.builder.table_ref(rows.shape))
+            .and_where(key.is_not_null());
         keys.and_where_option(target.filter(rows)?);
         if std::ptr::eq(rows.shape, self.shape) {
             // Some servers change a table that a subquery reads only if that is materialized.
@@ -120,6 +122,41 @@ impl Scope<'_> {
         // The null tests make `not()` match the rows without a reference.
         let column = self.column(relation.column);
         Ok(column.clone().is_not_null().and(column.in_subquery(keys)))
+    }
+
+    /// Returns the view of a column whose field is a JSON document or a list.
+    fn document(&self, at: usize) -> Result<Expr> {
+        let column = &self.layout.columns[at];
+        if !column.is_json() {
+            let name = &column.name;
+            return Err(Error::Unsupported(format!("`{name}` holds neither JSON nor a list")));
+        }
+        Ok(self.view(at))
+    }
+
+    /// Returns the text of a value that was serialized as JSON.
+    fn json<'v>(&self, column: usize, value: &'v Bound) -> Result<&'v str> {
+        let failed = |reason| Err(invalid(Some(&self.layout.columns[column]), reason));
+        match value {
+            Bound::Text(text) => Ok(text),
+            Bound::Invalid(reason) => failed(reason),
+            _ => failed("it is not JSON"),
+        }
+    }
+
+    fn includes(&self, column: usize, needs_all: bool, elements: &[Bound]) -> Result<Expr> {
+        let list = self.document(column)?;
+        let texts = elements.iter().map(|element| self.json(column, element).map(str::to_owned));
+        let texts = texts.collect::<Result<Vec<_>>>()?;
+        // Some databases would also find the parts of these.
+        if texts.iter().any(|text| text.starts_with(['[', '{']) || text == "null") {
+            let message = "a list cannot be searched for an array, an object or `null`";
+            return Err(Error::Unsupported(message.into()));
+        }
+        if texts.is_empty() {
+            return Ok(Expr::Constant(needs_all.into()));
+        }
+        Ok(self.dialect.includes(list, &self.layout.forms[column], &Elements { texts, needs_all }))
     }
 
     /// Returns a term without the view of its column, for tests that need no conversion.
@@ -138,6 +175,14 @@ impl Scope<'_> {
             Node::Matches(term, pattern, text) => {
                 self.dialect.matches(self.bare(*term)?, *pattern, text)
             }
+            Node::Includes { column, needs_all, elements } => {
+                self.includes(*column, *needs_all, elements)?
+            }
+            Node::Member(column, path, value) => {
+                let value = value.as_ref().map(|value| self.json(*column, value)).transpose()?;
+                self.dialect.member(self.document(*column)?, path, value)
+            }
+            Node::Declared(sql) => Expr::cust(format!("({sql}\n)")),
             Node::Raw(sql, values) => {
                 self.dialect.condition(sql, values, &self.builder.table(self.shape))?
             }
@@ -153,10 +198,12 @@ impl Scope<'_> {
     /// Returns the condition that excludes soft-deleted rows, if the table can have any.
     pub(super) fn not_deleted(&self) -> Option<Expr> {
         let column = self.shape.deleted?;
-        Some(match (self.definitions[column].is_nullable, self.forms[column].is_foreign) {
+        let form = &self.layout.forms[column];
+        let no = Expr::Constant(if form.stored == Type::Bool { false.into() } else { 0.into() });
+        Some(match (self.layout.columns[column].is_nullable, form.is_foreign) {
             (true, _) => self.column(column).is_null(),
-            (false, true) => self.view(column).eq(Expr::Constant(0.into())),
-            (false, false) => self.column(column).eq(Expr::Constant(0.into())),
+            (false, true) => self.view(column).eq(no),
+            (false, false) => self.column(column).eq(no),
         })
     }
 
@@ -173,8 +220,39 @@ impl Scope<'_> {
     }
 }
 
-/// Returns `value LIKE pattern`, for a pattern in which a backslash escapes.
-pub(crate) fn like(value: Expr, pattern: &str, ignore_case: bool) -> Expr {
+impl Elements {
+    /// Returns a JSON array of all elements.
+    pub(crate) fn as_array(&self) -> String {
+        format!("[{}]", self.texts.join(","))
+    }
+
+    /// Returns the condition, given a test for whether the list has all elements of a JSON array.
+    pub(crate) fn by_containment(&self, contains: impl Fn(String) -> Expr) -> Expr {
+        if self.needs_all {
+            return contains(self.as_array());
+        }
+        balanced(BinOper::Or, self.texts.iter().map(|text| contains(format!("[{text}]"))).collect())
+    }
+}
+
+/// Returns the SQL/JSON path to a member: `$."a"."b"`.
+pub(crate) fn json_path(keys: &[String]) -> String {
+    keys.iter().fold("$".to_owned(), |path, key| format!("{path}.{}", serde_json::json!(key)))
+}
+
+/// Returns the pattern for [`like`] that finds a text.
+pub(crate) fn wildcards(pattern: Pattern, text: &str) -> String {
+    let escaped = || text.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_");
+    match pattern {
+        Pattern::Like => text.to_owned(),
+        Pattern::Contains => format!("%{}%", escaped()),
+        Pattern::StartsWith => format!("{}%", escaped()),
+        Pattern::EndsWith => format!("%{}", escaped()),
+    }
+}
+
+/// Fills a test such as `? LIKE ?` with a value, and with a pattern in which a backslash escapes.
+pub(crate) fn like(test: &str, value: Expr, pattern: &str) -> Expr {
     // `!` escapes instead, since the meaning of a backslash can depend on the server's settings.
     let mut rewritten = String::with_capacity(pattern.len());
     let mut letters = pattern.chars();
@@ -185,6 +263,5 @@ pub(crate) fn like(value: Expr, pattern: &str, ignore_case: bool) -> Expr {
         }
         rewritten.push(letter);
     }
-    let sql = if ignore_case { "lower(?) LIKE lower(?) ESCAPE '!'" } else { "? LIKE ? ESCAPE '!'" };
-    Expr::cust_with_exprs(sql, [value, rewritten.into()])
+    Expr::cust_with_exprs(format!("{test} ESCAPE '!'"), [value, rewritten.into()])
 }

@@ -2,14 +2,16 @@
 
 use std::fmt::Write as _;
 
+use doudou_schema::declared::{self, TableName};
 use sea_query::{
-    BinOper, Expr, InsertStatement, QueryBuilder, QueryStatement, SqlWriterValues, Value,
+    BinOper, Expr, Func, InsertStatement, Order, QueryBuilder, QueryStatement, SelectStatement,
+    SqlWriterValues, Value,
 };
 
 use super::coerce::Purpose;
-use super::tree::Pattern;
+use super::tree::{Elements, Pattern};
 use crate::error::{Error, Result};
-use crate::table::{Column, Type};
+use crate::table::{Column, Definition, Type};
 use crate::value::Bound;
 
 /// The abilities and limits of a database that decide how an operation runs.
@@ -25,6 +27,10 @@ pub(crate) struct Capabilities {
     pub(crate) touches_rows: bool,
     /// Whether transactions run concurrently and lock rows. Otherwise each locks the database.
     pub(crate) locks_rows: bool,
+    /// Whether `FOR UPDATE` works with groups, `DISTINCT` and outer joins.
+    pub(crate) locks_any_query: bool,
+    /// Whether `NULL` sorts before all values unless a query says otherwise.
+    pub(crate) sorts_null_first: bool,
     /// Whether an enum column sorts in declaration order.
     pub(crate) sorts_enums: bool,
     /// Whether one ordered scan of an index can serve several ranges that `OR` joins.
@@ -81,6 +87,8 @@ pub(crate) struct Form {
     pub(crate) compared: Type,
     /// A template for the value as the field reads it, if the column compares differently.
     pub(crate) view: Option<String>,
+    /// A template for the value in a result, if the field cannot read the column itself.
+    pub(crate) read: Option<&'static str>,
     /// A template that is applied to the view for `<`, `>` and sorting.
     pub(crate) order: Option<&'static str>,
     pub(crate) equality: Equality,
@@ -98,6 +106,7 @@ impl Form {
             stored: ty,
             compared,
             view: None,
+            read: None,
             order: None,
             equality,
             is_foreign: false,
@@ -142,6 +151,9 @@ pub(crate) trait Dialect: Send + Sync {
 
     fn quote(&self, name: &str) -> String;
 
+    /// Returns the columns that this database gives a table.
+    fn columns(&self, table: &declared::Table) -> Vec<Definition>;
+
     /// Returns the form of a column of the table with this full name.
     fn form(&self, table: &str, column: &Column) -> Form;
 
@@ -155,12 +167,32 @@ pub(crate) trait Dialect: Send + Sync {
     fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String>;
 
     /// Returns a value of this type in a form that compares with one of another precision.
-    fn comparable(&self, value: Expr, ty: &Type) -> Expr;
+    fn comparable(&self, value: Expr, _: &Type) -> Expr {
+        value
+    }
 
     /// Returns the number of characters of a text.
     fn length(&self, text: Expr) -> Expr;
 
     fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr;
+
+    /// Tests the view of a column that holds a `Vec`. The result is `NULL` for `NULL`.
+    fn includes(&self, list: Expr, form: &Form, elements: &Elements) -> Expr;
+
+    /// Tests whether a JSON document has a member, which equals `value` if that is given. The
+    /// result is never `NULL`.
+    fn member(&self, document: Expr, path: &[String], value: Option<&str>) -> Expr;
+
+    /// Returns `min` or `max` of a column's values.
+    fn extreme(&self, function: &'static str, value: Expr, _: &Column, _: &Form) -> Expr {
+        Func::cust(function).arg(value).into()
+    }
+
+    /// Adds a sort key. `moves_null` is set only without [`Capabilities::sorts_null_first`], for a
+    /// key whose `NULL` must be made the least value.
+    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, _moves_null: bool) {
+        query.order_by_expr(value, if descending { Order::Desc } else { Order::Asc });
+    }
 
     /// Returns the sum of a column's view, or 0.
     fn sum(&self, view: Expr, column: &Column, form: &Form) -> Result<Expr>;
@@ -169,8 +201,20 @@ pub(crate) trait Dialect: Send + Sync {
     fn step(&self, view: Expr, step: (BinOper, Expr), column: &Column, form: &Form)
     -> Result<Expr>;
 
-    /// Makes an insert lock a conflicting row exclusively and then fail as a duplicate.
-    fn lock_conflict(&self, insert: &mut InsertStatement, column: &str);
+    /// Makes the insert of an upsert fail as a duplicate in a way that lets its transaction update
+    /// the conflicting row, or else repeat. `column` is one that the insert sets.
+    fn lock_conflict(&self, insert: &mut InsertStatement, table: &declared::Table, column: &str);
+
+    /// Returns a statement that keeps an `auto` column from generating `id` or a smaller one, unless
+    /// the database sees to that when the id is stored.
+    fn skip_ids(
+        &self,
+        _: &TableName,
+        _column: &str,
+        _id: i64,
+    ) -> Option<(&'static str, Vec<Value>)> {
+        None
+    }
 
     /// Returns a handwritten condition on the table with this full name.
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr>;

@@ -13,8 +13,8 @@ pub(crate) mod tree;
 mod write;
 
 pub use builder::Sql;
-pub(crate) use builder::{Builder, Statement};
-pub(crate) use coerce::{Purpose, clock_text, coerce, date_text};
-pub(crate) use condition::like;
+pub(crate) use builder::{Builder, Effect, Layout, Statement};
+pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
+pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};
 pub(crate) use write::InsertMode;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use sea_query::{DynIden, Expr, Func, Value};
 
-use super::builder::Builder;
+use super::builder::{Builder, Layout};
 use super::coerce::{Purpose, coerce};
-use super::dialect::{Dialect, Form, fill};
+use super::dialect::{Dialect, fill};
 use super::tree::{Change, Function, Term};
 use crate::error::{Error, Result};
 use crate::table::{Column, Shape, Type};
@@ -17,25 +17,32 @@ pub(super) struct Scope<'a> {
     pub(super) builder: &'a Builder,
     pub(super) dialect: &'a dyn Dialect,
     pub(super) shape: &'static Shape,
-    pub(super) definitions: &'static [Column],
-    pub(super) forms: Arc<[Form]>,
+    pub(super) layout: Arc<Layout>,
     /// Qualifies the columns if the statement has several tables.
     pub(super) qualifier: Option<DynIden>,
 }
 
 impl Builder {
     pub(super) fn scope(&self, shape: &'static Shape, qualifier: Option<DynIden>) -> Scope<'_> {
-        let (dialect, definitions, forms) = (&*self.dialect, shape.columns(), self.forms(shape));
-        Scope { builder: self, dialect, shape, definitions, forms, qualifier }
+        Scope {
+            builder: self,
+            dialect: &*self.dialect,
+            shape,
+            layout: self.layout(shape),
+            qualifier,
+        }
     }
 
     /// Returns a value as a column stores it, to find the row that was just written with it.
     pub(crate) fn stored(&self, shape: &'static Shape, column: usize, value: &Bound) -> Bound {
         match value {
             Bound::Uuid(_) => None,
-            _ => {
-                coerce(value.clone(), Some(&self.forms(shape)[column].stored), Purpose::Store).ok()
-            }
+            _ => coerce(
+                value.clone(),
+                Some(&self.layout(shape).forms[column].stored),
+                Purpose::Store,
+            )
+            .ok(),
         }
         .unwrap_or_else(|| value.clone())
     }
@@ -68,20 +75,29 @@ impl Column {
 
 impl Scope<'_> {
     pub(super) fn column(&self, column: usize) -> Expr {
-        let name = self.definitions[column].name.as_str();
+        let name = self.shape.columns()[column].name.as_str();
         match &self.qualifier {
             Some(table) => Expr::col((table.clone(), name)),
             None => Expr::col(name),
         }
     }
 
-    pub(super) fn columns(&self) -> impl Iterator<Item = Expr> {
-        (0..self.definitions.len()).map(|column| self.column(column))
+    /// Returns a value of a column in the form that a result needs.
+    pub(super) fn readable(&self, column: usize, value: Expr) -> Expr {
+        self.layout.forms[column].read.into_iter().fold(value, |value, it| fill(it, value))
+    }
+
+    pub(super) fn read(&self, column: usize) -> Expr {
+        self.readable(column, self.column(column))
+    }
+
+    pub(super) fn row(&self) -> impl Iterator<Item = Expr> {
+        (0..self.layout.columns.len()).map(|column| self.read(column))
     }
 
     /// Returns a column as its field reads it.
     pub(super) fn view(&self, column: usize) -> Expr {
-        match &self.forms[column].view {
+        match &self.layout.forms[column].view {
             Some(view) => fill(view, self.column(column)),
             None => self.column(column),
         }
@@ -89,17 +105,20 @@ impl Scope<'_> {
 
     /// Returns a view whose order is that of the field's values, except for enums.
     fn by_value(&self, column: usize) -> Expr {
-        self.forms[column].order.into_iter().fold(self.view(column), |view, it| fill(it, view))
+        self.layout.forms[column]
+            .order
+            .into_iter()
+            .fold(self.view(column), |view, it| fill(it, view))
     }
 
     fn check_fit(&self, column: usize) -> Result<()> {
-        let refusal = self.forms[column].refusal;
-        refusal.map_or(Ok(()), |reason| Err(invalid(Some(&self.definitions[column]), reason)))
+        let refusal = self.layout.forms[column].refusal;
+        refusal.map_or(Ok(()), |reason| Err(invalid(Some(&self.layout.columns[column]), reason)))
     }
 
     /// Fails if the values of a term have no order.
     pub(super) fn check_order(&self, term: Term) -> Result<()> {
-        let column = &self.definitions[term.column];
+        let column = &self.layout.columns[term.column];
         let is_value = matches!(term.function, None | Some(Function::Min | Function::Max));
         if is_value && column.is_json() && !self.shape.key().contains(&term.column) {
             return Err(Error::Unsupported(format!(
@@ -116,26 +135,24 @@ impl Scope<'_> {
             return Ok(self.view(term.column));
         };
         let call = |function: &'static str, argument| Func::cust(function).arg(argument).into();
+        let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
+        let extreme = |name| self.dialect.extreme(name, self.by_value(column), definition, form);
         self.check_order(term)?;
         if function != Function::Count {
             self.check_fit(column)?;
         }
         Ok(match function {
-            Function::Lower => call("lower", self.column(column)),
-            Function::Upper => call("upper", self.column(column)),
-            Function::Length => self.dialect.length(self.column(column)),
+            Function::Lower => call("lower", self.read(column)),
+            Function::Upper => call("upper", self.read(column)),
+            Function::Length => self.dialect.length(self.read(column)),
             Function::Date => call("date", self.view(column)),
             Function::Count => Expr::cust("count(*)"),
             Function::CountDistinct => Func::count_distinct(self.view(column)).into(),
-            Function::Min => call("min", self.by_value(column)),
-            Function::Max => call("max", self.by_value(column)),
+            Function::Min => extreme("min"),
+            Function::Max => extreme("max"),
             // The average of exact numbers would be rounded to a few more digits.
             Function::Average => fill("avg(? + 0e0)", self.view(column)),
-            Function::Sum => self.dialect.sum(
-                self.view(column),
-                &self.definitions[column],
-                &self.forms[column],
-            )?,
+            Function::Sum => self.dialect.sum(self.view(column), definition, form)?,
         })
     }
 
@@ -144,7 +161,7 @@ impl Scope<'_> {
         if term.function.is_some() {
             return self.term(term);
         }
-        let Some(members) = self.definitions[term.column].members() else {
+        let Some(members) = self.layout.columns[term.column].members() else {
             return Ok(self.by_value(term.column));
         };
         let arms: String = (1..=members.len()).map(|n| format!(" WHEN ? THEN {n}")).collect();
@@ -157,9 +174,9 @@ impl Scope<'_> {
 
     /// Returns a term for `ORDER BY`.
     pub(super) fn sorted(&self, term: Term, is_grouped: bool) -> Result<Expr> {
-        let form = &self.forms[term.column];
+        let form = &self.layout.forms[term.column];
         let is_member =
-            term.function.is_none() && self.definitions[term.column].members().is_some();
+            term.function.is_none() && self.layout.columns[term.column].members().is_some();
         match form.compared {
             Type::Enum(_) if self.builder.can.sorts_enums => self.term(term),
             // A server may not see that the position follows from the view of the groups.
@@ -172,13 +189,13 @@ impl Scope<'_> {
 
     /// Returns the type in which a term is compared, unless it is the result of a function.
     pub(super) fn compared(&self, term: Term) -> Option<&Type> {
-        term.function.is_none().then(|| &self.forms[term.column].compared)
+        term.function.is_none().then(|| &self.layout.forms[term.column].compared)
     }
 
     /// Returns a value to compare a term with.
     pub(super) fn argument(&self, term: Term, value: Bound) -> Result<Expr> {
         self.check_fit(term.column)?;
-        let (ty, column) = (self.compared(term), &self.definitions[term.column]);
+        let (ty, column) = (self.compared(term), &self.layout.columns[term.column]);
         let value = match coerce(value, ty, Purpose::Compare) {
             Ok(Bound::Float(number)) if column.field.kind == FieldKind::Single => {
                 Ok(Bound::Float((number as f32).into()))
@@ -196,7 +213,7 @@ impl Scope<'_> {
     /// Encodes a new value of a column. Fails unless the field could read it back.
     #[inline]
     pub(super) fn store(&self, column: usize, value: Bound) -> Result<Value> {
-        let (definition, ty) = (&self.definitions[column], &self.forms[column].stored);
+        let (definition, ty) = (&self.layout.columns[column], &self.layout.forms[column].stored);
         // The most common values need no conversion.
         Ok(match (value, ty) {
             (Bound::Integer(number), Type::Integer { .. })
@@ -221,7 +238,7 @@ impl Scope<'_> {
 
     fn convert(&self, column: &Column, ty: &Type, value: Bound) -> Result<Value> {
         let failed = |reason: String| invalid(Some(column), &reason);
-        if column.field.kind == FieldKind::Json && !ty.is_string() {
+        if column.field.kind == FieldKind::Json && !ty.is_string() && *ty != Type::Native {
             return Err(failed("JSON needs a column of the type `json`, `text` or `blob`".into()));
         }
         if matches!(value, Bound::Integer(_)) && ty.is_string() {
@@ -253,6 +270,7 @@ impl Scope<'_> {
         let content = native.or(match (&value, ty) {
             // The server parses these texts, so the stored value is unknown.
             (_, Type::Date | Type::DateTime { .. } | Type::Time(_) | Type::Native) => None,
+            (Value::Bool(flag), _) => flag.map(|flag| Content::Signed(flag.into())),
             (Value::BigInt(number), _) => number.map(Content::Signed),
             (Value::BigUnsigned(number), _) => number.map(Content::Unsigned),
             (Value::Double(number), _) => number.map(Content::Float),
@@ -266,7 +284,7 @@ impl Scope<'_> {
 
     /// Returns the new value of a column.
     pub(super) fn change(&self, column: usize, change: Change) -> Result<Expr> {
-        let (definition, form) = (&self.definitions[column], &self.forms[column]);
+        let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
         let failed = |reason: String| invalid(Some(definition), &reason);
         match change {
             Change::To(value) => self.store(column, value).map(Expr::Value),

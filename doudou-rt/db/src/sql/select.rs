@@ -1,13 +1,12 @@
 //! Builds `SELECT` statements.
 
-use doudou_schema::mysql::model::ForeignKey;
-use sea_query::{
-    BinOper, Expr, ExprTrait as _, JoinType, Order, Query, QueryStatement, SelectStatement,
-};
+use doudou_schema::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
+use sea_query::{BinOper, Expr, ExprTrait as _, JoinType, Query, QueryStatement, SelectStatement};
 
-use super::builder::{Builder, Statement, Writer};
+use super::builder::{Builder, Effect, Statement, Writer};
 use super::cache::Outline;
-use super::tree::{Change, Node, Projection, Rows, Select, Term};
+use super::scope::Scope;
+use super::tree::{Change, Function, Node, Projection, Rows, Select, Term};
 use crate::error::{Error, Result};
 use crate::table::Shape;
 
@@ -19,6 +18,7 @@ impl Builder {
         self.cached(Outline::select(self, select, false), || {
             Ok(self.windowed(self.writer(), select, self.source(select, true)?))
         })
+        .map(|statement| reading(statement, select))
     }
 
     /// Selects a page, with the total of all pages as the last column of each row.
@@ -27,10 +27,22 @@ impl Builder {
             let query = self.source(select, true)?.expr(self.total(select)?).take();
             Ok(self.windowed(self.writer(), select, query))
         })
+        .map(|statement| reading(statement, select))
     }
 
     /// Selects the rows in any of `ranges`, which follow each other in the order of the query.
-    pub(crate) fn select_ranges(&self, select: &Select, ranges: Vec<Node>) -> Result<Statement> {
+    pub(crate) fn select_ranges(
+        &self,
+        select: &Select,
+        mut ranges: Vec<Node>,
+    ) -> Result<Statement> {
+        // An index that has `NULL` at its other end can still serve each of the two parts.
+        if let ([Node::Absent], Some(&first)) = (&ranges[..], select.sorts.first())
+            && self.moves_null(select, first.term)
+        {
+            let parts = [!first.descending, first.descending];
+            ranges = parts.map(|is_null| Node::IsNull(first.term, is_null)).into();
+        }
         let within = |range| {
             let mut select = select.clone();
             select.rows.node = select.rows.node.combine(BinOper::And, range);
@@ -46,19 +58,37 @@ impl Builder {
             for (at, part) in parts.iter().enumerate() {
                 writer = writer.text(if at == 0 { "" } else { " UNION ALL " });
                 let query = self.source(part, true)?;
-                writer = self.write_select(writer.text("SELECT * FROM ("), part, query).text(")");
+                writer = self.write_select(writer.text("SELECT * FROM ("), part, query);
+                writer = writer.text(") AS part");
             }
             Ok(writer.window(window(select)).finish(select.rows.shape))
         })
+        .map(|statement| reading(statement, select))
     }
 
     pub(crate) fn count(&self, select: &Select) -> Result<Statement> {
         if !select.is_limited() && !select.for_update {
-            return Ok(self.windowed(self.writer(), select, self.total(select)?));
+            return Ok(reading(self.windowed(self.writer(), select, self.total(select)?), select));
         }
         let writer = self.writer().text("SELECT count(*) FROM (");
         let writer = self.write_select(writer, select, self.source(select, false)?);
-        Ok(writer.text(") AS counted").finish(select.rows.shape))
+        Ok(reading(writer.text(") AS counted").finish(select.rows.shape), select))
+    }
+
+    /// Returns whether a sort by a term must say where `NULL` belongs. That keeps an index from
+    /// serving the order, unless it declares the same place.
+    fn moves_null(&self, select: &Select, term: Term) -> bool {
+        let (shape, is_count) = (select.rows.shape, term.function == Some(Function::Count));
+        let column = &shape.columns()[term.column];
+        if self.can.sorts_null_first || !column.nullable || is_count {
+            return false;
+        }
+        let has_null_least = |part: &IndexPart| {
+            matches!(&part.key, IndexKey::Column(name) if *name == column.name)
+                && part.nulls == Some(if part.descending { Nulls::Last } else { Nulls::First })
+        };
+        !select.rows.node.settles_null(term)
+            || shape.indexes().any(|index| index.parts.iter().any(has_null_least))
     }
 
     /// Counts the result rows, ignoring limit and offset.
@@ -81,21 +111,44 @@ impl Builder {
         select: &Select,
         query: SelectStatement,
     ) -> Writer<'a> {
-        let lock = if select.for_update && self.can.locks_rows { " FOR UPDATE" } else { "" };
-        writer.query(&QueryStatement::Select(query)).window(window(select)).text(lock)
+        let writer = writer.query(&QueryStatement::Select(query)).window(window(select));
+        match select.projection {
+            _ if !select.for_update || !self.can.locks_rows || self.locks_apart(select) => writer,
+            Projection::Joined { outer: true, .. } if !self.can.locks_any_query => {
+                let table = self.dialect.quote(&self.table(select.rows.shape));
+                writer.text(" FOR UPDATE OF ").text(&table)
+            }
+            _ => writer.text(" FOR UPDATE"),
+        }
+    }
+
+    /// Returns whether the rows of a query must be locked by a subquery.
+    fn locks_apart(&self, select: &Select) -> bool {
+        select.for_update && !self.can.locks_any_query && select.groups().is_some()
+    }
+
+    /// Returns a query without columns on the matching rows. A subquery locks them if `is_apart`.
+    fn matching(&self, scope: &Scope<'_>, rows: &Rows, is_apart: bool) -> Result<SelectStatement> {
+        let mut query = Query::select();
+        query.from(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
+        if is_apart {
+            query.expr(Expr::cust("*")).lock_exclusive();
+            query = Query::select().from_subquery(query, self.table(rows.shape)).take();
+        }
+        Ok(query)
     }
 
     /// Builds a query without its limit. Columns and order are added only `with_content`.
     fn source(&self, select: &Select, with_content: bool) -> Result<SelectStatement> {
         let (shape, table) = (select.rows.shape, self.table(select.rows.shape));
-        let mut query = Query::select();
-        query.from(table.clone());
-        let mut scope = self.scope(shape, None);
-        let mut related = Vec::new();
-        if let Projection::Joined { relation, .. } | Projection::Child(relation) =
-            &select.projection
-        {
-            scope.qualifier = Some(table.into());
+        let (mut scope, mut related) = (self.scope(shape, None), Vec::new());
+        let relation = match &select.projection {
+            Projection::Joined { relation, .. } | Projection::Child(relation) => Some(relation),
+            _ => None,
+        };
+        scope.qualifier = relation.map(|_| table.clone().into());
+        let mut query = self.matching(&scope, &select.rows, self.locks_apart(select))?;
+        if let Some(relation) = relation {
             let target = self.scope(relation.target, Some("joined".into()));
             let mut on = scope.column(relation.column).eq(target.column(relation.target_column));
             let mut kind = JoinType::InnerJoin;
@@ -106,13 +159,12 @@ impl Builder {
                     .filter(|_| !select.rows.with_deleted)
                     .into_iter()
                     .fold(on, Expr::and);
-                related.extend(target.columns());
+                related.extend(target.row());
             } else {
-                related.push(target.column(relation.target_column));
+                related.push(target.read(relation.target_column));
             }
-            query.join_as(kind, self.table(relation.target), "joined", on);
+            query.join_as(kind, self.table_ref(relation.target), "joined", on);
         }
-        query.and_where_option(scope.filter(&select.rows)?);
         let groups = select.groups();
         for term in groups.iter().flatten() {
             query.add_group_by([scope.term(*term)?]);
@@ -124,12 +176,19 @@ impl Builder {
         if let Projection::Terms(terms) = &select.projection {
             for &term in terms {
                 query.expr(match term {
-                    Term { column, function: None } if groups.is_none() => scope.column(column),
+                    Term { column, function: None } if groups.is_none() => scope.read(column),
+                    Term { column, function: None | Some(Function::Min | Function::Max) } => {
+                        scope.readable(column, scope.term(term)?)
+                    }
                     _ => scope.term(term)?,
                 });
             }
         } else {
-            query.exprs(scope.columns().chain(related));
+            query.exprs(scope.row().chain(related));
+        }
+        // A bare name would mean the converted value in the result.
+        if scope.layout.forms.iter().any(|form| form.read.is_some()) {
+            scope.qualifier = Some(table.into());
         }
         for sort in &select.sorts {
             let fits = match &groups {
@@ -144,8 +203,13 @@ impl Builder {
             if !sort.breaks_ties {
                 scope.check_order(sort.term)?;
             }
-            let direction = if sort.descending { Order::Desc } else { Order::Asc };
-            query.order_by_expr(scope.sorted(sort.term, groups.is_some())?, direction);
+            let value = scope.sorted(sort.term, groups.is_some())?;
+            self.dialect.sort(
+                &mut query,
+                value,
+                sort.descending,
+                self.moves_null(select, sort.term),
+            );
         }
         Ok(query)
     }
@@ -153,11 +217,14 @@ impl Builder {
     /// Locks rows, and selects the different values that a change would give a column in them.
     pub(crate) fn preview(&self, rows: &Rows, column: usize, change: Change) -> Result<Statement> {
         let scope = self.scope(rows.shape, None);
-        let mut query = Query::select();
-        query.distinct().expr(scope.change(column, change)?).from(self.table(rows.shape));
-        query.and_where_option(scope.filter(rows)?);
+        let is_apart = !self.can.locks_any_query;
+        let query = self
+            .matching(&scope, rows, is_apart)?
+            .distinct()
+            .expr(scope.change(column, change)?)
+            .take();
         let select =
-            Select { for_update: true, ..Select::new(Rows::new(rows.shape, Node::Absent)) };
+            Select { for_update: !is_apart, ..Select::new(Rows::new(rows.shape, Node::Absent)) };
         Ok(self.windowed(self.writer(), &select, query))
     }
 
@@ -170,12 +237,19 @@ impl Builder {
     ) -> Result<Statement> {
         let columns = |names: &'static [String]| names.iter().map(|name| Expr::col(name.as_str()));
         let mut referenced = Query::select();
-        referenced.exprs(columns(&key.references)).from(self.table(parents.shape));
+        referenced.exprs(columns(&key.references)).from(self.table_ref(parents.shape));
         referenced.and_where_option(self.scope(parents.shape, None).filter(parents)?);
         let mut query = Query::select();
-        query.expr(Expr::cust("1")).from(self.table(child)).limit(1);
+        query.expr(Expr::cust("1")).from(self.table_ref(child)).limit(1);
         query.and_where(Expr::tuple(columns(&key.columns)).in_subquery(referenced));
         Ok(self.writer().query(&QueryStatement::Select(query)).finish(child))
+    }
+}
+
+fn reading(statement: Statement, select: &Select) -> Statement {
+    Statement {
+        effect: if select.for_update { Effect::Lasting } else { Effect::None },
+        ..statement
     }
 }
 

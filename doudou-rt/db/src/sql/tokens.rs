@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sea_query::{Expr, Value};
+use sea_query::Expr;
 
 use crate::error::{Error, Result};
 
@@ -15,8 +15,20 @@ pub(crate) struct Syntax {
     pub(crate) has_hash_comments: bool,
     /// Whether `[…]` quotes a name.
     pub(crate) has_brackets: bool,
-    /// Whether `?1`, `$1`, `:name`, `@name` and `$name` are placeholders.
-    pub(crate) has_numbered_marks: bool,
+    /// Whether `$tag$` and `E'` begin strings, comments nest, and `??` stands for the operator `?`.
+    pub(crate) has_dollar_quotes: bool,
+    pub(crate) marks: Marks,
+}
+
+/// The spellings of placeholders.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Marks {
+    /// `?`.
+    Plain,
+    /// `$1`.
+    Numbered,
+    /// `?`, `?1`, `$1`, `:name`, `@name` and `$name`.
+    Named,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +42,8 @@ pub(crate) enum Kind {
     Gate,
     /// A placeholder.
     Mark,
+    /// `??`.
+    Escaped,
     Symbol,
 }
 
@@ -86,9 +100,20 @@ pub(crate) fn with_comments(sql: &str, syntax: Syntax) -> impl Iterator<Item = T
         };
         let is_letter =
             |byte: &u8| byte.is_ascii_alphanumeric() || b"_$".contains(byte) || *byte > 127;
-        let hash = syntax.has_hash_comments;
+        let (hash, dollars) = (syntax.has_hash_comments, syntax.has_dollar_quotes);
         let (kind, length) = match bytes {
             [] => return None,
+            [b'-', b'-', ..] if dollars => (Kind::Comment, run(2, |it| !b"\n\r".contains(it))),
+            [b'/', b'*', ..] if dollars => (Kind::Comment, nested_comment(bytes)),
+            [b'E' | b'e', b'\'', ..] if dollars => (Kind::Quoted, 1 + quoted(&bytes[1..], true)),
+            [b'$', b'0'..=b'9', ..] if syntax.marks == Marks::Numbered => {
+                (Kind::Mark, run(1, u8::is_ascii_digit))
+            }
+            [b'$', ..] if dollars && let Some(tag) = dollar_tag(rest) => {
+                (Kind::Quoted, past(tag.len(), tag))
+            }
+            [b'?', ..] if syntax.marks == Marks::Numbered => (Kind::Symbol, 1),
+            [b'?', b'?', ..] if dollars => (Kind::Escaped, 2),
             [b'-', b'-', next @ ..] if !hash || next.first().is_none_or(|it| *it <= b' ') => {
                 (Kind::Comment, past(2, "\n"))
             }
@@ -102,10 +127,10 @@ pub(crate) fn with_comments(sql: &str, syntax: Syntax) -> impl Iterator<Item = T
             [b'[', ..] if syntax.has_brackets => (Kind::Quoted, past(1, "]")),
             [b'`', ..] => (Kind::Quoted, quoted(bytes, false)),
             [b'\'' | b'"', ..] => (Kind::Quoted, quoted(bytes, syntax.backslash_escapes)),
-            [b':' | b'@' | b'$', next, ..] if syntax.has_numbered_marks && is_letter(next) => {
+            [b':' | b'@' | b'$', next, ..] if syntax.marks == Marks::Named && is_letter(next) => {
                 (Kind::Mark, run(1, is_letter))
             }
-            [b'?', ..] if syntax.has_numbered_marks => (Kind::Mark, run(1, u8::is_ascii_digit)),
+            [b'?', ..] if syntax.marks == Marks::Named => (Kind::Mark, run(1, u8::is_ascii_digit)),
             [b'?', ..] => (Kind::Mark, 1),
             [first, ..] if is_letter(first) => (Kind::Word, run(0, is_letter)),
             [b'<' | b'>' | b'=' | b'!', ..] => (Kind::Symbol, run(1, |it| b"<>=".contains(it))),
@@ -128,6 +153,36 @@ fn quoted(bytes: &[u8], backslash_escapes: bool) -> usize {
         }
     }
     bytes.len()
+}
+
+fn nested_comment(bytes: &[u8]) -> usize {
+    let (mut at, mut depth) = (2, 1);
+    while depth > 0 {
+        (at, depth) = match &bytes[at..] {
+            [] => break,
+            [b'/', b'*', ..] => (at + 2, depth + 1),
+            [b'*', b'/', ..] => (at + 2, depth - 1),
+            _ => (at + 1, depth),
+        };
+    }
+    at
+}
+
+/// Returns the `$tag$` or `$$` at the start of a text.
+fn dollar_tag(text: &str) -> Option<&str> {
+    let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_' || !c.is_ascii();
+    let after = text[1..].trim_start_matches(is_letter).strip_prefix('$')?;
+    Some(&text[..text.len() - after.len()])
+}
+
+/// Fails for a text that drivers would cut short or never finish reading.
+pub(crate) fn refuse_nul(sql: &str) -> Result<()> {
+    match sql.contains('\0') {
+        true => {
+            Err(Error::Unsupported("the SQL has a NUL character; bind it as an argument".into()))
+        }
+        false => Ok(()),
+    }
 }
 
 /// Returns the tokens without the comments.
@@ -174,27 +229,34 @@ pub(crate) fn is_own_savepoint(statement: &[Token<'_>]) -> bool {
         && !names.any(|name| name.starts_with("doudou_"))
 }
 
-/// Returns a handwritten condition in parentheses. `values` has one value for each `?`.
-pub(crate) fn condition(sql: &str, syntax: Syntax, values: Vec<Value>) -> Result<Expr> {
+/// Returns a handwritten condition in parentheses. `values` has one value for each placeholder.
+pub(crate) fn condition(
+    sql: &str,
+    syntax: Syntax,
+    mut values: impl Iterator<Item = Expr>,
+) -> Result<Expr> {
     // The line break ends a comment, and the parenthesis shows whether any other token is open.
     let closed = format!("{sql}{})", if sql.contains(['-', '#']) { "\n" } else { "" });
-    let (mut parts, mut values) = (Vec::new(), values.into_iter());
-    let (mut depth, mut start) = (1, 0);
+    let (mut parts, mut text, mut depth, mut start) = (Vec::new(), String::new(), 1, 0);
     for token in split(&closed, syntax) {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-        if depth == 0 && token.range().end == closed.len() {
-            parts.push(Expr::cust(closed[start..token.start].trim_matches(' ').to_owned()));
-            parts.retain(|part| !matches!(part, Expr::Custom(text) if text.is_empty()));
+        let is_end = depth == 0 && token.range().end == closed.len();
+        if token.kind == Kind::Escaped {
+            text += &closed[start..=token.start];
+            start = token.range().end;
+        } else if is_end || token.kind == Kind::Mark {
+            text += &closed[start..token.start];
+            let own = Some(text.trim_matches(' ')).filter(|text| !text.is_empty());
+            parts.extend(own.map(|text| Expr::cust(text.to_owned())));
+            parts.extend(values.next());
+            (text, start) = (String::new(), token.range().end);
+        }
+        if is_end {
             let template = format!("({})", vec!["?"; parts.len()].join(" "));
             return Ok(Expr::cust_with_exprs(template, parts));
         }
         if depth == 0 || token.is(";") {
             break;
-        }
-        if token.kind == Kind::Mark {
-            parts.push(Expr::cust(closed[start..token.start].trim_matches(' ').to_owned()));
-            parts.extend(values.next().map(Expr::Value));
-            start = token.range().end;
         }
     }
     Err(Error::Unsupported(format!(

@@ -72,7 +72,17 @@ pub(crate) enum Node {
     In(Term, Vec<Right>),
     IsNull(Term, bool),
     Matches(Term, Pattern, String),
+    /// The list in a column has all or any of the elements, which are JSON texts.
+    Includes {
+        column: usize,
+        needs_all: bool,
+        elements: Vec<Bound>,
+    },
+    /// The document in a column has a member at a path, with this JSON text if there is one.
+    Member(usize, Vec<String>, Option<Box<Bound>>),
     Raw(Box<str>, Vec<Bound>),
+    /// The condition of a partial index.
+    Declared(&'static str),
     Has(Relation, Box<Rows>),
     Not(Box<Self>),
     /// `AND` or `OR` of at least two conditions.
@@ -92,6 +102,22 @@ impl Node {
             (left, right) => Self::List(operator, vec![left, right]),
         }
     }
+
+    /// Returns whether a term is certain to be `NULL` in all matching rows, or in none.
+    pub(crate) fn settles_null(&self, term: Term) -> bool {
+        match self {
+            Self::Compare(own, ..) | Self::In(own, _) | Self::IsNull(own, _) => *own == term,
+            Self::List(BinOper::And, nodes) => nodes.iter().any(|node| node.settles_null(term)),
+            _ => false,
+        }
+    }
+}
+
+/// The elements that a list is searched for, as JSON texts. There is at least one.
+pub(crate) struct Elements {
+    pub(crate) texts: Vec<String>,
+    /// Whether the list must have all of them. Otherwise one is enough.
+    pub(crate) needs_all: bool,
 }
 
 /// The rows of a table that match a condition.
@@ -114,6 +140,17 @@ impl Rows {
         };
         let node = columns.iter().zip(values).map(equal).reduce(|a, b| a.combine(BinOper::And, b));
         Self::new(shape, node.unwrap_or(Node::Constant(false)))
+    }
+
+    /// Returns those of the rows that have `values` in `columns`.
+    pub(crate) fn having(&self, columns: &[usize], values: Vec<Bound>) -> Self {
+        let node = match columns {
+            [] if !matches!(self.node, Node::Absent) => self.node.clone(),
+            _ => {
+                Self::by(self.shape, columns, values).node.combine(BinOper::And, self.node.clone())
+            }
+        };
+        Self { node, ..*self }
     }
 
     pub(crate) fn with_deleted(self) -> Self {

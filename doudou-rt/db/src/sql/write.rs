@@ -2,31 +2,32 @@
 
 use std::mem::replace;
 
-use doudou_schema::mysql::model::same_name;
+use doudou_schema::declared::TableName;
 use sea_query::{Expr, Query, QueryStatement, Value};
+use sqlx::SqlSafeStr as _;
 
-use super::builder::{Builder, Statement};
+use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
 use super::tree::{Change, Changes, Rows};
 use crate::error::{Error, Index, Result};
 use crate::table::Shape;
+use crate::value::Bound;
 
 /// The clauses of an `INSERT` after its values.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct InsertMode {
     /// Whether the statement returns the whole row.
     pub(crate) returning: bool,
-    /// Whether a conflicting row is locked exclusively, and the index to report then.
+    /// For an upsert in a transaction: the index to report for a conflict, which can be in any.
     ///
-    /// A plain insert would leave a shared lock, and transactions that then update the row would
-    /// deadlock. The conflict can be in any index.
+    /// After a plain insert has failed, updating the row could deadlock or not see it.
     pub(crate) lock: Option<Index>,
 }
 
 impl Builder {
     /// Inserts rows that all set the same columns in the same way. `rows` must not be empty.
     ///
-    /// Values are moved out of `rows`, except those that can explain a violated foreign key.
+    /// Values are moved out of `rows`, except ids and those that can explain a violated foreign key.
     pub(crate) fn insert(
         &self,
         shape: &'static Shape,
@@ -51,8 +52,10 @@ impl Builder {
             template.push((column, value));
         }
         let references = || shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
-        let is_reference = |(at, _): &(usize, _)| references().any(|it| same_name(it, name(*at)));
-        let is_kept: Vec<bool> = template.iter().map(is_reference).collect();
+        let is_reference =
+            |(at, _): &(usize, _)| references().any(|it| shape.position(it) == Some(*at));
+        let is_kept = |it: &(usize, _)| scope.layout.columns[it.0].is_auto || is_reference(it);
+        let is_kept: Vec<bool> = template.iter().map(is_kept).collect();
         let mut values = Vec::with_capacity(template.len() * rows.len());
         for row in rows.iter_mut() {
             for (at, (column, change)) in row.0.iter_mut().enumerate() {
@@ -68,21 +71,27 @@ impl Builder {
         let key = Outline::insert_key(shape, &template, rows.len(), mode);
         let text = self.cached_text(key, || {
             let writer = if template.is_empty() {
-                let table = self.dialect.quote(&self.table(shape));
+                let TableName { namespace, name } = self.full_name(shape);
+                let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
+                let table = parts.collect::<Vec<_>>().join(".");
                 self.writer().text(&format!("INSERT INTO {table} {}", self.can.default_row))
             } else {
                 let mut query = Query::insert();
-                query.into_table(self.table(shape)).columns(template.iter().map(|it| name(it.0)));
+                query
+                    .into_table(self.table_ref(shape))
+                    .columns(template.iter().map(|it| name(it.0)));
                 for _ in 0..rows.len() {
                     let row = template.iter().map(|(_, value)| value.clone());
                     query.values(row).map_err(|error| Error::Other(error.into()))?;
                 }
                 if mode.lock.is_some() {
-                    self.dialect.lock_conflict(&mut query, name(template[0].0));
+                    self.dialect.lock_conflict(&mut query, shape.table(), name(template[0].0));
                 }
                 self.writer().query(&QueryStatement::Insert(query))
             };
-            Ok(if mode.returning { writer.returning(shape) } else { writer }.finish(shape).text)
+            Ok(if mode.returning { writer.returning(&scope.layout) } else { writer }
+                .finish(shape)
+                .text)
         })?;
         Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
     }
@@ -97,7 +106,7 @@ impl Builder {
         let scope = self.scope(rows.shape, None);
         let (mut values, mut given) =
             (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());
-        for (at, column) in rows.shape.columns().iter().enumerate() {
+        for (at, column) in scope.layout.columns.iter().enumerate() {
             let touched = (column.is_touched && !self.can.touches_rows).then_some(&Change::Now);
             if let Some(change) = given.next_if(|it| it.0 == at).map(|it| &it.1).or(touched) {
                 values.push((at, scope.change(at, change.clone())?));
@@ -107,20 +116,40 @@ impl Builder {
         let outline = Outline::update(&scope, rows, &values, returning).filter(|_| !is_stepped);
         self.cached(outline, || {
             let mut query = Query::update();
-            query.table(self.table(rows.shape)).and_where_option(scope.filter(rows)?);
+            query.table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
             for (at, value) in &values {
                 query.value(rows.shape.columns()[*at].name.as_str(), value.clone());
             }
             let writer = self.writer().query(&QueryStatement::Update(query));
-            Ok(if returning { writer.returning(rows.shape) } else { writer }.finish(rows.shape))
+            Ok(if returning { writer.returning(&scope.layout) } else { writer }.finish(rows.shape))
         })
+    }
+
+    /// Returns the statements that must run before `rows` are written, so that the ids which they
+    /// set are not generated later.
+    pub(crate) fn skip_ids(&self, shape: &'static Shape, rows: &[Changes]) -> Vec<Statement> {
+        let layout = self.layout(shape);
+        let skip = |(at, _): &(usize, Change)| {
+            let column = Some(&layout.columns[*at]).filter(|it| it.is_auto && !it.is_assigned)?;
+            let ids = rows.iter().filter_map(|row| match row.value(*at)? {
+                Bound::Integer(id) => i64::try_from(*id).ok(),
+                _ => None,
+            });
+            let (text, values) =
+                self.dialect.skip_ids(&self.full_name(shape), &column.name, ids.max()?)?;
+            Some(Statement {
+                effect: Effect::Passing,
+                ..Statement::new(shape, text.into_sql_str(), values)
+            })
+        };
+        rows.first().into_iter().flat_map(|row| &row.0).filter_map(skip).collect()
     }
 
     pub(crate) fn delete(&self, rows: &Rows) -> Result<Statement> {
         let scope = self.scope(rows.shape, None);
         self.cached(Outline::delete(&scope, rows), || {
             let mut query = Query::delete();
-            query.from_table(self.table(rows.shape)).and_where_option(scope.filter(rows)?);
+            query.from_table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
             Ok(self.writer().query(&QueryStatement::Delete(query)).finish(rows.shape))
         })
     }

@@ -1,12 +1,13 @@
 //! A column as the data layer sees it: its type, and the type of its field.
 
-use doudou_schema::mysql::model::{self, ColumnType, DefaultValue, same_name};
+use doudou_schema::declared::{self, Auto};
 
 use crate::value::{FieldKind, FieldType};
 
 /// The values that a column holds, in terms of no particular database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Type {
+    Bool,
     Integer {
         min: i128,
         max: i128,
@@ -15,6 +16,8 @@ pub(crate) enum Type {
         precision: u8,
         scale: u8,
     },
+    /// An exact number that keeps all its digits.
+    Numeric,
     Float {
         is_single: bool,
     },
@@ -31,6 +34,7 @@ pub(crate) enum Type {
     Enum(Vec<String>),
     Set(Vec<String>),
     Json,
+    Uuid,
     Date,
     /// A time of day or a duration, with this many fractional digits.
     Time(u8),
@@ -60,33 +64,24 @@ impl Type {
     }
 }
 
-impl From<&ColumnType> for Type {
-    fn from(ty: &ColumnType) -> Self {
-        match *ty {
-            ColumnType::Integer { kind, unsigned, zerofill, .. } => {
-                let (min, max) = kind.range(unsigned || zerofill);
-                Self::Integer { min, max }
-            }
-            ColumnType::Bit(bits) => Self::Integer { min: 0, max: (1 << bits) - 1 },
-            ColumnType::Year => Self::YEAR,
-            ColumnType::Decimal { precision, scale, .. } => Self::Decimal { precision, scale },
-            ColumnType::Float { double, .. } => Self::Float { is_single: !double },
-            ColumnType::Char(length) => Self::Text { length: Some(length), is_fixed: true },
-            ColumnType::Varchar(length) => Self::Text { length: Some(length), is_fixed: false },
-            ColumnType::Binary(length) => Self::Binary { length: Some(length), is_fixed: true },
-            ColumnType::Varbinary(length) => Self::Binary { length: Some(length), is_fixed: false },
-            ColumnType::Text(_) => Self::TEXT,
-            ColumnType::Blob(_) | ColumnType::Geometry(_) => Self::BYTES,
-            ColumnType::Date => Self::Date,
-            ColumnType::Time(digits) => Self::Time(digits),
-            ColumnType::DateTime(digits) => Self::DateTime { digits, is_utc: false },
-            ColumnType::Timestamp(digits) => Self::DateTime { digits, is_utc: true },
-            ColumnType::Enum(ref members) => Self::Enum(members.clone()),
-            ColumnType::Set(ref members) => Self::Set(members.clone()),
-            ColumnType::Json => Self::Json,
-            ColumnType::Other(_) => Self::Native,
-        }
-    }
+/// The default of a column.
+#[derive(Debug)]
+pub(crate) enum Initial {
+    Literal(String),
+    Computed,
+}
+
+/// A column as one database defines it. [`Column`] describes the fields of the same names.
+pub(crate) struct Definition {
+    pub(crate) ty: Type,
+    pub(crate) is_nullable: bool,
+    pub(crate) is_auto: bool,
+    pub(crate) is_generated: bool,
+    pub(crate) is_touched: bool,
+    pub(crate) is_bits: bool,
+    /// Whether the database may not enforce the range of `ty`.
+    pub(crate) is_unchecked: bool,
+    pub(crate) default: Option<Initial>,
 }
 
 #[derive(Debug)]
@@ -96,6 +91,8 @@ pub(crate) struct Column {
     pub(crate) field: FieldType,
     pub(crate) is_nullable: bool,
     pub(crate) is_auto: bool,
+    /// Whether it is an `auto` column that no write may set.
+    pub(crate) is_assigned: bool,
     pub(crate) is_generated: bool,
     /// Whether it is a `bit` column, whose integers a server may treat as bytes.
     pub(crate) is_bits: bool,
@@ -105,29 +102,36 @@ pub(crate) struct Column {
     pub(crate) is_indexed: bool,
     /// Whether the field can read every value that the column can hold.
     pub(crate) is_always_readable: bool,
-    pub(crate) default: Option<DefaultValue>,
+    pub(crate) default: Option<Initial>,
 }
 
 impl Column {
-    pub(super) fn new(table: &model::Table, column: &model::Column, field: FieldType) -> Self {
-        let ty = Type::from(&column.ty);
-        // Not every database enforces the range of these.
-        let is_unchecked = matches!(column.ty, ColumnType::Bit(_) | ColumnType::Year);
-        let indexes = table.primary_key.iter().chain(&table.indexes);
-        let mut indexed = indexes.flat_map(model::Index::columns);
+    pub(super) fn new(
+        declared: &declared::Column,
+        definition: Definition,
+        field: FieldType,
+        is_indexed: bool,
+    ) -> Self {
+        let is_exact = !field.is_converted && !definition.is_unchecked;
         Self {
-            name: column.name.clone(),
-            is_always_readable: !field.is_converted && !is_unchecked && reads_all(field.kind, &ty),
-            ty,
+            name: declared.name.clone(),
+            is_always_readable: is_exact && reads_all(field.kind, &definition.ty),
+            ty: definition.ty,
             field,
-            is_nullable: column.nullable,
-            is_auto: column.auto_increment,
-            is_generated: column.generated.is_some(),
-            is_bits: matches!(column.ty, ColumnType::Bit(_)),
-            is_touched: column.on_update.is_some(),
-            is_indexed: indexed.any(|name| same_name(name, &column.name)),
-            default: column.default.clone(),
+            is_nullable: definition.is_nullable,
+            is_auto: definition.is_auto,
+            is_assigned: declared.auto == Some(Auto::Always),
+            is_generated: definition.is_generated,
+            is_bits: definition.is_bits,
+            is_touched: definition.is_touched,
+            is_indexed,
+            default: definition.default,
         }
+    }
+
+    /// Whether the update of a whole row leaves the column to the database.
+    pub(crate) fn is_maintained(&self) -> bool {
+        self.is_touched || self.is_generated || self.is_assigned
     }
 
     /// Returns the texts of an enum in declaration order.
@@ -173,8 +177,8 @@ fn reads_all(kind: FieldKind, ty: &Type) -> bool {
         (FieldKind::Enum(texts), Type::Enum(members)) => {
             members.iter().all(|it| texts.contains(&&**it))
         }
-        (FieldKind::Uuid, Type::Binary { length: Some(16), is_fixed: true })
-        | (FieldKind::Bool, Type::Integer { .. })
+        (FieldKind::Uuid, Type::Binary { length: Some(16), is_fixed: true } | Type::Uuid)
+        | (FieldKind::Bool, Type::Integer { .. } | Type::Bool)
         | (FieldKind::Single | FieldKind::Double, Type::Float { .. })
         | (FieldKind::Date | FieldKind::DateTime, Type::Date | Type::DateTime { .. }) => true,
         (FieldKind::Text, _) => !matches!(ty, Type::Binary { .. }),

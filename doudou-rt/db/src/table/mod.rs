@@ -5,12 +5,9 @@ mod column;
 use std::fmt;
 use std::sync::OnceLock;
 
-use doudou_schema::mysql::model::{self, Schema, same_name};
+use doudou_schema::declared::{self, ForeignKey, Index};
 
-use doudou_schema::declared;
-use doudou_schema::mysql::lower;
-
-pub(crate) use column::{Column, Type};
+pub(crate) use column::{Column, Definition, Initial, Type};
 
 use crate::value::{Bound, FieldType, Read};
 
@@ -48,14 +45,6 @@ impl Tables {
         Self(shapes)
     }
 
-    /// Returns the table definitions, for use with `doudou_ddl` as a library.
-    pub fn schema(self, prefix: &str) -> Schema {
-        Schema {
-            tables: self.declared(prefix).iter().map(lower::lenient).collect(),
-            views: Vec::new(),
-        }
-    }
-
     pub(crate) fn declared(self, prefix: &str) -> Vec<declared::Table> {
         self.0.iter().map(|shape| (shape.define)(prefix)).collect()
     }
@@ -73,9 +62,11 @@ pub struct Shape {
     details: OnceLock<Details>,
 }
 
+/// The name by which the data layer knows every primary key.
+pub(crate) const PRIMARY: &str = "PRIMARY";
+
 struct Details {
-    table: model::Table,
-    columns: Vec<Column>,
+    table: declared::Table,
     takes_prefix: bool,
     key: Vec<usize>,
 }
@@ -92,17 +83,16 @@ impl Shape {
 
     fn details(&self) -> &Details {
         self.details.get_or_init(|| {
-            let table = lower::lenient(&(self.define)(""));
-            let key = table.primary_key.iter().flat_map(model::Index::columns);
+            let mut table = (self.define)("");
+            table.primary_key.iter_mut().for_each(|key| PRIMARY.clone_into(&mut key.name));
+            let key = table.primary_key.iter().flat_map(Index::columns);
             let key = key.filter_map(|name| position(&table, name)).collect();
-            let columns = table.columns.iter().zip(self.fields);
-            let columns = columns.map(|(it, field)| Column::new(&table, it, *field)).collect();
-            Details { takes_prefix: (self.define)("_").name != table.name, table, columns, key }
+            Details { takes_prefix: (self.define)("_").name != table.name, table, key }
         })
     }
 
     /// Returns the table's definition, without a prefix in its name.
-    pub(crate) fn table(&self) -> &model::Table {
+    pub(crate) fn table(&self) -> &declared::Table {
         &self.details().table
     }
 
@@ -114,8 +104,16 @@ impl Shape {
         self.details().takes_prefix
     }
 
-    pub(crate) fn columns(&self) -> &[Column] {
-        &self.details().columns
+    pub(crate) fn columns(&self) -> &[declared::Column] {
+        &self.table().columns
+    }
+
+    /// Pairs the columns that a database gives the table with their fields.
+    pub(crate) fn typed(&self, definitions: Vec<Definition>) -> Vec<Column> {
+        let indexed: Vec<&str> = self.indexes().flat_map(Index::columns).collect();
+        let all = self.columns().iter().zip(definitions).zip(self.fields);
+        all.map(|((it, own), field)| Column::new(it, own, *field, indexed.contains(&&*it.name)))
+            .collect()
     }
 
     /// Returns the positions of the primary key's columns.
@@ -128,13 +126,27 @@ impl Shape {
     }
 
     /// Returns the primary key and the other indexes.
-    pub(crate) fn indexes(&self) -> impl Iterator<Item = &model::Index> {
-        self.table().primary_key.iter().chain(&self.table().indexes)
+    pub(crate) fn indexes(&self) -> impl Iterator<Item = &Index> {
+        self.table().keys()
+    }
+
+    pub(crate) fn index(&self, name: &str) -> Option<&Index> {
+        self.indexes().nth(find(|| self.indexes().map(|index| &index.name), name)?)
+    }
+
+    pub(crate) fn is_parent_of(&self, key: &ForeignKey) -> bool {
+        key.parent.name == self.name() && key.parent.namespace == self.table().namespace
     }
 }
 
-fn position(table: &model::Table, name: &str) -> Option<usize> {
-    table.columns.iter().position(|column| same_name(&column.name, name))
+/// Prefers the exact spelling of a name, since some databases tell others apart.
+fn find<'a, I: Iterator<Item = &'a String>>(names: impl Fn() -> I, name: &str) -> Option<usize> {
+    let is_similar = |own: &String| own.to_lowercase() == name.to_lowercase();
+    names().position(|own| own == name).or_else(|| names().position(is_similar))
+}
+
+fn position(table: &declared::Table, name: &str) -> Option<usize> {
+    find(|| table.columns.iter().map(|column| &column.name), name)
 }
 
 impl fmt::Debug for Shape {

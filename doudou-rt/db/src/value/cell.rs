@@ -19,6 +19,7 @@ pub(crate) enum Content<'a> {
     Float(f64),
     /// Text, binary data or a decimal number.
     Bytes(&'a [u8]),
+    Uuid(&'a [u8; 16]),
     Date(NaiveDate),
     DateTime(NaiveDateTime),
 }
@@ -28,6 +29,7 @@ impl<'a> Cell<'a> {
     pub fn bytes(self) -> Result<&'a [u8], BoxError> {
         match self.0 {
             Content::Bytes(bytes) => Ok(bytes),
+            Content::Uuid(bytes) => Ok(bytes),
             Content::Date(_) | Content::DateTime(_) => Err("the value is a date".into()),
             _ => Err("the value is a number".into()),
         }
@@ -65,13 +67,14 @@ impl<'a> Cell<'a> {
     }
 
     /// Returns any value as text.
-    pub(super) fn string(self) -> Result<Cow<'a, str>, BoxError> {
+    pub(crate) fn string(self) -> Result<Cow<'a, str>, BoxError> {
         Ok(match self.0 {
             Content::Signed(number) => number.to_string().into(),
             Content::Unsigned(number) => number.to_string().into(),
             Content::Float(number) => number.to_string().into(),
             Content::Date(date) => date.to_string().into(),
             Content::DateTime(time) => time.to_string().into(),
+            Content::Uuid(bytes) => uuid::Uuid::from_bytes_ref(bytes).to_string().into(),
             Content::Bytes(_) => self.text()?.into(),
         })
     }

@@ -20,6 +20,12 @@ const MAX_DEPTH: usize = 127;
 #[serde(transparent)]
 pub struct Json<T>(pub T);
 
+/// A [`Value`] that is a JSON document, so that filters can test its members.
+pub trait Document: Value {}
+
+impl<T: Serialize + DeserializeOwned> Document for Json<T> {}
+impl Document for serde_json::Value {}
+
 impl Bound {
     /// Serializes a value as JSON text. A NaN or an infinity in it makes it invalid.
     pub fn json(value: &impl Serialize) -> Self {
@@ -39,7 +45,7 @@ impl Bound {
         Self::json(value).read_as::<T>()
     }
 
-    fn read_as<T: DeserializeOwned>(self) -> Self {
+    pub(super) fn read_as<T: DeserializeOwned>(self) -> Self {
         let Self::Text(text) = &self else { return self };
         match serde_json::from_str::<T>(text) {
             Ok(_) => self,

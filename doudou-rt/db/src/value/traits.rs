@@ -5,6 +5,7 @@ use std::fmt::Display;
 use super::bound::Bound;
 use super::cell::Cell;
 use super::field::FieldKind;
+use super::list;
 use crate::error::BoxError;
 
 /// A type that a column can hold.
@@ -15,7 +16,7 @@ use crate::error::BoxError;
 /// ```
 /// use doudou_db::{Bound, BoxError, Cell, Value};
 ///
-/// struct Address(std::net::IpAddr);
+/// struct Address(std::net::SocketAddr);
 ///
 /// impl Value for Address {
 ///     fn to_bound(&self) -> Bound {
@@ -46,6 +47,25 @@ pub trait Value: Sized {
 
     /// Converts a stored value. An error becomes `Error::Decode`, which adds the column's name.
     fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError>;
+
+    // These let `u8` make its `Vec` binary data.
+    #[doc(hidden)]
+    const LIST_KIND: FieldKind = FieldKind::Json;
+
+    #[doc(hidden)]
+    fn bind_list(items: &[Self]) -> Bound {
+        list::bind(items)
+    }
+
+    #[doc(hidden)]
+    fn bind_owned_list(items: Vec<Self>) -> Bound {
+        list::bind(&items)
+    }
+
+    #[doc(hidden)]
+    fn read_list(cell: Cell<'_>) -> Result<Vec<Self>, BoxError> {
+        list::read(cell)
+    }
 }
 
 /// The type of a field: a [`Value`], or an `Option` of one.

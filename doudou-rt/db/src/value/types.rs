@@ -1,5 +1,7 @@
 //! [`Value`] for numbers, texts and binary data.
 
+use std::net::IpAddr;
+
 use rust_decimal::Decimal;
 use uuid::Uuid;
 
@@ -59,7 +61,8 @@ macro_rules! integers {
 }
 
 integers!(i8, i16, i32, i64 => i64);
-integers!(u8, u16, u32, u64 => u64);
+integers!(u16, u32, u64 => u64);
+numbers!(u8 => u64);
 numbers!(f32, f64 => f64);
 numbers!(Decimal => Self);
 #[cfg(feature = "bigdecimal")]
@@ -80,7 +83,7 @@ value!(char, Char, |letter| Bound::Text(letter.to_string()), |cell| match &*cell
 });
 value!(String, Text, |text| Bound::Text(text.clone()), |cell| cell.string()?.into_owned(), owned: Bound::Text);
 value!(Box<str>, Text, |text| Bound::Text(text.to_string()), |cell| cell.string()?.into());
-value!(Vec<u8>, Bytes, |bytes| Bound::Bytes(bytes.clone()), |cell| cell.bytes()?.to_vec(), owned: Bound::Bytes);
+value!(IpAddr, Other, |address| Bound::Text(address.to_string()), |cell| cell.text()?.parse()?);
 value!(Uuid, Uuid, |uuid| Bound::Uuid(*uuid), |cell| match cell.bytes()? {
     bytes if bytes.len() == 16 => Self::from_slice(bytes)?,
     text => Self::try_parse_ascii(text)?,
@@ -104,6 +107,32 @@ value!(
     },
     |cell| cell.string()?.parse()?
 );
+
+impl Value for u8 {
+    const KIND: FieldKind = FieldKind::Integer { min: 0, max: Self::MAX as i128 };
+    const LIST_KIND: FieldKind = FieldKind::Bytes;
+
+    fn to_bound(&self) -> Bound {
+        Bound::Integer((*self).into())
+    }
+
+    #[inline]
+    fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
+        Ok(cell.integer()?.try_into()?)
+    }
+
+    fn bind_list(bytes: &[Self]) -> Bound {
+        Bound::Bytes(bytes.to_vec())
+    }
+
+    fn bind_owned_list(bytes: Vec<Self>) -> Bound {
+        Bound::Bytes(bytes)
+    }
+
+    fn read_list(cell: Cell<'_>) -> Result<Vec<Self>, BoxError> {
+        Ok(cell.bytes()?.to_vec())
+    }
+}
 
 impl<V: Value> Value for Box<V> {
     const KIND: FieldKind = V::KIND;

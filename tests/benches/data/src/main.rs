@@ -7,6 +7,8 @@ mod cpu;
 pub mod domain;
 mod libraries;
 mod measure;
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 #[path = "../../rig/src/table.rs"]
@@ -44,6 +46,9 @@ async fn run(parts: &[&str]) -> Result<()> {
         let server = &server::servers()[0];
         let schema = server.database("bench").await;
         compare(&server.name, &schema.url, parts).await?;
+        let server = &postgres_server::servers()[0];
+        let database = server.database("bench").await;
+        compare(&server.name, &database.url, parts).await?;
     }
     if parts.contains(&"build") {
         build_time::print()?;
@@ -57,6 +62,10 @@ async fn compare(database: &str, url: &str, parts: &[&str]) -> Result<()> {
     let db = Db::connect_with(options).await?;
     db.sync(dao::TABLES).await?;
     db.insert_many(&work::people(ROWS)).await?;
+    if db.backend() == doudou_db::Backend::Postgres {
+        // Otherwise the plans would change when the server gets to it.
+        db.execute("VACUUM ANALYZE person", ()).await?;
+    }
     let mut bench = measure::Bench::connect(url).await?;
     bench.check_answers().await?;
     if parts.contains(&"time") {

@@ -53,8 +53,8 @@ async fn read(db: &Db, name: Option<String>, team_id: Option<u32>) -> db::Result
 
     let sizes = db.list(user::all().select((user::TEAM_ID, count()))).await?;
     assert_eq!(sizes, [(None, 1), (Some(1), 1)]);
-    let names: Vec<String> = db.query("SELECT name FROM user WHERE points > ?", (5,)).await?;
-    assert_eq!(names, ["Ada"]);
+    let names: Vec<String> = db.query("SELECT name FROM team WHERE id > ?", (0,)).await?;
+    assert_eq!(names, ["Core"]);
     Ok(())
 }
 

@@ -1,5 +1,7 @@
-//! The guide shows this package, and the package runs on both databases.
+//! The guide shows this package, and the package runs on each database.
 
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 
@@ -19,18 +21,20 @@ fn the_code_of_the_guide_is_this_package() {
 }
 
 #[tokio::test]
-async fn it_runs_on_sqlite_and_on_mariadb() {
+async fn it_runs_on_each_database() {
     let folder = tempfile::tempdir().unwrap();
     let file = "\u{feff}GDD_ENV=dev\r\nDATABASE_URL=\"sqlite://app.db?mode=rwc\"\r\n";
     std::fs::write(folder.path().join(".env"), file).unwrap();
     std::fs::write(folder.path().join(".env.other"), "DB_SYNC=never").unwrap();
     let schema = server::servers()[0].database("guide").await;
+    let database = postgres_server::servers()[0].database("guide").await;
     for (variable, error) in [
         (Some(("GDD_ENV", "prod")), "run `doudou-ddl sync`"),
         (Some(("GDD_ENV", "other")), "DB_SYNC is `never`"),
         (Some(("DB_SCHEMA", "other")), "two databases"),
         (None, ""),
         (Some(("DATABASE_URL", &*schema.url)), ""),
+        (Some(("DATABASE_URL", &*database.url)), ""),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-data-guide"));
         let output = command.current_dir(&folder).env_clear().envs(variable).output().unwrap();
@@ -38,4 +42,5 @@ async fn it_runs_on_sqlite_and_on_mariadb() {
         assert!(output.status.success() == error.is_empty() && log.contains(error), "{log}");
     }
     assert_eq!(schema.column("SELECT points FROM user ORDER BY id").await, ["7", "3", "0"]);
+    assert_eq!(database.column("SELECT points FROM \"user\" ORDER BY id").await, ["7", "3", "0"]);
 }

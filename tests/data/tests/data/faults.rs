@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::proxy::Proxy;
 use crate::server::{self, Database, TestServer};
-use crate::{named, names, start, urls};
+use crate::{all_urls, named, names, start};
 
 /// Waits until a query on a connection of its own gives the expected value.
 async fn until(schema: &Database, sql: &str, expected: &str) {
@@ -62,7 +62,7 @@ async fn a_cancelled_statement_is_stopped_before_its_place_is_used_again() {
 
 #[tokio::test]
 async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     for url in urls {
         let holder = start(&url, &[]).await.unwrap();
         let settings = [("DB_POOL_SIZE", "1"), ("DB_TIMEOUT_MS", "1500"), ("DB_WAIT_MS", "300000")];
@@ -72,6 +72,7 @@ async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
             true => {
                 "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
             }
+            false if url.starts_with("postgres") => "SELECT 1 FROM pg_sleep(1000)",
             false => "SELECT sleep(1000)",
         };
         fails!(db.query::<u64>(endless, ()), Error::Timeout, "DB_TIMEOUT_MS");

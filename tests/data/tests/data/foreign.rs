@@ -110,8 +110,9 @@ async fn an_older_version_writes_the_digits_that_a_newer_one_gave_a_column() {
 
 async fn other_spellings_find_their_rows(db: Db) {
     db.insert_many([&Sample::default(), &Sample::default()]).await.unwrap();
-    let sql = "UPDATE sample SET flag = 2, json = ? WHERE id = 2";
-    db.execute(sql, (r#"{ "b": [1.0, "x"],  "a": null }"#,)).await.unwrap();
+    let flag = if db.backend() == Backend::Postgres { "true" } else { "2" };
+    let sql = format!("UPDATE sample SET flag = {flag}, json = ? WHERE id = 2");
+    db.execute(&sql, (r#"{ "b": [1.0, "x"],  "a": null }"#,)).await.unwrap();
     let row = db.get::<Sample>(Id(2)).await.unwrap();
     for filter in [
         sample::FLAG.eq(row.flag),
@@ -137,9 +138,9 @@ async fn a_sync_adds_no_unreadable_value(db: Db) {
     db.insert(new).await.unwrap();
     let at = DateTime::UNIX_EPOCH + TimeDelta::days(1);
     db.insert(sale::New { at, price: Decimal::ONE, token: Uuid::nil(), paid: true }).await.unwrap();
-    // SQLite fills a new time column with the year 1970, and the servers with zeros.
-    let has_zero_dates = db.backend() == Backend::MySql;
-    for (table, column, is_refused) in [("narrow", "stats", true), ("sale", "at", has_zero_dates)] {
+    // SQLite fills a new time column with the year 1970, MySQL with zeros, and PostgreSQL not at all.
+    let lacks_time = db.backend() != Backend::Sqlite;
+    for (table, column, is_refused) in [("narrow", "stats", true), ("sale", "at", lacks_time)] {
         db.execute(&format!("ALTER TABLE {table} DROP COLUMN {column}"), ()).await.unwrap();
         if is_refused {
             fails!(db.sync(dao::TABLES), Error::Schema(_), column);
@@ -147,7 +148,7 @@ async fn a_sync_adds_no_unreadable_value(db: Db) {
         }
         db.sync(dao::TABLES).await.unwrap();
     }
-    assert_eq!(db.list(sale::all()).await.unwrap().len(), usize::from(!has_zero_dates));
+    assert_eq!(db.list(sale::all()).await.unwrap().len(), usize::from(!lacks_time));
 }
 
 async fn unreadable_values_are_never_stored(db: Db) {

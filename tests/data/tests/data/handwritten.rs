@@ -6,7 +6,7 @@ use doudou_data_tests::domain::{Sample, Team, User};
 use doudou_db::{Backend, Db, Error, Filter, Result};
 use rust_decimal::Decimal;
 
-use crate::{named, names, server, start, urls};
+use crate::{all_urls, named, names, quoted, server, start};
 
 on_each!(
     no_spelling_ends_a_transaction,
@@ -20,10 +20,14 @@ on_each!(
 fn for_database(
     db: &Db,
     all: &[&'static str],
-    sqlite: &[&'static str],
-    mysql: &[&'static str],
+    [sqlite, mysql, postgres]: [&[&'static str]; 3],
 ) -> Vec<&'static str> {
-    [all, if db.backend() == Backend::Sqlite { sqlite } else { mysql }].concat()
+    let own = match db.backend() {
+        Backend::Sqlite => sqlite,
+        Backend::MySql => mysql,
+        _ => postgres,
+    };
+    [all, own].concat()
 }
 
 async fn no_spelling_ends_a_transaction(pool: Db) {
@@ -50,7 +54,9 @@ async fn no_spelling_ends_a_transaction(pool: Db) {
         "EXECUTE IMMEDIATE 'COMMIT'",
         "SET STATEMENT max_statement_time = 9 FOR TRUNCATE log",
     ];
-    for sql in for_database(&pool, &all, &sqlite, &mysql) {
+    let postgres =
+        [";;END", "/* /* a */ */ ABORT", "-- a\rCOMMIT AND CHAIN", "PREPARE TRANSACTION 'a'"];
+    for sql in for_database(&pool, &all, [&sqlite, &mysql, &postgres]) {
         let undone = pool.transaction(async |db| {
             db.insert(named("before")).await?;
             fails!(db.execute(sql, ()), Error::Unsupported(_), "would end");
@@ -99,8 +105,11 @@ async fn no_spelling_leaves_a_transaction_open(pool: Db) {
     let failing = "BEGIN; INSERT INTO team (name) VALUES ('a'), ('a'); COMMIT";
     let sqlite = ["SAVEPOINT a", "INSERT INTO log VALUES (''); BEGIN", failing];
     let mysql = ["START TRANSACTION", "SET autocommit = 0", "CALL opens()", "XA START 'a'"];
-    for (count, sql) in (1..).zip(for_database(&pool, &["BEGIN", "/* a */ begin"], &sqlite, &mysql))
-    {
+    for (count, sql) in (1..).zip(for_database(
+        &pool,
+        &["BEGIN", "/* a */ begin"],
+        [&sqlite, &mysql, &["START TRANSACTION"]],
+    )) {
         fails!(pool.execute(sql, ()), Error::Unsupported(_) | Error::Duplicate(_));
         pool.insert(named(sql)).await.unwrap();
         // This would undo the row if it were in a transaction.
@@ -110,19 +119,37 @@ async fn no_spelling_leaves_a_transaction_open(pool: Db) {
 }
 
 async fn valid_statements_run(db: Db) {
-    let all = ["SELECT ? -- it's?", "SELECT /* ' ? */ ? AS `a?`;", "SELECT ? AS \"'?\"; -- ?"];
+    let all = ["SELECT ? -- it's?", "SELECT /* ' ? */ ? AS \"a?\";", "SELECT ? AS \"'?\"; -- ?"];
     let sqlite = [
         "SELECT ? AS [a?]",
+        "SELECT ? AS `a?`",
         "SELECT max(?1, ?1)",
         "SELECT $1",
         "SELECT max(:a, :a)",
         "SELECT ? WHERE '\\' <> '?'",
     ];
-    let mysql = ["SELECT ? # it's?", "SELECT 0--?", "SELECT ? FROM DUAL WHERE '\\'?' <> ''"];
-    for sql in for_database(&db, &all, &sqlite, &mysql) {
+    let mysql = [
+        "SELECT ? # it's?",
+        "SELECT 0--?",
+        "SELECT ? AS `a?`",
+        "SELECT ? FROM DUAL WHERE '\\'?' <> ''",
+    ];
+    let postgres = [
+        "SELECT ?::int WHERE $$?$$ = $a$?$a$ /* /* ? */ ? */",
+        "SELECT ? WHERE E'\\'?' <> '\\' AND '[\"a\"]'::jsonb ??| '{a}'",
+        "SELECT greatest($1, $1) WHERE '[\"a\"]'::jsonb ? 'a'",
+        "SELECT 7 LIMIT?",
+    ];
+    for sql in for_database(&db, &all, [&sqlite, &mysql, &postgres]) {
         assert_eq!(db.query::<u8>(sql, (7,)).await.unwrap(), [7], "{sql}");
     }
-    let body = "FOR EACH ROW BEGIN INSERT INTO log VALUES (CASE WHEN 1 THEN 'a;' END); END";
+    let mut body = "FOR EACH ROW BEGIN INSERT INTO log VALUES (CASE WHEN 1 THEN 'a;' END); END";
+    if db.backend() == Backend::Postgres {
+        let function = "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql \
+                        AS $$BEGIN INSERT INTO log VALUES ('a;'); RETURN NEW; END$$";
+        db.execute(function, ()).await.unwrap();
+        body = "FOR EACH ROW EXECUTE FUNCTION note()";
+    }
     let trigger = format!("CREATE TRIGGER noted AFTER INSERT ON {} {body}", "team");
     db.execute(&trigger, ()).await.unwrap();
     assert_eq!(db.execute("INSERT INTO team (name) VALUES (?), ('b')", ("a",)).await.unwrap(), 2);
@@ -168,7 +195,7 @@ async fn structs_are_read_by_name(db: Db) {
 
 #[tokio::test]
 async fn a_star_follows_the_changes_of_another_process() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     for url in urls {
         let (db, other) = (
             start(&url, &[("DB_POOL_SIZE", "1")]).await.unwrap(),
@@ -199,12 +226,17 @@ async fn arguments_compare_by_value(db: Db) {
     let (later, price) = (nine + TimeDelta::milliseconds(500), Decimal::TEN);
     db.insert(&Sample { moment: nine.naive_utc(), price, ..Sample::default() }).await.unwrap();
     db.insert(named("a")).await.unwrap();
-    db.execute("UPDATE user SET score = 1, created_at = ?", (nine + TimeDelta::microseconds(9),))
+    // Only PostgreSQL's column keeps microseconds.
+    let finer = TimeDelta::microseconds(if db.backend() == Backend::Postgres { 0 } else { 9 });
+    db.execute(&quoted(&db, "UPDATE user SET score = 1, created_at = ?"), (nine + finer,))
         .await
         .unwrap();
-    db.execute("INSERT INTO user (name, created_at) VALUES (?, ?)", ("b", nine.naive_utc()))
-        .await
-        .unwrap();
+    db.execute(
+        &quoted(&db, "INSERT INTO user (name, created_at) VALUES (?, ?)"),
+        ("b", nine.naive_utc()),
+    )
+    .await
+    .unwrap();
     for (table, column, rows) in [("sample", "moment", 1), ("user", "created_at", 2)] {
         for (test, at_nine, at_later) in [
             ("@ = ?", true, false),
@@ -220,7 +252,7 @@ async fn arguments_compare_by_value(db: Db) {
         ] {
             let sql = format!("SELECT count(*) FROM {table} t WHERE {}", test.replace('@', column));
             for (time, holds) in [(nine, at_nine), (later, at_later)] {
-                let found = db.query::<u8>(&sql, (time,)).await.unwrap();
+                let found = db.query::<u8>(&quoted(&db, &sql), (time,)).await.unwrap();
                 assert_eq!(found, [if holds { rows } else { 0 }], "{sql} with {time}");
             }
         }

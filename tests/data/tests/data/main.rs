@@ -21,6 +21,15 @@ macro_rules! on_each {
                 }
             }
         )*}
+        mod postgres {$(
+            #[tokio::test]
+            async fn $name() {
+                for server in crate::postgres_server::servers() {
+                    let tables = doudou_data_tests::dao::TABLES;
+                    super::$name(doudou_db::Db::test_on(&server.url, tables).await).await;
+                }
+            }
+        )*}
     };
 }
 
@@ -37,9 +46,11 @@ mod faults;
 mod foreign;
 mod handwritten;
 mod journal;
+mod lists;
 mod model;
 mod operations;
 mod pool;
+mod postgres;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;
 mod proxy;
@@ -56,7 +67,7 @@ mod upserts;
 mod values;
 
 use doudou_data_tests::dao::{self, user};
-use doudou_db::{Db, Options};
+use doudou_db::{Backend, Db, Options};
 
 fn named(name: &str) -> user::New {
     user::New { name: name.to_owned() }
@@ -89,4 +100,19 @@ async fn urls() -> ([String; 2], impl Sized) {
         [format!("sqlite://{}/a.db?mode=rwc", folder.path().display()), schema.url.clone()],
         (folder, schema),
     )
+}
+
+/// Like [`urls`], followed by a new database on each PostgreSQL server.
+async fn all_urls() -> (Vec<String>, impl Sized) {
+    let ((urls, guard), mut databases) = (urls().await, Vec::new());
+    for server in postgres_server::servers() {
+        databases.push(server.database("data").await);
+    }
+    let more = databases.iter().map(|database| database.url.clone());
+    (urls.into_iter().chain(more).collect(), (guard, databases))
+}
+
+/// Quotes the table `user` in handwritten SQL where that is a keyword.
+fn quoted(db: &Db, sql: &str) -> String {
+    sql.replace(" user", if db.backend() == Backend::Postgres { " \"user\"" } else { " user" })
 }

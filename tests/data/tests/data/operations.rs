@@ -5,9 +5,18 @@ use doudou_data_tests::domain::{Dept, Match, Team, User};
 use doudou_db::{Backend, Bound, Condition, Db, Error, Filter, Sortable, count, now};
 use futures_util::TryStreamExt as _;
 
-use crate::{named, names, start, urls};
+use crate::{all_urls, named, names, quoted, start};
 
-on_each!(writes, writes_without_returning, writes_in_a_transaction, filters, relations, bulk);
+on_each!(
+    writes,
+    writes_without_returning,
+    writes_in_a_transaction,
+    filters,
+    relations,
+    bulk,
+    explicit_ids,
+    locks
+);
 
 async fn writes_without_returning(db: Db) {
     writes(db.without_returning()).await;
@@ -23,9 +32,9 @@ async fn writes_in_a_transaction(db: Db) {
 
 #[tokio::test]
 async fn writes_with_a_prefix() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     for url in urls {
-        let db = start(&url, &[("DB_PREFIX", "é`_")]).await.unwrap();
+        let db = start(&url, &[("DB_PREFIX", "é`\"_")]).await.unwrap();
         assert_eq!(
             db.insert_many([log::New {}.with(log::LINE.set("no prefix"))]).await.unwrap(),
             1
@@ -41,7 +50,7 @@ pub(crate) async fn writes(db: Db) {
     fails!(db.get::<User>(u64::MAX), Error::NotFound { table: "user", .. });
     fails!(db.insert(named("Ada")), Error::Duplicate(user::unique::NAME_IDX));
     fails!(db.insert(named("B").with(user::ID.set(1))), Error::Duplicate(user::unique::PRIMARY));
-    fails!(db.insert(named(&"x".repeat(256))), Error::Invalid { .. }, "name");
+    fails!(db.insert(team::New { name: "x".repeat(65) }), Error::Invalid { .. }, "name");
     let eve = User { id: 99, name: "Eve".into(), email: None, ..ada.clone() };
     assert_eq!(db.insert(&eve).await.unwrap(), eve);
 
@@ -115,7 +124,11 @@ async fn filters(db: Db) {
         assert_eq!(db.exists(filter).await.unwrap(), !ids.is_empty());
     }
     fails!(db.list(Filter::<User>::raw("id = ?", ())), Error::Unsupported(_));
-    fails!(db.query::<i32>("SELECT score FROM user", ()), Error::Decode { .. }, "score");
+    fails!(
+        db.query::<i32>(&quoted(&db, "SELECT score FROM user"), ()),
+        Error::Decode { .. },
+        "score"
+    );
 
     let groups = user::all().select((DEPT, count(), SCORE.sum())).sort(count().asc());
     let page = db.page(groups, 1, 1).await.unwrap();
@@ -161,6 +174,41 @@ async fn relations(db: Db) {
     assert_eq!(db.list(with_user()).await.unwrap(), [(row, ada)]);
     db.delete::<User>(1).await.unwrap();
     assert_eq!(db.count(with_user()).await.unwrap(), 0);
+}
+
+/// A generated id never collides with one that was given.
+async fn explicit_ids(db: Db) {
+    let next = async |name: &str| db.insert(named(name)).await.unwrap().id;
+    let with_id = |id: u64| named(&id.to_string()).with(user::ID.set(id));
+    db.insert(with_id(3)).await.unwrap();
+    assert_eq!(next("a").await, 4);
+    db.insert_many([70_000, 9].map(with_id)).await.unwrap();
+    assert_eq!(next("b").await, 70_001);
+    db.insert(with_id(5)).await.unwrap();
+    assert_eq!(next("c").await, 70_002);
+    db.transaction(async |db| db.upsert(with_id(70_010), user::unique::PRIMARY).await)
+        .await
+        .unwrap();
+    assert_eq!(next("d").await, 70_011);
+    db.patch(5, user::ID.set(70_020)).await.unwrap();
+    assert!(next("e").await > 70_011);
+}
+
+/// Every kind of query can lock its rows.
+async fn locks(db: Db) {
+    db.insert(named("a").with(user::SCORE.set(2))).await.unwrap();
+    let locked = || user::all().for_update();
+    let all = db.transaction(async |db| -> doudou_db::Result<()> {
+        assert_eq!(db.list(locked().join(user::TEAM_ID)).await?.len(), 1);
+        assert_eq!(
+            db.list(locked().select((user::DEPT, user::SCORE.sum()))).await?,
+            [(Dept::Support, 2)]
+        );
+        assert_eq!((db.count(locked()).await?, db.page(locked(), 1, 5).await?.total), (1, 1));
+        assert_eq!(db.page_after(locked().sort(user::SCORE.asc()), None, 5).await?.items.len(), 1);
+        Ok(())
+    });
+    all.await.unwrap();
 }
 
 async fn bulk(db: Db) {

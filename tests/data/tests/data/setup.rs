@@ -4,7 +4,7 @@ use doudou_data_tests::dao::{self, student, user};
 use doudou_data_tests::domain::{Dept, User};
 use doudou_db::{Db, Error};
 
-use crate::{named, names, options, server, start, urls};
+use crate::{all_urls, named, names, options, server, start, urls};
 
 #[test]
 fn the_generated_definitions_equal_the_parsed_ones() {
@@ -25,7 +25,7 @@ fn the_generator_needs_neither_tokio_nor_sqlx() {
 
 #[tokio::test]
 async fn sync_adds_in_development_checks_in_production_and_never_drops() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     let (prefix, production) = (("DB_PREFIX", "biz_"), ("GDD_ENV", "prod"));
     for url in &urls {
         let db = start(url, &[prefix, production, ("DB_SYNC", "apply")]).await.unwrap();

@@ -12,8 +12,11 @@ async fn a_statement_beyond_a_limit_is_invalid(db: Db) {
         assert_eq!(db.count(user::ID.is_in(0..32_000_u64)).await?, 0);
         fails!(db.list(user::ID.is_in(0..70_000_u64)), Error::Invalid { .. }, "70000 arguments");
         fails!(db.page(user::ID.is_in(0..35_000_u64), 1, 5), Error::Invalid { .. }, "twice");
-        let line = log::New {}.with(log::LINE.set("x".repeat(70 << 20)));
-        fails!(db.insert_many([line]), Error::Invalid { .. });
+        // PostgreSQL's `text` holds a gigabyte.
+        if db.backend() != doudou_db::Backend::Postgres {
+            let line = log::New {}.with(log::LINE.set("x".repeat(70 << 20)));
+            fails!(db.insert_many([line]), Error::Invalid { .. });
+        }
         db.insert(named("a")).await
     });
     transaction.await.unwrap();

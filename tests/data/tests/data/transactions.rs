@@ -9,7 +9,7 @@ use doudou_data_tests::dao::user::{self, SCORE};
 use doudou_db::{Db, Error, Isolation, Result, Transaction};
 use tokio::sync::{Barrier, oneshot};
 
-use crate::{named, names, server, start, urls};
+use crate::{all_urls, named, names, server, start};
 
 on_each!(only_success_commits, cancelling_at_any_point_leaves_no_open_transaction);
 
@@ -74,9 +74,15 @@ async fn cancelling_at_any_point_leaves_no_open_transaction(db: Db) {
 
 #[tokio::test]
 async fn sums_are_right_with_64_tasks_on_8_connections() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     for url in urls {
-        let db = start(&url, &[("DB_POOL_SIZE", "8"), ("DB_WAIT_MS", "300000")]).await.unwrap();
+        // PostgreSQL looks for a deadlock only after a second.
+        let quick =
+            if url.starts_with("postgres") { "?options=-c%20deadlock_timeout%3D5" } else { "" };
+        let db =
+            start(&format!("{url}{quick}"), &[("DB_POOL_SIZE", "8"), ("DB_WAIT_MS", "300000")])
+                .await
+                .unwrap();
         db.insert_many(["a", "b"].map(|name| named(name).with(SCORE.set(0)))).await.unwrap();
         let attempts = Arc::new(AtomicU32::new(0));
         let mut tasks = tokio::task::JoinSet::new();
@@ -97,14 +103,20 @@ async fn sums_are_right_with_64_tasks_on_8_connections() {
         }
         tasks.join_all().await;
         assert_eq!(db.list(user::all().select(SCORE)).await.unwrap(), [Some(32), Some(-32)]);
-        assert_eq!(attempts.load(Ordering::Relaxed) > 64, url.starts_with("mysql"));
+        assert_eq!(attempts.load(Ordering::Relaxed) > 64, !url.starts_with("sqlite"));
     }
 }
 
 #[tokio::test]
 async fn an_ignored_deadlock_commits_nothing() {
-    let ([_, url], _guard) = urls().await;
-    let db = start(&url, &[]).await.unwrap();
+    let (urls, _guard) = all_urls().await;
+    for url in &urls[1..] {
+        ignore_a_deadlock(url).await;
+    }
+}
+
+async fn ignore_a_deadlock(url: &str) {
+    let db = start(url, &[]).await.unwrap();
     db.insert_many(["a", "b"].map(named)).await.unwrap();
     let barrier = Barrier::new(2);
     let run = async |first: u64| {
@@ -124,8 +136,14 @@ async fn an_ignored_deadlock_commits_nothing() {
 
 #[tokio::test]
 async fn the_isolation_level_decides_what_is_seen() {
-    let ([_, url], _guard) = urls().await;
-    let (db, other) = (start(&url, &[]).await.unwrap(), Db::connect(&url).await.unwrap());
+    let (urls, _guard) = all_urls().await;
+    for url in &urls[1..] {
+        read_at_each_level(url).await;
+    }
+}
+
+async fn read_at_each_level(url: &str) {
+    let (db, other) = (start(url, &[]).await.unwrap(), Db::connect(url).await.unwrap());
     for (level, expected) in [(Isolation::ReadCommitted, 1), (Isolation::RepeatableRead, 0)] {
         let seen =
             db.transaction_with(Transaction::new().isolation(level), async |db| -> Result<_> {
@@ -168,13 +186,15 @@ async fn a_killed_server_loses_nothing_that_was_acknowledged() {
 
 #[tokio::test]
 async fn a_lock_timeout_rolls_back_and_leaves_the_connection_usable() {
-    let (urls, _guard) = urls().await;
+    let (urls, _guard) = all_urls().await;
     for url in urls {
         let holder = start(&url, &[]).await.unwrap();
         holder.insert(named("a")).await.unwrap();
         let waiter = Db::connect(&url).await.unwrap().connection().await.unwrap();
         let no_wait = if url.starts_with("sqlite") {
             "PRAGMA busy_timeout = 0"
+        } else if url.starts_with("postgres") {
+            "SET lock_timeout = 50"
         } else {
             "SET innodb_lock_wait_timeout = 1"
         };

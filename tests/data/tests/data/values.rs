@@ -28,7 +28,7 @@ async fn types(db: Db) {
         moment: "9999-12-31T23:59:59.123".parse().unwrap(),
         instant: time::OffsetDateTime::from_unix_timestamp(1 << 30).ok(),
         uuid: uuid::Uuid::max(),
-        json: serde_json::json!({"a": ["'\\\0", null]}),
+        json: serde_json::json!({"a": ["'\\\u{1}", null]}),
         tags: Some(vec![("x".into(), 1)]),
         level: Some(Level::Low),
         size: 7,
@@ -67,8 +67,14 @@ async fn types(db: Db) {
     fails!(db.patch(row.id, DOUBLE.set(f64::NAN)), Error::Invalid { .. }, "double");
     let largest = db.patch(row.id, BIG.set(u64::MAX));
     match db.backend() {
-        Backend::Sqlite => fails!(largest, Error::Invalid { .. }, "`big`"),
-        _ => assert_eq!(largest.await.unwrap().big, u64::MAX),
+        Backend::MySql => assert_eq!(largest.await.unwrap().big, u64::MAX),
+        _ => fails!(largest, Error::Invalid { .. }, "`big`"),
+    }
+    let with_nul = serde_json::json!(["\0"]);
+    let stored = db.patch(row.id, JSON.set(&with_nul));
+    match db.backend() {
+        Backend::Postgres => fails!(stored, Error::Invalid { .. }),
+        _ => assert_eq!(stored.await.unwrap().json, with_nul),
     }
 
     let Sample { flag, small, big, single, double, bytes, huge, day, clock, uuid, json, .. } = row;
@@ -122,6 +128,11 @@ async fn texts(db: Db) {
             "_",
             "!",
         ] {
+            if db.backend() == Backend::Postgres && text.contains('\0') {
+                fails!(db.insert(named(text)), Error::Invalid { .. });
+                fails!(db.list(NAME.eq(text)), Error::Invalid { .. }, "NUL");
+                continue;
+            }
             db.insert_many([named(text)]).await.unwrap();
             fails!(db.insert(named(text)), Error::Duplicate(user::unique::NAME_IDX));
             let row =
@@ -177,6 +188,8 @@ async fn inexact_values(db: Db) {
             db.transaction(async |db| db.execute("TRUNCATE reading", ()).await),
             Error::Unsupported(_)
         );
+    }
+    if db.backend() != Backend::Sqlite {
         return;
     }
     for sql in ["UPDATE reading SET amount = 7.5", "UPDATE reading SET at = CURRENT_TIMESTAMP"] {

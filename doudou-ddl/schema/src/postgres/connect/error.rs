@@ -13,6 +13,33 @@ pub(super) const NO_TLS: &str = "server does not support TLS";
 pub(super) const PROTOCOL_VIOLATION: &str = "08P01";
 pub(super) const NOT_AUTHORIZED: &str = "28000";
 
+/// The chance that a login which failed succeeds later.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outlook {
+    /// The settings or the account are wrong.
+    Lasting,
+    /// The server is unreachable, restarting, or not yet promoted.
+    Passing,
+    /// The server or the role has too many connections.
+    Full,
+}
+
+impl Outlook {
+    pub(super) fn of(error: &sqlx::Error) -> Self {
+        let is_away =
+            ["57P01", "57P02", "57P03", relay::FAILURE_STATE].map(|it| has_state(error, it));
+        match error {
+            _ if has_state(error, "53300") => Self::Full,
+            // TLS reports a bad certificate in this way.
+            sqlx::Error::Io(error) if error.kind() == std::io::ErrorKind::InvalidData => {
+                Self::Lasting
+            }
+            _ if matches!(error, sqlx::Error::Io(_)) || is_away.contains(&true) => Self::Passing,
+            _ => Self::Lasting,
+        }
+    }
+}
+
 pub(super) fn has_state(error: &sqlx::Error, state: &str) -> bool {
     error.as_database_error().and_then(DatabaseError::code).is_some_and(|code| code == state)
 }

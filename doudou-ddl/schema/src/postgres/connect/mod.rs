@@ -11,6 +11,6 @@ mod syntax;
 mod tests;
 mod tls;
 
-pub use error::describe;
+pub use error::{Outlook, describe};
 pub use options::Options;
-pub use session::{Opened, open};
+pub use session::{Opened, attempt, open};

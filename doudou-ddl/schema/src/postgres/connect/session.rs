@@ -3,6 +3,7 @@
 use sqlx::postgres::PgConnection;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
+use super::error::Outlook;
 use super::options::{Host, Options, Wanted};
 use super::{error, login, syntax};
 use crate::network;
@@ -49,11 +50,20 @@ pub struct Opened {
 pub async fn open(options: &Options) -> Result<Opened, Error> {
     let tls = &options.tls;
     network::check_tls_files(tls.ca.as_deref(), tls.certificate.as_deref(), tls.key.as_deref())?;
-    let (mut causes, mut primary) = (Vec::new(), None);
+    let failed = |(message, _)| Error::Connect { to: options.to_string(), message };
+    attempt(options).await.map_err(failed)
+}
+
+/// Like [`open`], for a caller that may try again.
+///
+/// # Errors
+/// Fails with the cause for each host, and the best outlook among them.
+pub async fn attempt(options: &Options) -> Result<Opened, (String, Outlook)> {
+    let (mut causes, mut primary, mut best) = (Vec::new(), None, Outlook::Lasting);
     for host in &options.hosts {
         let attempt =
             tokio::time::timeout(options.connect_timeout, Box::pin(open_host(options, host)));
-        let cause = match attempt.await {
+        let (cause, outlook) = match attempt.await {
             Ok(Ok(opened)) => match objection(options.wanted, &opened) {
                 None => return Ok(opened),
                 Some(_) if options.wanted == Wanted::PreferStandby && primary.is_none() => {
@@ -62,15 +72,18 @@ pub async fn open(options: &Options) -> Result<Opened, Error> {
                 }
                 Some(objection) => {
                     let _ = opened.connection.close().await;
-                    format!("the server is {objection}, which `target_session_attrs` excludes")
+                    let cause =
+                        format!("the server is {objection}, which `target_session_attrs` excludes");
+                    (cause, Outlook::Passing)
                 }
             },
             Ok(Err(cause)) => cause,
-            Err(_) => network::no_answer(options.connect_timeout),
+            Err(_) => (network::no_answer(options.connect_timeout), Outlook::Passing),
         };
+        best = best.max(outlook);
         causes.push(if options.hosts.len() == 1 { cause } else { format!("{host}: {cause}") });
     }
-    primary.ok_or_else(|| Error::Connect { to: options.to_string(), message: causes.join("; ") })
+    primary.ok_or_else(|| (causes.join("; "), best))
 }
 
 /// Returns what the server is, if that is not wanted.
@@ -84,8 +97,9 @@ fn objection(wanted: Wanted, opened: &Opened) -> Option<&'static str> {
     }
 }
 
-async fn open_host(options: &Options, host: &Host) -> Result<Opened, String> {
-    let failed = |error| error::of_login(&error, options);
+async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Outlook)> {
+    let failed = |error| (error::of_login(&error, options), Outlook::of(&error));
+    let lasting = |cause| (cause, Outlook::Lasting);
     let mut warnings = Vec::new();
     let mut connection = login::log_in(options, host, &mut warnings).await.map_err(failed)?;
     // Text without arguments is a single message, so it is safe behind a pooler.
@@ -104,22 +118,22 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, String> {
     ) = read().map_err(failed)?;
     let version = version.unsigned_abs();
     if version < OLDEST {
-        return Err(format!("PostgreSQL {name} is too old; use version 14 or later"));
+        return Err(lasting(format!("PostgreSQL {name} is too old; use version 14 or later")));
     }
     let is_pooled = is_pooled || options.is_pooled;
     if let Some(wanted) = options.schema.as_ref().filter(|wanted| Some(*wanted) != schema.as_ref())
     {
         let (wanted, user) = (identifier(wanted), identifier(&options.user));
-        return Err(match is_pooled {
+        return Err(lasting(match is_pooled {
             true => error::set_on_role(options, "search_path", &wanted),
             false => format!(
                 "there is no schema {wanted}, or the role lacks USAGE on it; create it: \
                  CREATE SCHEMA {wanted} AUTHORIZATION {user}"
             ),
-        });
+        }));
     }
     if is_pooled {
-        check_settings(&mut connection, options).await?;
+        check_settings(&mut connection, options).await.map_err(lasting)?;
     }
     let server =
         Options { hosts: vec![host.clone()], wanted: Wanted::Any, is_pooled, ..options.clone() };

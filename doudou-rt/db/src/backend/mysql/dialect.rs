@@ -1,5 +1,6 @@
 //! The SQL of MySQL and MariaDB.
 
+use doudou_schema::declared;
 use doudou_schema::mysql::model::Server;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, OnConflict,
@@ -7,13 +8,14 @@ use sea_query::{
 };
 
 use super::handwritten;
+use crate::backend::lowered;
 use crate::error::Result;
-use crate::sql::tree::Pattern;
+use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Equality, Form, Purpose, clock_text, date_text, decimal, fill, like,
-    write_query, write_window,
+    Capabilities, Dialect, Equality, Form, Purpose, clock_text, coerce_now, date_text, decimal,
+    fill, json_path, like, wildcards, write_query, write_window,
 };
-use crate::table::{Column, Type};
+use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
 
 pub(super) struct MySqlDialect {
@@ -33,7 +35,9 @@ impl MySqlDialect {
             update_returns: false,
             touches_rows: true,
             locks_rows: true,
+            locks_any_query: true,
             sorts_enums: true,
+            sorts_null_first: true,
             joins_ranges: true,
             has_zero_dates: true,
             names_foreign_keys: true,
@@ -125,6 +129,10 @@ impl Dialect for MySqlDialect {
         format!("`{}`", name.replace('`', "``"))
     }
 
+    fn columns(&self, table: &declared::Table) -> Vec<Definition> {
+        lowered::columns(table)
+    }
+
     fn form(&self, _: &str, column: &Column) -> Form {
         use FieldKind::{Bool, Date, DateTime, Decimal, Double, Integer, Single, Time};
         let (ty, plain) = (&column.ty, Form::plain(column.ty.clone()));
@@ -193,23 +201,34 @@ impl Dialect for MySqlDialect {
         Ok(Func::cust("now").arg(Expr::Constant(digits.into())).into())
     }
 
-    fn comparable(&self, value: Expr, _: &Type) -> Expr {
-        value
-    }
-
     fn length(&self, text: Expr) -> Expr {
         Func::cust("char_length").arg(text).into()
     }
 
     fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
-        let escaped = text.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_");
-        match pattern {
-            Pattern::Like => like(value, text, false),
-            Pattern::Contains => like(value, &format!("%{escaped}%"), true),
-            Pattern::EndsWith => like(value, &format!("%{escaped}"), true),
-            // Without `lower`, an index can serve.
-            Pattern::StartsWith => like(value, &format!("{escaped}%"), false),
-        }
+        // Without `lower`, an index can serve.
+        let test = match pattern {
+            Pattern::Like | Pattern::StartsWith => "? LIKE ?",
+            Pattern::Contains | Pattern::EndsWith => "lower(?) LIKE lower(?)",
+        };
+        like(test, value, &wildcards(pattern, text))
+    }
+
+    fn includes(&self, list: Expr, _: &Form, elements: &Elements) -> Expr {
+        elements.by_containment(|array| {
+            Expr::cust_with_exprs("JSON_CONTAINS(?, ?) = 1", [list.clone(), array.into()])
+        })
+    }
+
+    fn member(&self, document: Expr, path: &[String], value: Option<&str>) -> Expr {
+        let member =
+            Expr::cust_with_exprs("JSON_EXTRACT(?, ?)", [document, json_path(path).into()]);
+        let Some(value) = value else { return member.is_not_null() };
+        let equal = match self.json_equality {
+            Equality::Template(template) => Expr::cust_with_exprs(template, [member, value.into()]),
+            _ => member.eq(value),
+        };
+        fill("coalesce(?, 0)", equal)
     }
 
     fn sum(&self, view: Expr, _: &Column, _: &Form) -> Result<Expr> {
@@ -236,7 +255,7 @@ impl Dialect for MySqlDialect {
         })
     }
 
-    fn lock_conflict(&self, insert: &mut InsertStatement, column: &str) {
+    fn lock_conflict(&self, insert: &mut InsertStatement, _: &declared::Table, column: &str) {
         // The subquery has two rows, so the update fails before it changes a row or fires a trigger.
         let rows = fill("(SELECT ? UNION ALL SELECT NULL)", Expr::col(column.to_owned()));
         insert.on_conflict(OnConflict::new().value(column.to_owned(), rows).to_owned());
@@ -245,10 +264,4 @@ impl Dialect for MySqlDialect {
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
         handwritten::condition(sql, arguments)
     }
-}
-
-/// Fails unless a column of this type can hold a point in time.
-fn coerce_now(ty: &Type) -> Result<(), String> {
-    crate::sql::coerce(Bound::DateTime(chrono::NaiveDateTime::default()), Some(ty), Purpose::Store)
-        .map(drop)
 }

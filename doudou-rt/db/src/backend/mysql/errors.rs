@@ -42,7 +42,7 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
         1062 | 1586 => {
             // The value comes first and may contain quotes. MySQL 8 writes `table.index`.
             let key = message.rsplit('\'').nth(1)?;
-            let is_declared = shape.is_some_and(|shape| shape.table().index(key).is_some());
+            let is_declared = shape.is_some_and(|shape| shape.index(key).is_some());
             let (table, name) = key.split_once('.').filter(|_| !is_declared).unwrap_or(("", key));
             duplicate(shape, table, name)
         }

@@ -13,7 +13,7 @@ use super::errors;
 use super::link::MySqlLink;
 use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
 use crate::error::{Error, Result};
-use crate::sql::tokens::{self, Kind, Syntax, Token, is_at};
+use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Purpose, coerce};
 use crate::value::Bound;
 
@@ -21,7 +21,8 @@ const SYNTAX: Syntax = Syntax {
     backslash_escapes: true,
     has_hash_comments: true,
     has_brackets: false,
-    has_numbered_marks: false,
+    has_dollar_quotes: false,
+    marks: Marks::Plain,
 };
 
 /// The first words of statements that cannot touch the transaction. Functions and triggers can't.
@@ -46,7 +47,7 @@ fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
 
 pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
     let (syntax, values) = bind(sql, arguments)?;
-    tokens::condition(sql, syntax, values)
+    tokens::condition(sql, syntax, values.into_iter().map(Expr::Value))
 }
 
 pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome, Failure> {
@@ -70,7 +71,7 @@ pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome,
         link.send("SAVEPOINT doudou_guard").await?;
     }
     // These hold locks until the session ends.
-    link.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
+    link.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
     let result = send(link, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;
     let result = result.map_err(|error| link.failure(error, None));
     let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {

@@ -1,8 +1,7 @@
 //! A connection to the server.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
@@ -11,12 +10,11 @@ use sqlx::mysql::MySqlArguments;
 use sqlx::{
     AssertSqlSafe, Connection as _, Either, Execute, Executor as _, MySql, MySqlConnection, SqlStr,
 };
-use tokio::time::timeout;
 
-use super::server::Server;
+use super::server::{Identity, Server};
 use super::session::{self, Variables};
-use super::stop::{self, Identity};
 use super::{errors, handwritten};
+use crate::driver::remote::{self, Tenure};
 use crate::driver::{Attempt, Failure, Keep, Link, Outcome, Prepared, Script, Step, bind};
 use crate::error::Error;
 use crate::options::Isolation;
@@ -24,23 +22,13 @@ use crate::sql::Statement;
 use crate::table::Shape;
 use crate::value::Fetched;
 
-/// A connection that was idle for this long is tested before use.
-const TEST_AFTER: Duration = Duration::from_millis(500);
-/// The time that the server has to answer that test, or to accept a goodbye.
-const TEST_LIMIT: Duration = Duration::from_secs(1);
-const MAX_IDLE: Duration = Duration::from_mins(10);
-const MAX_AGE: Duration = Duration::from_mins(30);
-
 pub(super) struct MySqlLink {
     pub(super) inner: MySqlConnection,
     server: Arc<Server>,
     variables: Variables,
     identity: Option<Identity>,
-    generation: u64,
-    opened: Instant,
+    pub(super) tenure: Tenure,
     prepared: Prepared,
-    /// Whether the session has a state that its next user must not get.
-    pub(super) is_spoiled: bool,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
     writes_latest: bool,
@@ -52,17 +40,15 @@ impl MySqlLink {
         server: Arc<Server>,
         variables: Variables,
         identity: Option<Identity>,
-        generation: u64,
+        tenure: Tenure,
     ) -> Self {
         Self {
             inner,
             server,
             variables,
             identity,
-            generation,
-            opened: Instant::now(),
+            tenure,
             prepared: Prepared::default(),
-            is_spoiled: false,
             transaction: None,
             writes_latest: false,
         }
@@ -73,23 +59,13 @@ impl MySqlLink {
     }
 
     pub(super) fn check_size(&self, text: &str, values: &[Value]) -> Result<(), Failure> {
-        let builder = crate::driver::Source::builder(&self.server);
-        builder.can.check_size(text, values).map_err(Failure::refused)
+        self.server.remote.builder.can.check_size(text, values).map_err(Failure::refused)
     }
 
-    /// Converts an error. After a failover, the address leads to the new primary while the open
-    /// connections do not, so these are retired.
     pub(super) fn failure(&mut self, error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
         let failure = errors::classify(error, shape);
-        if matches!(failure.error, Error::ReadOnly | Error::Connection(_)) {
-            self.retire();
-        }
+        self.server.remote.note(&failure.error, &mut self.tenure);
         failure
-    }
-
-    fn retire(&mut self) {
-        self.is_spoiled = true;
-        self.server.retire();
     }
 
     /// Runs a statement as a prepared one.
@@ -173,7 +149,7 @@ impl MySqlLink {
 impl Link for MySqlLink {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
-            let Statement { text, values, shape, conflict } = statement;
+            let Statement { text, values, shape, conflict, .. } = statement;
             self.run_prepared(text, values, fetch).await.map_err(|error| match conflict {
                 Some(index) if errors::number(&error) == Some(errors::MULTIROW_SUBQUERY) => {
                     Error::Duplicate(index).into()
@@ -194,7 +170,7 @@ impl Link for MySqlLink {
             match step {
                 Step::Begin(level) => {
                     self.transaction = Some(level);
-                    self.is_spoiled |= level.is_some() && self.variables.keeps_level;
+                    self.tenure.is_spoiled |= level.is_some() && self.variables.keeps_level;
                 }
                 Step::Commit | Step::Rollback => {
                     (self.transaction, self.writes_latest) = (None, false);
@@ -212,65 +188,38 @@ impl Link for MySqlLink {
             .is_some_and(|level| level.map_or(by_default, |it| it == Isolation::Serializable))
     }
 
-    fn is_outdated(&self) -> bool {
-        false
-    }
-
-    fn refresh(&mut self) -> Attempt<'_, ()> {
-        Box::pin(async { Ok(()) })
-    }
-
     fn check(&mut self) -> Attempt<'_, ()> {
         Box::pin(async move {
             let now = session::variables(&mut self.inner).await;
             let now = now.map_err(|error| self.failure(error, None))?;
-            let was_writable =
-                self.server.was_writable.fetch_or(!now.is_read_only, Ordering::Relaxed);
             let is_cut_off = now.is_galera && {
                 let found = session::is_in_cluster(&mut self.inner).await;
                 !found.map_err(|error| self.failure(error, None))?
             };
-            let error = if is_cut_off {
-                Error::Connection("the Galera node is not a part of its cluster".into())
-            } else if now.is_read_only && was_writable {
-                Error::ReadOnly
-            } else {
-                return Ok(());
-            };
-            self.retire();
-            Err(Failure::refused(error))
+            if is_cut_off {
+                let error =
+                    Error::Connection("the Galera node is not a part of its cluster".into());
+                self.server.remote.note(&error, &mut self.tenure);
+                return Err(Failure::refused(error));
+            }
+            self.server.remote.check_role(now.is_read_only, &mut self.tenure)
         })
     }
 
     fn is_reusable(&self, idle: Duration) -> bool {
-        !self.is_spoiled
-            && self.generation == self.server.generation.load(Ordering::Relaxed)
-            && idle < MAX_IDLE
-            && self.opened.elapsed() < MAX_AGE
+        self.server.remote.may_reuse(&self.tenure, idle)
     }
 
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>> {
-        if idle < TEST_AFTER {
-            return None;
-        }
-        Some(Box::pin(async move {
-            let answer = timeout(TEST_LIMIT, self.inner.ping()).await;
-            if answer.is_err() {
-                // The other connections would each take as long to fail.
-                self.retire();
-            }
-            matches!(answer, Ok(Ok(())))
-        }))
+        self.server.remote.test(&mut self.inner, idle)
     }
 
     fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
         let Self { server, identity, .. } = *self;
-        Box::pin(async move { Some(Box::new(stop::stop(server, identity?).await?) as _) })
+        Box::pin(async move { remote::stop(server, identity?).await })
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let _ = timeout(TEST_LIMIT, self.inner.close()).await;
-        })
+        remote::close(self.inner)
     }
 }

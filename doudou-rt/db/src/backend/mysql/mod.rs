@@ -8,7 +8,6 @@ mod link;
 mod rows;
 mod server;
 mod session;
-mod stop;
 
 use std::sync::Arc;
 
@@ -18,6 +17,7 @@ use sqlx::Connection as _;
 use self::dialect::MySqlDialect;
 use self::server::Server;
 use crate::driver::Pool;
+use crate::driver::remote::Remote;
 use crate::error::{Error, Result};
 use crate::options::Options;
 use crate::sql::Builder;
@@ -43,6 +43,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let _ = first.close().await;
     let builder =
         Builder::new(MySqlDialect::new(Some(&version), variables.packet), &options.prefix);
-    let server = Server::new(target, driver, builder, !variables.is_read_only);
+    let remote = Remote::new(target.to_string(), builder, !variables.is_read_only);
+    let server = Arc::new(Server { remote, driver, connect_timeout: target.connect_timeout });
     Ok(Pool::new(Box::new(server), options.pool_size, options))
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use chrono::{DateTime, Utc};
+use doudou_schema::declared;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, QueryStatement,
     SqlWriterValues, Value,
@@ -15,12 +16,13 @@ use sea_query::{
 use super::catalogue::{Catalogue, Stored};
 use super::errors::{Fault, raise};
 use super::{forms, handwritten};
+use crate::backend::lowered;
 use crate::error::{Error, Result};
-use crate::sql::tree::Pattern;
+use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Purpose, coerce, fill, like, write_query, write_window,
+    Capabilities, Dialect, Form, Purpose, coerce, fill, json_path, like, write_query, write_window,
 };
-use crate::table::{Column, Type};
+use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
 
 pub(super) const CAPABILITIES: Capabilities = Capabilities {
@@ -29,7 +31,9 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     update_returns: true,
     touches_rows: false,
     locks_rows: false,
+    locks_any_query: true,
     sorts_enums: false,
+    sorts_null_first: true,
     joins_ranges: false,
     has_zero_dates: false,
     names_foreign_keys: false,
@@ -127,6 +131,10 @@ impl Dialect for SqliteDialect {
         format!("`{}`", name.replace('`', "``"))
     }
 
+    fn columns(&self, table: &declared::Table) -> Vec<Definition> {
+        lowered::columns(table)
+    }
+
     fn form(&self, table: &str, column: &Column) -> Form {
         match &self.catalogue {
             Some(catalogue) => forms::form(column, catalogue.column(table, &column.name)),
@@ -162,8 +170,8 @@ impl Dialect for SqliteDialect {
     fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
         // `LIKE` ends both texts at their first NUL.
         match pattern {
-            Pattern::Like => like(value, text, false),
-            _ if text.is_empty() => like(value, "%", false),
+            Pattern::Like => like("? LIKE ?", value, text),
+            _ if text.is_empty() => like("? LIKE ?", value, "%"),
             Pattern::Contains => {
                 Expr::cust_with_exprs("instr(lower(?), lower(?)) > 0", [value, text.into()])
             }
@@ -177,6 +185,27 @@ impl Dialect for SqliteDialect {
                 let length = Expr::val(suffix.len() as u64);
                 Expr::cust_with_exprs(sql, [value.clone(), value, length, suffix.into()])
             }
+        }
+    }
+
+    fn includes(&self, list: Expr, _: &Form, elements: &Elements) -> Expr {
+        let has = "EXISTS (SELECT 1 FROM json_each(list) AS own WHERE own.value = given.value)";
+        let negation = if elements.needs_all { "NOT " } else { "" };
+        // Within the subqueries, a column with a name such as `value` would be hidden.
+        let sql = format!(
+            "(SELECT {negation}EXISTS (SELECT 1 FROM json_each(?) AS given WHERE {negation}{has}) \
+             FROM (SELECT ? AS list) WHERE list IS NOT NULL)"
+        );
+        Expr::cust_with_exprs(sql, [elements.as_array().into(), list])
+    }
+
+    fn member(&self, document: Expr, path: &[String], value: Option<&str>) -> Expr {
+        let member = Expr::cust_with_exprs("(? -> ?)", [document, json_path(path).into()]);
+        match value {
+            Some(value) => {
+                Expr::cust_with_exprs("? IS ? COLLATE doudou_json", [member, value.into()])
+            }
+            None => member.is_not_null(),
         }
     }
 
@@ -223,7 +252,7 @@ impl Dialect for SqliteDialect {
     }
 
     /// A transaction holds the lock of the whole database, so no conflict can arise after a read.
-    fn lock_conflict(&self, _: &mut InsertStatement, _: &str) {}
+    fn lock_conflict(&self, _: &mut InsertStatement, _: &declared::Table, _: &str) {}
 
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr> {
         let empty = Catalogue::default();

@@ -8,15 +8,16 @@ use super::catalogue::Catalogue;
 use super::dialect::CAPABILITIES;
 use super::link::{Results, SqliteLink};
 use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
-use crate::error::{Error, Result};
-use crate::sql::tokens::{self, Syntax, Token, is_at};
+use crate::error::Result;
+use crate::sql::tokens::{self, Marks, Syntax, Token, is_at};
 use crate::value::{Bound, Fetched};
 
 pub(super) const SYNTAX: Syntax = Syntax {
     backslash_escapes: false,
     has_hash_comments: false,
     has_brackets: true,
-    has_numbered_marks: true,
+    has_dollar_quotes: false,
+    marks: Marks::Named,
 };
 
 const CONTROL: &str = "BEGIN COMMIT END ROLLBACK SAVEPOINT RELEASE";
@@ -30,16 +31,11 @@ pub(super) fn condition(
     table: &str,
 ) -> Result<Expr> {
     let (sql, values) = arguments::bind(sql, &split(sql)?, arguments, catalogue, Some(table))?;
-    tokens::condition(&sql, SYNTAX, values)
+    tokens::condition(&sql, SYNTAX, values.into_iter().map(Expr::Value))
 }
 
 fn split(sql: &str) -> Result<Vec<Token<'_>>> {
-    // The driver would never finish reading such a text.
-    if sql.contains('\0') {
-        return Err(Error::Unsupported(
-            "the SQL has a NUL character; bind it as an argument".into(),
-        ));
-    }
+    tokens::refuse_nul(sql)?;
     Ok(tokens::split(sql, SYNTAX))
 }
 

@@ -169,10 +169,6 @@ impl Link for SqliteLink {
         })
     }
 
-    fn reads_lock(&self) -> bool {
-        false
-    }
-
     fn is_outdated(&self) -> bool {
         self.file.is_outdated()
     }

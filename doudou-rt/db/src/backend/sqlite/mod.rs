@@ -11,6 +11,7 @@ mod forms;
 mod handwritten;
 mod link;
 mod rows;
+pub(crate) mod sharing;
 
 use std::any::Any;
 use std::sync::Arc;

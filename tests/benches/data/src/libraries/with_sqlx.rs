@@ -6,13 +6,26 @@ use sqlx::{ConnectOptions as _, Connection, Database, Pool, QueryBuilder, Row as
 use crate::domain::Person;
 use crate::work::{Answer, MIN_AGE, Named, Result, Task, named};
 
-const GET: &str = "SELECT id, name, email, team, age, active, score FROM person WHERE id = ?";
-const PAGE: &str = "SELECT id, name, email, team, age, active, score \
-                    FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?";
-const WITH_TOTAL: &str = "SELECT id, name, email, team, age, active, score, \
-                          (SELECT count(*) FROM person WHERE team = ? AND age >= ?) \
-                          FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?";
-const INSERT: &str = "INSERT INTO person (name, email, team, age, active, score) ";
+/// The queries for one row, for a page, and for a page with its total.
+type Queries = [&'static str; 3];
+
+const PLAIN: Queries = [
+    "SELECT id, name, email, team, age, active, score FROM person WHERE id = ?",
+    "SELECT id, name, email, team, age, active, score \
+     FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?",
+    "SELECT id, name, email, team, age, active, score, \
+     (SELECT count(*) FROM person WHERE team = ? AND age >= ?) \
+     FROM person WHERE team = ? AND age >= ? ORDER BY id LIMIT 20 OFFSET ?",
+];
+pub const NUMBERED: Queries = [
+    "SELECT id, name, email, team, age, active, score FROM person WHERE id = $1",
+    "SELECT id, name, email, team, age, active, score \
+     FROM person WHERE team = $1 AND age >= $2 ORDER BY id LIMIT 20 OFFSET $3",
+    "SELECT id, name, email, team, age, active, score, \
+     (SELECT count(*) FROM person WHERE team = $1 AND age >= $2) \
+     FROM person WHERE team = $3 AND age >= $4 ORDER BY id LIMIT 20 OFFSET $5",
+];
+pub const INSERT: &str = "INSERT INTO person (name, email, team, age, active, score) ";
 
 /// Opens a pool without the log and the ping before each use, which are on by default.
 pub async fn pool<D: Database>(url: &str) -> Result<Pool<D>> {
@@ -22,7 +35,7 @@ pub async fn pool<D: Database>(url: &str) -> Result<Pool<D>> {
 }
 
 macro_rules! backend {
-    ($name:ident, $database:ty) => {
+    ($name:ident, $database:ty, $queries:expr) => {
         pub async fn $name(url: &str) -> Result<[Named; 2]> {
             fn read(row: &<$database as Database>::Row) -> Result<Person> {
                 Ok(Person {
@@ -40,17 +53,18 @@ macro_rules! backend {
                 db: &mut <$database as Database>::Connection,
                 task: Task,
             ) -> Result<Answer> {
+                let [get, page, page_with_total] = $queries;
                 Ok(match task {
                     Task::Get(id) => {
-                        Answer::One(read(&sqlx::query(GET).bind(id).fetch_one(db).await?)?)
+                        Answer::One(read(&sqlx::query(get).bind(id).fetch_one(db).await?)?)
                     }
                     Task::Page { team, with_total } => {
                         let query = match with_total {
-                            true => sqlx::query(WITH_TOTAL).bind(team).bind(MIN_AGE),
-                            false => sqlx::query(PAGE),
+                            true => sqlx::query(page_with_total).bind(team).bind(MIN_AGE),
+                            false => sqlx::query(page),
                         };
                         let rows = query.bind(team).bind(MIN_AGE).bind(20).fetch_all(db).await?;
-                        let total = with_total.then(|| rows[0].get_unchecked(7));
+                        let total = with_total.then(|| rows[0].get_unchecked::<i64, _>(7) as u64);
                         Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)
                     }
                     Task::Insert(rows) => {
@@ -74,5 +88,6 @@ macro_rules! backend {
     };
 }
 
-backend!(sqlite, sqlx::Sqlite);
-backend!(mysql, sqlx::MySql);
+backend!(sqlite, sqlx::Sqlite, PLAIN);
+backend!(mysql, sqlx::MySql, PLAIN);
+backend!(postgres, sqlx::Postgres, NUMBERED);

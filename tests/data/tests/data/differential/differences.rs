@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bigdecimal::BigDecimal;
 use chrono::Datelike as _;
-use doudou_data_tests::dao::{self, sample, team, user};
-use doudou_data_tests::domain::Sample;
+use doudou_data_tests::dao::{self, post, sample, team, user};
+use doudou_data_tests::domain::{Post, Reading, Sample};
 use doudou_db::{Backend, Bound, Db, Error};
 
 use super::Subject;
@@ -24,10 +24,10 @@ pub(super) fn is_witness(pair: &Pair) -> bool {
         ("u8", "year")
             | ("u64", "bigint unsigned")
             | ("f64", "float")
-            | ("TimeDelta", "time")
+            | ("TimeDelta", "time(0)")
             | ("NaiveDateTime", "timestamp(3)")
             | ("Vec<u8>", "binary(16)")
-            | ("String", "char(32)" | "datetime" | "json")
+            | ("String", "char(32)" | "datetime(0)" | "json")
     )
 }
 
@@ -39,7 +39,13 @@ pub(super) fn of_storing(pair: &Pair, value: &Bound) -> Option<&'static str> {
         Bound::DateTime(time) | Bound::Timestamp(time) => time.year(),
         _ => 2000,
     };
+    let has_nul = match value {
+        Bound::Text(text) => text.contains('\0'),
+        Bound::Bytes(bytes) => bytes.contains(&0),
+        _ => false,
+    };
     Some(match value {
+        _ if has_nul && pair.is_on("char varchar text json") => "NUL in text",
         _ if pair.is_on("bit year set") => "`bit`, `year`, `set`",
         Bound::Integer(number) if *number > i64::MAX.into() => "`u64`",
         _ if pair.is_on("timestamp") && !(1970..2038).contains(&year) => "`timestamp`",
@@ -47,7 +53,7 @@ pub(super) fn of_storing(pair: &Pair, value: &Bound) -> Option<&'static str> {
         _ if pair.is_on("time") && !matches!(value, Bound::Time(_)) => "`time`",
         _ if pair.is_on("json") && pair.field.class != Class::Json => "`json`",
         _ if pair.is_on("float") => "`float`",
-        _ if pair.is_on("binary") => "`binary(n)`",
+        _ if pair.is_on("binary varbinary") => "`binary(n)`",
         Bound::Text(text) if pair.is_on("char") && text.ends_with(' ') => "Trailing spaces",
         _ if is_text && pair.is_on("date datetime timestamp") => "Text in a date column",
         _ => return None,
@@ -88,6 +94,10 @@ async fn observe(db: &Db) -> Vec<(&'static str, String)> {
     db.insert(&large).await.unwrap();
     db.update(&user).await.unwrap();
     let unkeyed = db.insert(dao::log::New {}).await.map(drop);
+    let fine = Reading { at: Default::default(), amount: "0.125".parse().unwrap(), level: 0.0 };
+    let at = |address: &str| Post { address: address.parse().ok(), ..Post::default() };
+    db.insert_many(&["9.0.0.1", "10.0.0.1"].map(at)).await.unwrap();
+    let by_address = post::all().sort(post::ADDRESS.asc()).select(post::ID);
     let is_ok = |result: Result<(), Error>| result.is_ok().to_string();
     vec![
         (
@@ -106,6 +116,8 @@ async fn observe(db: &Db) -> Vec<(&'static str, String)> {
         ("`on_update`", db.exists(user::UPDATED_AT.is_null()).await.unwrap().to_string()),
         ("Length of a list", is_ok(db.count(user::ID.is_in(0..40_000_u64)).await.map(drop))),
         ("`insert` without a key", is_ok(unkeyed)),
+        ("Default sizes", db.insert(&fine).await.unwrap().amount.to_string()),
+        ("Order of addresses", format!("{:?}", db.list(by_address).await.unwrap())),
     ]
 }
 
@@ -120,9 +132,18 @@ pub(super) async fn check(subjects: &[Subject], mut seen: Seen) {
     let section = manual.split("\n## Differences\n").nth(1).unwrap().split("\n## ").next().unwrap();
     let titles = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let mut listed: Seen = titles.skip(1).collect();
-    // In these, MariaDB acts as SQLite does.
-    if subjects[1].name.starts_with("mariadb") {
-        assert!(listed.remove("`insert` without a key") && listed.remove("`json`"));
-    }
+    // In these, the server acts as SQLite does, or the random values do not show the difference.
+    let alike: &[_] = match subjects[1].name.split('-').next().unwrap() {
+        "postgres" => &["`insert` without a key", "`on_update`", "`timestamp`"],
+        "mariadb" => &[
+            "`insert` without a key",
+            "`json`",
+            "Default sizes",
+            "NUL in text",
+            "Order of addresses",
+        ],
+        _ => &["Default sizes", "NUL in text", "Order of addresses"],
+    };
+    assert!(alike.iter().all(|title| listed.remove(title)));
     assert_eq!(listed, seen);
 }

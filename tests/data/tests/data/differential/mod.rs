@@ -21,7 +21,7 @@ use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
 use self::table::{COLUMNS, Pair};
-use crate::server::{self, TestServer};
+use crate::{postgres_server, server};
 
 /// A database under test.
 struct Subject {
@@ -31,7 +31,13 @@ struct Subject {
 
 #[tokio::test]
 async fn sqlite_mariadb_and_the_model_agree() {
-    compare(server::servers().iter().filter(|server| server.mariadb)).await;
+    let servers = server::servers().iter().filter(|server| server.mariadb);
+    compare(servers.map(|server| (&*server.name, &*server.url))).await;
+}
+
+#[tokio::test]
+async fn sqlite_postgres_and_the_model_agree() {
+    compare(postgres_server::servers().iter().map(|server| (&*server.name, &*server.url))).await;
 }
 
 #[tokio::test]
@@ -40,12 +46,12 @@ async fn sqlite_mysql_and_the_model_agree() {
     if servers.peek().is_none() {
         return crate::skip::skip("DOUDOU_TEST_URLS names no MySQL 8.4 or 9");
     }
-    compare(servers).await;
+    compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }
 
-async fn compare(servers: impl Iterator<Item = &'static TestServer>) {
+/// Compares SQLite with servers of one kind, each given by its name and URL.
+async fn compare(urls: impl Iterator<Item = (&'static str, &'static str)>) {
     let mut subjects = Vec::new();
-    let urls = servers.map(|server| (&*server.name, &*server.url));
     for (name, url) in [("sqlite", "sqlite::memory:")].into_iter().chain(urls) {
         subjects
             .push(Subject { name: name.to_owned(), db: Db::test_on(url, Tables::new(&[])).await });

@@ -73,7 +73,7 @@ impl Pair {
             }
             (Key::Number(given), Key::Number(stored)) => {
                 let limit: BigDecimal = match self.ty {
-                    "time" => 999_999.into(),
+                    "time(0)" => 999_999.into(),
                     "float" | "double" => given.abs() / 10_000_000,
                     _ if self.is_on("decimal") => {
                         BigDecimal::new(5.into(), i64::from(digits.unwrap()) + 1)

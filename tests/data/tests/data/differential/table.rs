@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use bigdecimal::BigDecimal;
-use doudou_db::__private::{FieldType, model};
+use doudou_db::__private::{FieldType, declared};
 use doudou_db::{
     Bound, BoxError, Cell, Cells, Column, Keyed, Number, Read, Shape, Table, Tables, Value,
 };
@@ -66,17 +66,38 @@ thread_local! {
     static READING: Variable<usize> = const { Variable::new(0) };
 }
 
-fn define(_: &str) -> model::Table {
-    use model::{Index, IndexKind};
-    let mut table = model::Table { name: format!("t{}", NUMBER.get()), ..model::Table::default() };
-    table.columns.push(model::Column::new("id", "bigint".parse().unwrap()));
-    table.primary_key = Some(Index::new("PRIMARY", IndexKind::Primary, ["id"]));
+fn define(_: &str) -> declared::Table {
+    use declared::{Index, IndexKey, IndexKind, IndexPart};
+    let column = |name: &str, ty: &str| declared::Column {
+        name: name.to_owned(),
+        sql_type: Some(ty.to_owned()),
+        // Any type but `Native` makes PostgreSQL translate MySQL's spellings.
+        ty: declared::Type::Text,
+        ..Default::default()
+    };
+    let index = |name: String, kind, column: &str| Index {
+        name,
+        kind,
+        parts: vec![IndexPart::new(IndexKey::Column(column.to_owned()))],
+        ..Index::default()
+    };
+    let mut table = declared::Table { name: format!("t{}", NUMBER.get()), ..Default::default() };
+    table.columns.push(column("id", "bigint"));
+    table.primary_key = Some(index("PRIMARY".into(), IndexKind::Primary, "id"));
     for (at, pair) in PAIRS.get().iter().enumerate() {
-        let mut column = model::Column::new(format!("c{at}"), pair.ty.parse().unwrap());
+        let mut column = column(&format!("c{at}"), pair.ty);
         column.nullable = pair.is_nullable;
-        column.collation = column.ty.has_charset().then(|| "utf8mb4_bin".to_owned());
+        column.collation = pair.is_on("char varchar text enum set").then(|| "utf8mb4_bin".into());
+        column.ty = match pair.ty {
+            "bit(8)" => declared::Type::Int { bits: 8, unsigned: true },
+            "float" => declared::Type::Float,
+            _ if pair.is_on("time") && pair.field.name.ends_with("Delta") => {
+                declared::Type::Duration
+            }
+            _ => column.ty,
+        };
         if pair.is_indexed && !pair.is_on("text blob json") {
-            table.indexes.push(Index::new(format!("i{at}"), IndexKind::Plain, [&*column.name]));
+            table.indexes.push(index(format!("i{at}"), IndexKind::Plain, &column.name));
         }
         table.columns.push(column);
     }

@@ -1,0 +1,62 @@
+//! The columns of MySQL's model, which SQLite's tables follow too.
+
+use doudou_schema::declared;
+use doudou_schema::mysql::lower;
+use doudou_schema::mysql::model::{self, ColumnType, DefaultValue};
+
+use crate::table::{Definition, Initial, Tables, Type};
+
+impl Tables {
+    /// Returns the table definitions, for use with `doudou_ddl` as a library.
+    pub fn schema(self, prefix: &str) -> model::Schema {
+        let tables = self.declared(prefix).iter().map(lower::lenient).collect();
+        model::Schema { tables, views: Vec::new() }
+    }
+}
+
+/// The SQL in `extra` can also make a column `auto`, generated or touched.
+pub(super) fn columns(table: &declared::Table) -> Vec<Definition> {
+    let define = |column: model::Column| Definition {
+        ty: Type::from(&column.ty),
+        is_nullable: column.nullable,
+        is_auto: column.auto_increment,
+        is_generated: column.generated.is_some(),
+        is_touched: column.on_update.is_some(),
+        is_bits: matches!(column.ty, ColumnType::Bit(_)),
+        is_unchecked: matches!(column.ty, ColumnType::Bit(_) | ColumnType::Year),
+        default: column.default.map(|default| match default {
+            DefaultValue::Literal(text) => Initial::Literal(text),
+            _ => Initial::Computed,
+        }),
+    };
+    lower::lenient(table).columns.into_iter().map(define).collect()
+}
+
+impl From<&ColumnType> for Type {
+    fn from(ty: &ColumnType) -> Self {
+        match *ty {
+            ColumnType::Integer { kind, unsigned, zerofill, .. } => {
+                let (min, max) = kind.range(unsigned || zerofill);
+                Self::Integer { min, max }
+            }
+            ColumnType::Bit(bits) => Self::Integer { min: 0, max: (1 << bits) - 1 },
+            ColumnType::Year => Self::YEAR,
+            ColumnType::Decimal { precision, scale, .. } => Self::Decimal { precision, scale },
+            ColumnType::Float { double, .. } => Self::Float { is_single: !double },
+            ColumnType::Char(length) => Self::Text { length: Some(length), is_fixed: true },
+            ColumnType::Varchar(length) => Self::Text { length: Some(length), is_fixed: false },
+            ColumnType::Binary(length) => Self::Binary { length: Some(length), is_fixed: true },
+            ColumnType::Varbinary(length) => Self::Binary { length: Some(length), is_fixed: false },
+            ColumnType::Text(_) => Self::TEXT,
+            ColumnType::Blob(_) | ColumnType::Geometry(_) => Self::BYTES,
+            ColumnType::Date => Self::Date,
+            ColumnType::Time(digits) => Self::Time(digits),
+            ColumnType::DateTime(digits) => Self::DateTime { digits, is_utc: false },
+            ColumnType::Timestamp(digits) => Self::DateTime { digits, is_utc: true },
+            ColumnType::Enum(ref members) => Self::Enum(members.clone()),
+            ColumnType::Set(ref members) => Self::Set(members.clone()),
+            ColumnType::Json => Self::Json,
+            ColumnType::Other(_) => Self::Native,
+        }
+    }
+}

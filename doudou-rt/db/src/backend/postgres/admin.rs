@@ -1,0 +1,47 @@
+//! Connects to change tables, and makes test databases.
+
+use std::sync::Arc;
+
+use doudou_schema::Connection;
+use doudou_schema::postgres::connect::{self, Options};
+use futures_util::future::BoxFuture;
+use sqlx::{AssertSqlSafe, Executor as _};
+
+use crate::backend::admin::{Admin, separate};
+use crate::driver::Pool;
+use crate::error::{Error, Result};
+use crate::options::Target;
+
+impl Admin for Options {
+    fn connect<'a>(&'a self, _: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>> {
+        Box::pin(separate(Target::Postgres(Box::new(self.clone()))))
+    }
+
+    fn create<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Target>> {
+        Box::pin(async move {
+            run(self, format!("CREATE DATABASE {name}")).await?;
+            Ok(Target::Postgres(Box::new(beside(self, name))))
+        })
+    }
+
+    fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(run(self, format!("DROP DATABASE {name} WITH (FORCE)")))
+    }
+}
+
+/// Returns another database of the server, with its default schema.
+fn beside(target: &Options, database: &str) -> Options {
+    let mut other = target.clone();
+    (other.database, other.schema) = (database.to_owned(), None);
+    other
+}
+
+/// Runs a statement on the server of `target`, whose own database may not exist.
+async fn run(target: &Options, sql: String) -> Result<()> {
+    let mut opened = match connect::open(&beside(target, "postgres")).await {
+        Ok(opened) => opened,
+        Err(_) => connect::open(target).await.map_err(|it| Error::Connection(it.to_string()))?,
+    };
+    let result = opened.connection.execute(AssertSqlSafe(sql)).await;
+    result.map(drop).map_err(|error| Error::Other(error.into()))
+}

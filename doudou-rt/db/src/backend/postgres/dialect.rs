@@ -1,0 +1,224 @@
+//! The SQL of PostgreSQL.
+
+use doudou_schema::declared::{self, Deferral, TableName};
+use doudou_schema::postgres::names::{clip, identifier, qualified};
+use sea_query::{
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryStatement,
+    SelectStatement, SqlWriterValues, Value,
+};
+
+use super::forms::{self, EXACT_TEXT};
+use super::handwritten;
+use super::syntax::Syntax;
+use crate::error::Result;
+use crate::sql::tree::{Elements, Pattern};
+use crate::sql::{
+    Capabilities, Dialect, Form, Purpose, coerce_now, fill, like, wildcards, write_query,
+    write_window,
+};
+use crate::table::{Column, Definition, Type};
+use crate::value::{Bound, FieldKind};
+
+pub(super) const CAPABILITIES: Capabilities = Capabilities {
+    name: "PostgreSQL",
+    insert_returns: true,
+    update_returns: true,
+    touches_rows: false,
+    locks_rows: true,
+    locks_any_query: false,
+    sorts_enums: true,
+    sorts_null_first: false,
+    joins_ranges: false,
+    has_zero_dates: false,
+    names_foreign_keys: true,
+    sorted_bytes: None,
+    max_arguments: 65_535,
+    max_bytes: 1_000_000_000,
+    default_row: "DEFAULT VALUES",
+};
+
+/// Moves the sequence of the column `$2` of the table `$1` past the id `$3`, and never back.
+///
+/// The lock orders these statements. Other inserts may draw ids between reading and setting the
+/// position, so a short way is covered by drawing ids too.
+const SKIP_IDS: &str = "\
+    WITH locked AS MATERIALIZED (\
+        SELECT seqrelid AS s, seqincrement AS step, pg_advisory_xact_lock(2224, seqrelid::int) \
+        FROM pg_sequence WHERE seqrelid = pg_get_serial_sequence($1, $2)::regclass \
+        AND seqincrement > 0 AND $3::int8 BETWEEN seqmin AND seqmax), \
+    known AS MATERIALIZED (\
+        SELECT s, step, coalesce(pg_sequence_last_value(s), nextval(s)) AS at FROM locked) \
+    SELECT CASE WHEN ($3 - at) / step > 1000 THEN setval(s, $3 - ($3 - at) % step) \
+        ELSE (SELECT max(id) FROM (\
+            SELECT nextval(s) AS id FROM generate_series(1, ($3 - at) / step)) AS drawn) END \
+    FROM known";
+
+pub(super) struct PostgresDialect;
+
+impl Dialect for PostgresDialect {
+    fn capabilities(&self) -> &Capabilities {
+        &CAPABILITIES
+    }
+
+    fn writer(&self) -> SqlWriterValues {
+        SqlWriterValues::new("$", true)
+    }
+
+    fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues) {
+        write_query(query, &Syntax, sql);
+    }
+
+    fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
+        write_window((limit, ""), offset, &Syntax, sql);
+    }
+
+    fn quote(&self, name: &str) -> String {
+        identifier(name)
+    }
+
+    fn columns(&self, table: &declared::Table) -> Vec<Definition> {
+        table.columns.iter().map(|column| forms::definition(table, column)).collect()
+    }
+
+    fn form(&self, _: &str, column: &Column) -> Form {
+        forms::form(column)
+    }
+
+    fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+        forms::encode(value, ty, purpose)
+    }
+
+    /// An argument gets the type of the column, so a value beyond that needs a wider one.
+    fn operand(&self, value: Value, ty: &Type) -> Expr {
+        let wider = match (&value, ty) {
+            (Value::BigInt(Some(number)), Type::Integer { min, max })
+                if (*min..=*max).contains(&(*number).into()) =>
+            {
+                None
+            }
+            (_, Type::Integer { .. }) => Some("CAST(? AS numeric)"),
+            (Value::Double(Some(number)), Type::Float { is_single: true })
+                if f64::from(*number as f32).to_bits() != number.to_bits() =>
+            {
+                Some("CAST(? AS float8)")
+            }
+            (Value::String(Some(text)), Type::Date) if text.ends_with('Z') => {
+                Some("CAST(? AS timestamp)")
+            }
+            _ => None,
+        };
+        wider.into_iter().fold(Expr::Value(value), |value, cast| fill(cast, value))
+    }
+
+    /// `now()` would be the start of the transaction.
+    fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String> {
+        ty.map_or(Ok(()), coerce_now)?;
+        let template = match ty.filter(|_| purpose == Purpose::Store) {
+            // The server would round up.
+            Some(Type::DateTime { digits: digits @ ..6, .. }) => {
+                format!("date_bin('{} us', ?, 'epoch')", 10_u32.pow(6 - u32::from(*digits)))
+            }
+            Some(Type::Text { .. }) => "CAST(? AS timestamp)".to_owned(),
+            Some(Type::Binary { .. }) => "convert_to(?::timestamp::text, 'UTF8')".to_owned(),
+            _ => "?".to_owned(),
+        };
+        Ok(fill(&template, Func::cust("statement_timestamp").into()))
+    }
+
+    fn length(&self, text: Expr) -> Expr {
+        Func::cust("char_length").arg(text).into()
+    }
+
+    fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
+        like("CAST(? AS text) ILIKE ?", value, &wildcards(pattern, text))
+    }
+
+    fn includes(&self, list: Expr, form: &Form, elements: &Elements) -> Expr {
+        let test = |operator, list, json: String| {
+            Expr::cust_with_exprs(format!("? {operator} ?"), [list, json.into()])
+        };
+        match form.stored {
+            Type::Native if !elements.needs_all => test("&&", list, elements.as_array()),
+            _ => elements.by_containment(|array| test("@>", list.clone(), array)),
+        }
+    }
+
+    fn member(&self, document: Expr, path: &[String], value: Option<&str>) -> Expr {
+        let document = fill("CAST(? AS jsonb)", document);
+        let member = path.iter().fold(document.clone(), |object, key| {
+            Expr::cust_with_exprs("(? -> CAST(? AS text))", [object, key.into()])
+        });
+        let Some(value) = value else { return member.is_not_null() };
+        // The test for containment is the one that an index can serve.
+        let nest = |inner, key: &String| format!("{{{}:{inner}}}", serde_json::json!(key));
+        let part = path.iter().rfold(value.to_owned(), nest);
+        let parts = [document, part.into(), member, value.into()];
+        Expr::cust_with_exprs("? @> ? AND coalesce(? = ?, false)", parts)
+    }
+
+    fn extreme(&self, function: &'static str, value: Expr, column: &Column, form: &Form) -> Expr {
+        // The server has no `min` and `max` for most of these, and orders enums by their labels.
+        let template = match (column.field.kind, &form.compared) {
+            (FieldKind::Bool, _) | (_, Type::Bool) => format!("{function}(CAST(? AS integer))"),
+            (FieldKind::Bytes, Type::Native) | (_, Type::Binary { .. }) => {
+                format!("decode({function}(encode(?, 'hex') COLLATE \"C\"), 'hex')")
+            }
+            (FieldKind::Enum(_) | FieldKind::Uuid, Type::Native)
+            | (_, Type::Enum(_) | Type::Uuid) => format!("{function}({EXACT_TEXT})"),
+            _ => format!("{function}(?)"),
+        };
+        fill(&template, value)
+    }
+
+    fn sum(&self, view: Expr, _: &Column, form: &Form) -> Result<Expr> {
+        Ok(match form.compared {
+            // The sum of `real` values would be a `real`.
+            Type::Float { .. } => fill("coalesce(sum(CAST(? AS float8)), 0)", view),
+            _ => fill("coalesce(sum(?), 0)", view),
+        })
+    }
+
+    fn step(&self, view: Expr, step: (BinOper, Expr), _: &Column, form: &Form) -> Result<Expr> {
+        let new = view.binary(step.0, step.1);
+        Ok(match form.stored {
+            Type::Text { .. } => fill("CAST(? AS text)", new),
+            Type::Binary { .. } => fill("convert_to(CAST(? AS text), 'UTF8')", new),
+            Type::Json => fill("to_jsonb(?)", new),
+            // The sum is checked for its field before it is stored, so it must be rounded already.
+            Type::Float { is_single: true } => fill("CAST(? AS real)", new),
+            _ => new,
+        })
+    }
+
+    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, moves_null: bool) {
+        let template = match (descending, moves_null) {
+            (false, false) => "? ASC",
+            (false, true) => "? ASC NULLS FIRST",
+            (true, false) => "? DESC",
+            (true, true) => "? DESC NULLS LAST",
+        };
+        query.order_by_expr(fill(template, value), Order::Asc);
+    }
+
+    /// If the transaction's snapshot cannot see the conflicting row, this ends the transaction as
+    /// one to repeat. The server refuses the clause for a table with a deferrable index.
+    fn lock_conflict(&self, insert: &mut InsertStatement, table: &declared::Table, _: &str) {
+        let defers = table.keys().any(|index| index.deferral != Deferral::Never);
+        if !defers && table.exclusions.is_empty() {
+            insert.on_conflict(OnConflict::new().do_nothing().to_owned());
+        }
+    }
+
+    fn skip_ids(
+        &self,
+        table: &TableName,
+        column: &str,
+        id: i64,
+    ) -> Option<(&'static str, Vec<Value>)> {
+        Some((SKIP_IDS, vec![qualified(table).into(), clip(column).into(), id.into()]))
+    }
+
+    fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
+        handwritten::condition(sql, arguments)
+    }
+}

@@ -1,0 +1,110 @@
+//! Recognizes the errors of the server by their codes.
+
+use doudou_schema::declared::IndexKind;
+use doudou_schema::postgres::names::{Key, clip, key_named};
+use sqlx::postgres::PgDatabaseError;
+
+use crate::driver::errors::{self, duplicate, lost, missing};
+use crate::driver::{Damage, Failure};
+use crate::error::Error;
+use crate::sql::Builder;
+use crate::table::{PRIMARY, Shape};
+
+fn of_server(error: &sqlx::Error) -> Option<&PgDatabaseError> {
+    error.as_database_error()?.try_downcast_ref()
+}
+
+/// Returns whether a statement may have failed because its tables or types changed after it was
+/// prepared. An error within a procedure never counts, since that may have committed.
+pub(super) fn may_be_stale(error: &sqlx::Error) -> bool {
+    of_server(error).is_some_and(|error| {
+        let codes = ["0A000", "26000", "42703", "42704", "42804", "42883", "XX000"];
+        // The type of an argument may be gone.
+        let is_binding = error.routine() == Some("getTypeBinaryInputInfo");
+        is_binding || error.r#where().is_none() && codes.contains(&error.code())
+    })
+}
+
+pub(super) fn classify(
+    error: sqlx::Error,
+    shape: Option<&'static Shape>,
+    builder: &Builder,
+) -> Failure {
+    let refusal = match (&error, of_server(&error)) {
+        (sqlx::Error::InvalidArgument(message), _) => Error::invalid(message),
+        // A statement that commits, or that cannot run in a transaction.
+        (_, Some(error)) if matches!(error.code(), "25001" | "2D000") => Error::Unsupported(
+            format!("{}; run it outside `Db::transaction`, and without arguments", error.message()),
+        ),
+        _ => {
+            return errors::classify(error, |error| {
+                recognize(error.try_downcast_ref()?, shape, builder)
+            });
+        }
+    };
+    Failure { error: refusal, damage: Damage::Statement }
+}
+
+/// Messages never include the error's detail, which has the values of the row.
+fn recognize(
+    error: &PgDatabaseError,
+    shape: Option<&'static Shape>,
+    builder: &Builder,
+) -> Option<Error> {
+    let (code, message) = (error.code(), error.message());
+    Some(match (code.get(..2)?, code) {
+        (_, "23505") => {
+            let (owner, name) = declared_key(error, shape, builder).unzip();
+            let name = name.as_deref().or(error.constraint()).unwrap_or_default();
+            duplicate(owner, error.table().unwrap_or_default(), name)
+        }
+        (_, "23001" | "23503") => {
+            let name = declared_key(error, shape, builder).map(|(_, name)| name);
+            Error::ForeignKey { constraint: name.or(error.constraint().map(str::to_owned)) }
+        }
+        // A bad value, a violated constraint, a size limit, or a value for an `ALWAYS` column.
+        ("22" | "23" | "54", _) | (_, "428C9") => Error::invalid(message),
+        // Some types report a bad value as a syntax error, which has no position in the statement.
+        (_, "42601") if error.position().is_none() && shape.is_some() => Error::invalid(message),
+        (_, "3F000" | "42703" | "42P01") => missing(message),
+        (_, "42804" | "42883") if shape.is_some() => missing(message),
+        (_, "40001" | "40P01") => Error::Deadlock,
+        (_, "55P03") => Error::LockTimeout,
+        (_, "57014") => Error::Timeout,
+        (_, "25006") => Error::ReadOnly,
+        ("08" | "57", _) | (_, "25P03" | "25P04") => lost(message),
+        _ => return None,
+    })
+}
+
+/// Returns the table of a violated key, and the name by which the data layer knows the key.
+fn declared_key(
+    error: &PgDatabaseError,
+    statement: Option<&'static Shape>,
+    builder: &Builder,
+) -> Option<(&'static Shape, String)> {
+    let is_named = |shape: &Shape| {
+        let namespace = shape.table().namespace.as_deref();
+        shape.table().partition_of.is_none()
+            && error.table() == Some(clip(&builder.table(shape)))
+            && namespace.is_none_or(|namespace| error.schema() == Some(namespace))
+    };
+    // The error of a partition has the names of the partition. That of a trigger has a context.
+    let partitioned = statement.filter(|_| error.r#where().is_none());
+    let named = statement.filter(|shape| is_named(shape)).or_else(|| builder.find_table(is_named));
+    let shape = named.or(partitioned)?;
+    let table = (shape.define)(&builder.prefix);
+    let name = match key_named(&table, error.constraint()?) {
+        Some(Key::Index(index)) if index.kind == IndexKind::Primary => PRIMARY,
+        Some(Key::Index(index)) => &index.name,
+        Some(Key::Foreign(key)) => &key.name,
+        // An index under another name is known by its columns: `Key (a, "B")=(1, 2) …`.
+        _ if error.code() == "23505" => {
+            let columns = error.detail()?.split_once(")=(")?.0.split_once('(')?.1.replace('"', "");
+            let mut unique = shape.indexes().filter(|index| index.kind <= IndexKind::Unique);
+            &unique.find(|index| index.columns().eq(columns.split(", ")))?.name
+        }
+        _ => return None,
+    };
+    Some((shape, name.to_owned()))
+}

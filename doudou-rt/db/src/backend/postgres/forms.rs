@@ -1,0 +1,157 @@
+//! The types of columns, the encoding of their values, and the views of unusual columns.
+
+use doudou_schema::declared::{self, DefaultValue};
+use doudou_schema::postgres::types::{Spelling, column_type, rust_type};
+use sea_query::Value;
+
+use crate::sql::{Form, Purpose, clock_text, date_text};
+use crate::table::{Column, Definition, Initial, Type};
+use crate::value::{Bound, FieldKind};
+
+/// Arrays and addresses count as native: the server checks and compares them as their fields do.
+pub(super) fn definition(table: &declared::Table, column: &declared::Column) -> Definition {
+    use declared::Type as Holds;
+    let chosen = column_type(table, column);
+    let Spelling { name, arguments, is_array, .. } = Spelling::of(&chosen.sql);
+    let size = arguments.first().and_then(|it| it.parse::<u32>().ok());
+    let digits = size.map_or(6, |digits| digits.min(6) as u8);
+    let ty = match (rust_type(&chosen.sql), chosen.enumeration) {
+        (_, Some((_, labels))) if !is_array => Type::Enum(labels),
+        (Holds::Bool, _) => Type::Bool,
+        (Holds::Int { bits, .. }, _) => {
+            let limit = 1_i128 << (bits - 1);
+            let min = chosen.least.map_or(-limit, Into::into);
+            Type::Integer { min, max: chosen.greatest.map_or(limit - 1, Into::into) }
+        }
+        (Holds::Float, _) => Type::Float { is_single: true },
+        (Holds::Double, _) => Type::DOUBLE,
+        (Holds::Decimal | Holds::BigDecimal, _) => {
+            let scale = arguments.get(1).map_or(Some(0), |scale| scale.parse().ok());
+            let sizes = size.and_then(|precision| u8::try_from(precision).ok()).zip(scale);
+            sizes.map_or(Type::Numeric, |(precision, scale)| Type::Decimal { precision, scale })
+        }
+        (Holds::Text, _) => match &*name {
+            "char" | "character" => Type::Text { length: size.or(Some(1)), is_fixed: true },
+            _ => Type::Text { length: size, is_fixed: name == "bpchar" },
+        },
+        (Holds::Bytes, _) => Type::BYTES,
+        (Holds::Uuid, _) => Type::Uuid,
+        (Holds::Json, _) => Type::Json,
+        (Holds::Date, _) => Type::Date,
+        (Holds::Time | Holds::Duration, _) => Type::Time(digits),
+        (Holds::DateTime, _) => Type::DateTime { digits, is_utc: false },
+        (Holds::Instant, _) => Type::DateTime { digits, is_utc: true },
+        _ => Type::Native,
+    };
+    let literal = match &column.default {
+        Some(DefaultValue::Number(number)) => Some(number.clone()),
+        Some(DefaultValue::Sql(sql)) if ty.is_string() && ty != Type::BYTES => {
+            let text = sql.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+            text.filter(|text| !text.contains('\'')).map(str::to_owned)
+        }
+        _ => None,
+    };
+    Definition {
+        ty,
+        is_nullable: column.nullable,
+        is_auto: column.auto.is_some() || chosen.is_serial,
+        is_generated: column.generated.is_some(),
+        is_touched: column.on_update.is_some(),
+        is_bits: false,
+        is_unchecked: false,
+        default: column.has_default().then(|| literal.map_or(Initial::Computed, Initial::Literal)),
+    }
+}
+
+pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+    let time = |time| match date_text(time, 'T', &Type::Date) {
+        (date, false) if ty == Some(&Type::Date) => date,
+        _ if ty.is_some_and(Type::is_string) => date_text(time, 'T', &Type::MICROSECONDS).0,
+        _ => date_text(time, 'T', &Type::MICROSECONDS).0 + "Z",
+    };
+    Ok(match (value, ty) {
+        (Bound::Null | Bound::Invalid(_), _) => Value::String(None),
+        (Bound::Integer(flag @ (0 | 1)), Some(Type::Bool)) => (flag == 1).into(),
+        (Bound::Integer(number), _) => match (i64::try_from(number), ty) {
+            (Ok(number), _) => number.into(),
+            (_, Some(Type::Integer { .. })) if purpose == Purpose::Store => {
+                return Err("PostgreSQL's largest integer is 9223372036854775807".into());
+            }
+            _ => number.to_string().into(),
+        },
+        (Bound::Float(number), _) => number.into(),
+        (Bound::Text(text), _) if text.contains('\0') => {
+            return Err("PostgreSQL's text cannot hold a NUL character".into());
+        }
+        // The server would cut spaces that exceed the length, and names no column in its error.
+        (Bound::Text(text), Some(&Type::Text { length: Some(length), is_fixed }))
+            if purpose == Purpose::Store
+                && text.trim_end_matches(|c| is_fixed && c == ' ').chars().count()
+                    > length as usize =>
+        {
+            return Err(format!("it is longer than {length} characters"));
+        }
+        (Bound::Text(text), Some(Type::Text { is_fixed: true, .. })) => {
+            text.trim_end_matches(' ').into()
+        }
+        (Bound::Text(text) | Bound::Decimal(text), _) => text.into(),
+        (Bound::Bytes(bytes), _) => bytes.into(),
+        (Bound::Uuid(uuid), _) => uuid.to_string().into(),
+        (Bound::Date(date), _) => date_text(date.into(), 'T', &Type::Date).0.into(),
+        (Bound::DateTime(at) | Bound::Timestamp(at), _) => time(at).into(),
+        (Bound::Time(micros), _) => clock_text(micros).into(),
+    })
+}
+
+pub(super) fn form(column: &Column) -> Form {
+    use FieldKind::{Bool, Bytes, Char, Date, DateTime, Decimal, Double, Integer, Other, Single};
+    let (ty, plain) = (&column.ty, Form::plain(column.ty.clone()));
+    let text = match ty {
+        Type::Binary { .. } => "convert_from(?, 'UTF8')",
+        _ if ty.is_string() => "CAST(? AS text)",
+        _ => "?",
+    };
+    let cast = |to| format!("CAST({text} AS {to})");
+    let is_number = matches!(
+        ty,
+        Type::Integer { .. } | Type::Decimal { .. } | Type::Numeric | Type::Float { .. }
+    );
+    match column.field.kind {
+        // The server reads and writes the text.
+        FieldKind::Text | Char if !ty.is_string() && !is_number => {
+            Form { read: Some("CAST(? AS text)"), ..Form::plain(Type::Native) }
+        }
+        Bool if *ty == Type::Native => Form::plain(Type::Bool),
+        _ if *ty == Type::Native => plain,
+        kind if matches!(ty, Type::Time(_)) && !matches!(kind, FieldKind::Time | Other) => {
+            Form { refusal: Some("a `time` needs a `NaiveTime` or a `TimeDelta`"), ..plain }
+        }
+        // The cast costs nothing on `jsonb`, whose indexes still serve.
+        _ if column.is_json() && *ty == Type::Json => plain.viewed("CAST(? AS jsonb)", Type::TEXT),
+        _ if column.is_json() && ty.is_string() => plain.viewed(cast("jsonb"), Type::TEXT),
+        Bool if ty.is_string() => {
+            plain.viewed(format!("({} <> 0)", cast("numeric")), Type::INTEGER)
+        }
+        Bool if is_number && !column.is_indexed => plain.flag(),
+        Single if (is_number || ty.is_string()) && *ty != (Type::Float { is_single: true }) => {
+            plain.viewed(cast("real"), Type::DOUBLE)
+        }
+        Double if ty.is_string() => plain.viewed(cast("float8"), Type::DOUBLE),
+        Integer { .. } | Decimal(_) | FieldKind::Time if ty.is_string() => {
+            plain.viewed(cast("numeric"), Type::DIGITS)
+        }
+        Date if ty.is_string() || matches!(ty, Type::DateTime { .. }) => {
+            plain.viewed(cast("date"), Type::Date)
+        }
+        DateTime if ty.is_string() => plain.viewed(cast("timestamp"), Type::MICROSECONDS),
+        // An enum would refuse to be compared with a text that is none of its labels.
+        FieldKind::Text | Char | Bytes | FieldKind::Uuid if matches!(ty, Type::Enum(_)) => {
+            plain.viewed(EXACT_TEXT, Type::TEXT)
+        }
+        _ if *ty == Type::Json => plain.viewed(EXACT_TEXT, Type::TEXT),
+        _ => plain,
+    }
+}
+
+/// A value as a text that sorts by its bytes.
+pub(super) const EXACT_TEXT: &str = "(CAST(? AS text) COLLATE \"C\")";

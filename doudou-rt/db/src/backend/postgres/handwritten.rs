@@ -1,0 +1,164 @@
+//! Runs handwritten SQL, and keeps it from beginning or ending a transaction.
+//!
+//! Its first words tell: the server takes one statement per call, and refuses a commit in a
+//! procedure that is called inside a transaction.
+
+use sea_query::{Expr, Value};
+use sqlx::{AssertSqlSafe, SqlSafeStr as _};
+
+use super::dialect::CAPABILITIES;
+use super::forms::encode;
+use super::link::{PostgresLink, Request};
+use crate::driver::{Failure, Outcome, Script};
+use crate::error::{Error, Result};
+use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
+use crate::sql::{Effect, Purpose, coerce, fill};
+use crate::table::Type;
+use crate::value::Bound;
+
+const PLAIN: Syntax = Syntax {
+    backslash_escapes: false,
+    has_hash_comments: false,
+    has_brackets: false,
+    has_dollar_quotes: true,
+    marks: Marks::Plain,
+};
+pub(super) const NUMBERED: Syntax = Syntax { marks: Marks::Numbered, ..PLAIN };
+
+const CONTROL: &str = "BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE";
+
+/// Returns the placeholders of a statement, each with the position of its argument.
+fn marks(sql: &str, syntax: Syntax) -> impl Iterator<Item = (Token<'_>, usize)> {
+    let marks = tokens::with_comments(sql, syntax).filter(|token| token.kind == Kind::Mark);
+    marks.enumerate().map(|(count, mark)| match mark.text[1..].parse::<usize>() {
+        Ok(number) => (mark, number.wrapping_sub(1)),
+        Err(_) => (mark, count),
+    })
+}
+
+/// Replaces each placeholder, given its text and the position of its argument, and each `??`.
+pub(super) fn replace_marks(
+    sql: &str,
+    syntax: Syntax,
+    replace: impl Fn(&str, usize) -> String,
+) -> String {
+    let (mut text, mut end) = (String::with_capacity(sql.len()), 0);
+    let mut positions = marks(sql, syntax).map(|(_, at)| at);
+    for token in tokens::with_comments(sql, syntax) {
+        let replacement = match token.kind {
+            Kind::Mark => replace(token.text, positions.next().unwrap_or_default()),
+            Kind::Escaped => "?".to_owned(),
+            _ => continue,
+        };
+        text.extend([&sql[end..token.start], &replacement]);
+        end = token.range().end;
+    }
+    text + &sql[end..]
+}
+
+/// Returns the type of an argument, unless its Rust type may be stored in several kinds of column.
+fn type_of(value: &Bound) -> Option<&'static str> {
+    Some(match value {
+        Bound::Float(_) => "float8",
+        Bound::Decimal(_) => "numeric",
+        Bound::Bytes(_) => "bytea",
+        Bound::Date(_) => "date",
+        Bound::DateTime(_) => "timestamp",
+        Bound::Timestamp(_) => "timestamptz",
+        Bound::Time(_) => "interval",
+        Bound::Uuid(_) => "uuid",
+        _ => return None,
+    })
+}
+
+/// Returns the syntax under which a statement has the given arguments, and their encoded values.
+fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
+    tokens::refuse_nul(sql)?;
+    let syntax = if marks(sql, NUMBERED).next().is_some() { NUMBERED } else { PLAIN };
+    let count = marks(sql, syntax).map(|(_, at)| at.saturating_add(1)).max().unwrap_or(0);
+    // `$1` is also a parameter of a function that the statement creates.
+    let is_definition = || arguments.is_empty() && is_at(&tokens::split(sql, syntax), 0, "CREATE");
+    if count != arguments.len() && !(syntax.marks == Marks::Numbered && is_definition()) {
+        let error = tokens::wrong_count(sql, count, arguments.len());
+        return Err(Error::Unsupported(format!("{error}; write `??` for the operator `?`")));
+    }
+    let encode = |value: &Bound| {
+        coerce(value.clone(), Some(&Type::Native), Purpose::Store)
+            .and_then(|value| encode(value, Some(&Type::Native), Purpose::Store))
+            .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
+    };
+    Ok((syntax, arguments.iter().map(encode).collect::<Result<_>>()?))
+}
+
+pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
+    let (syntax, values) = bind(sql, arguments)?;
+    let operand = |(_, at): (_, usize)| {
+        let value = Expr::Value(values.get(at)?.clone());
+        Some(
+            type_of(&arguments[at])
+                .into_iter()
+                .fold(value, |it, ty| fill(&format!("(?::{ty})"), it)),
+        )
+    };
+    tokens::condition(sql, syntax, marks(sql, syntax).filter_map(operand))
+}
+
+/// Returns the error for a statement that must not run on this connection now.
+fn refusal(link: &PostgresLink, sql: &str, tokens: &[Token<'_>]) -> Option<Error> {
+    let is = |at, list| is_at(tokens, at, list);
+    let is_control = is(0, CONTROL) || is(0, "PREPARE") && is(1, "TRANSACTION");
+    let changes_session =
+        is(0, "RESET LISTEN PREPARE") || is(0, "SET") && !is(1, "LOCAL TRANSACTION CONSTRAINTS");
+    if link.is_in_transaction() && is_control && !tokens::is_own_savepoint(tokens) {
+        Some(tokens::would_end_transaction(sql))
+    } else if is(0, "BEGIN START") {
+        Some(tokens::left_transaction_open(sql))
+    } else if changes_session && link.is_pooled {
+        Some(Error::Unsupported(format!(
+            "`{sql:.200}` would change a session that the pooler shares with other clients; use \
+             `SET LOCAL` inside `Db::transaction`"
+        )))
+    } else {
+        None
+    }
+}
+
+pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outcome, Failure> {
+    let Script { text, arguments, fetch } = script;
+    let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
+    CAPABILITIES.check_size(&text, &values).map_err(Failure::refused)?;
+    let mut tokens = tokens::split(&text, syntax);
+    // The server ignores empty statements.
+    tokens.drain(..tokens.iter().take_while(|token| token.is(";")).count());
+    while tokens.pop_if(|last| last.is(";")).is_some() {}
+    let ends = tokens.first().zip(tokens.last());
+    let sql = ends.map_or("", |(first, last)| &text[first.start..last.range().end]);
+    if let Some(error) = refusal(link, sql, &tokens) {
+        return Err(Failure::refused(error));
+    }
+    let numbered = replace_marks(sql, syntax, |mark, at| match arguments.get(at).map(type_of) {
+        Some(Some(ty)) => format!("(${}::{ty})", at + 1),
+        Some(None) => format!("(${})", at + 1),
+        None => mark.to_owned(),
+    });
+    let request = Request {
+        // The simple protocol would accept several statements, and answers in text.
+        is_simple: values.is_empty() && !fetch && !sql.contains(';'),
+        text: AssertSqlSafe(numbered).into_sql_str(),
+        values,
+        fetch,
+        effect: Effect::Lasting,
+        shape: None,
+        conflict: None,
+    };
+    let is = |at, list| is_at(&tokens, at, list);
+    let outcome = if link.is_in_transaction() && is(0, "SET") && is(1, "TRANSACTION") {
+        link.perform_unguarded(&request).await?
+    } else {
+        link.perform(&request).await?
+    };
+    if is(0, "SAVEPOINT ROLLBACK") {
+        link.cover_savepoint().await?;
+    }
+    Ok(Outcome { has_star: tokens::has_star(&tokens), ..outcome })
+}

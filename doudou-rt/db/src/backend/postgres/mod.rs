@@ -1,0 +1,44 @@
+//! PostgreSQL.
+
+mod admin;
+mod casts;
+mod dialect;
+mod errors;
+mod forms;
+mod handwritten;
+mod link;
+mod rows;
+mod server;
+mod syntax;
+mod wire;
+
+use std::sync::Arc;
+
+use doudou_schema::postgres::connect;
+use sqlx::Connection as _;
+
+use self::dialect::PostgresDialect;
+use self::server::Server;
+use crate::driver::Pool;
+use crate::driver::remote::Remote;
+use crate::error::{Error, Result};
+use crate::options::Options;
+use crate::sql::Builder;
+
+pub(super) fn offline_builder() -> Arc<Builder> {
+    Builder::new(PostgresDialect, "")
+}
+
+/// Opens a pool. A first connection shows whether the server is reachable, and its role.
+pub(super) async fn open(target: &connect::Options, options: &Options) -> Result<Arc<Pool>> {
+    let first =
+        connect::open(target).await.map_err(|error| Error::Connection(error.to_string()))?;
+    for warning in &first.warnings {
+        doudou_text::log!(WARN, "{warning}");
+    }
+    let _ = first.connection.close().await;
+    let builder = Builder::new(PostgresDialect, &options.prefix);
+    let remote = Remote::new(target.to_string(), builder, !first.is_read_only);
+    let server = Server::new(remote, target.clone(), first.is_pooled);
+    Ok(Pool::new(Box::new(Arc::new(server)), options.pool_size, options))
+}

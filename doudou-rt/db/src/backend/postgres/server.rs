@@ -1,0 +1,106 @@
+//! Opens the connections of a pool, and kills the sessions of those that were given up.
+//!
+//! Each statement here is a single message without arguments, which is safe behind a pooler.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use doudou_schema::postgres::connect::{self, Opened, Outlook};
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
+
+use super::link::PostgresLink;
+use crate::driver::remote::{self, Refusal, Remote, Tenure};
+
+pub(super) struct Server {
+    pub(super) remote: Remote,
+    target: connect::Options,
+    /// Whether the last login met a pooler.
+    expects_pooler: AtomicBool,
+}
+
+/// A process of the server, with the start of its session or transaction in microseconds. Another
+/// server or a later client may have the same process number, but not that time.
+pub(super) struct Identity {
+    process: i32,
+    start: i64,
+}
+
+fn microseconds(time: &str) -> String {
+    format!("(extract(epoch FROM {time}) * 1000000)::int8")
+}
+
+async fn identify(link: &mut PgConnection, sql: String) -> sqlx::Result<Option<Identity>> {
+    let row = link.fetch_all(AssertSqlSafe(sql)).await?.pop();
+    Ok(row.and_then(|row| {
+        Some(Identity { process: row.try_get(0).ok()?, start: row.try_get(1).ok()? })
+    }))
+}
+
+/// Runs statements that begin a transaction, and identifies that.
+pub(super) async fn begin_and_identify(
+    link: &mut PgConnection,
+    begin: &str,
+) -> sqlx::Result<Option<Identity>> {
+    identify(link, format!("{begin}; SELECT pg_backend_pid(), {}", microseconds("now()"))).await
+}
+
+pub(super) async fn is_read_only(link: &mut PgConnection) -> sqlx::Result<bool> {
+    link.fetch_one("SELECT current_setting('transaction_read_only')::bool").await?.try_get(0)
+}
+
+impl Server {
+    pub(super) fn new(remote: Remote, target: connect::Options, is_pooled: bool) -> Self {
+        Self { remote, target, expects_pooler: is_pooled.into() }
+    }
+
+    /// Opens a connection. One that leads to a pooler gives its statements no names.
+    async fn open(&self) -> Result<Opened, Refusal> {
+        loop {
+            let (mut target, is_expected) =
+                (self.target.clone(), self.expects_pooler.load(Ordering::Relaxed));
+            if is_expected {
+                target.statement_cache_capacity = 0;
+            }
+            let opened = connect::attempt(&target).await.map_err(|(message, outlook)| Refusal {
+                message,
+                is_full: outlook == Outlook::Full,
+                may_pass: outlook != Outlook::Lasting,
+            })?;
+            self.expects_pooler.store(opened.is_pooled, Ordering::Relaxed);
+            if is_expected || !opened.is_pooled {
+                return Ok(opened);
+            }
+        }
+    }
+}
+
+impl remote::Server for Server {
+    type Link = PostgresLink;
+    type Identity = Identity;
+
+    fn remote(&self) -> &Remote {
+        &self.remote
+    }
+
+    async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<PostgresLink, Refusal> {
+        let Opened { mut connection, is_pooled, is_read_only, .. } = self.open().await?;
+        self.remote.note_role(is_read_only);
+        let mut identity = None;
+        if !is_pooled {
+            let start = microseconds("backend_start");
+            let sql = format!("SELECT pid, {start} FROM pg_stat_get_activity(pg_backend_pid())");
+            identity = identify(&mut connection, sql).await.unwrap_or(None);
+        }
+        Ok(PostgresLink::new(connection, Arc::clone(self), tenure, (is_pooled, identity)))
+    }
+
+    async fn kill(link: &mut PostgresLink, session: &Identity) -> sqlx::Result<bool> {
+        let Identity { process, start } = session;
+        let [login, begin] = ["backend_start", "xact_start"].map(microseconds);
+        let sql = format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity({process}) \
+             WHERE {start} IN ({login}, {begin})"
+        );
+        Ok(!link.inner.fetch_all(AssertSqlSafe(sql)).await?.is_empty())
+    }
+}

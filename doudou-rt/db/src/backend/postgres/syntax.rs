@@ -1,0 +1,65 @@
+//! Writes sea-query's statements for PostgreSQL.
+//!
+//! sea-query's own builder expects `$1` in templates. This one reads the `?` that all dialects
+//! share, and leaves the numbering to the writer.
+
+use sea_query::{
+    BinOper, EscapeBuilder, ExplainStatement, Expr, Oper, OperLeftAssocDecider, OrderExpr,
+    PrecedenceDecider, QueryBuilder, Quote, QuotedBuilder, SelectInto, SqlWriter,
+    SubQueryStatement, TableRefBuilder, Value,
+};
+
+pub(super) struct Syntax;
+
+impl QueryBuilder for Syntax {
+    fn prepare_value(&self, value: Value, sql: &mut impl SqlWriter) {
+        sql.push_param(value, self);
+    }
+
+    /// The dialect writes the direction together with the place of `NULL`.
+    fn prepare_order(&self, _: &OrderExpr, _: &mut impl SqlWriter) {}
+
+    fn prepare_query_statement(&self, query: &SubQueryStatement, sql: &mut impl SqlWriter) {
+        match query {
+            SubQueryStatement::SelectStatement(query) => self.prepare_select_statement(query, sql),
+            _ => unreachable!("the data layer nests only queries"),
+        }
+    }
+
+    fn prepare_select_into(&self, _: &SelectInto, _: &mut impl SqlWriter) {
+        unreachable!("the data layer builds no `SELECT INTO`");
+    }
+
+    fn prepare_explain_statement(&self, _: &ExplainStatement, _: &mut impl SqlWriter) {
+        unreachable!("the data layer builds no `EXPLAIN`");
+    }
+}
+
+impl QuotedBuilder for Syntax {
+    fn quote(&self) -> Quote {
+        Quote::new(b'"')
+    }
+}
+
+impl EscapeBuilder for Syntax {}
+
+impl TableRefBuilder for Syntax {}
+
+impl PrecedenceDecider for Syntax {
+    fn inner_expr_well_known_greater_precedence(&self, inner: &Expr, outer: &Oper) -> bool {
+        match inner {
+            Expr::Binary(_, operator, _) => {
+                let is_logical = |it: &BinOper| matches!(it, BinOper::And | BinOper::Or);
+                !is_logical(operator) && matches!(outer, Oper::BinOper(it) if is_logical(it))
+            }
+            Expr::Unary(..) | Expr::Custom(_) | Expr::CustomWithExpr(..) => false,
+            _ => true,
+        }
+    }
+}
+
+impl OperLeftAssocDecider for Syntax {
+    fn well_known_left_associative(&self, operator: &BinOper) -> bool {
+        matches!(operator, BinOper::And | BinOper::Or)
+    }
+}

@@ -1,0 +1,109 @@
+//! Converts between arrays and the JSON in which the data layer holds a `Vec`.
+//!
+//! An array is the number of its dimensions, a flag for `NULL`, and the type of its elements. The
+//! length and the first index of each dimension follow, and then each element with its length.
+
+use serde_json::Value as Json;
+use sqlx::postgres::PgTypeInfo;
+
+use super::{Decoded, Wire, encode};
+use crate::value::{Cell, Content, to_hex};
+
+const MALFORMED: &str = "the server sent a malformed array";
+
+/// Returns `None` unless the text is a JSON array that the type can hold.
+pub(super) fn encode(text: &str, element: &PgTypeInfo, out: &mut Vec<u8>) -> Option<()> {
+    let wire = Wire::of(element)?;
+    let holds_documents = matches!(wire, Wire::Json | Wire::Jsonb);
+    let mut items: Vec<Json> = serde_json::from_str(text).ok()?;
+    let mut lengths = vec![items.len()];
+    while let Some(length) = items.first().and_then(Json::as_array).map(Vec::len)
+        && !holds_documents
+    {
+        let row = |item| match item {
+            Json::Array(row) if row.len() == length && length > 0 => Some(row),
+            _ => None,
+        };
+        items = items.into_iter().map(row).collect::<Option<Vec<_>>>()?.concat();
+        lengths.push(length);
+    }
+    let word = |number: usize| i32::try_from(number).ok().map(i32::to_be_bytes);
+    out.extend([word(lengths.len())?, word(0)?, element.oid()?.0.to_be_bytes()].as_flattened());
+    for length in lengths {
+        out.extend([word(length)?, word(1)?].as_flattened());
+    }
+    for item in items {
+        let start = out.len();
+        out.extend((-1_i32).to_be_bytes());
+        match item {
+            Json::Null => continue,
+            _ if holds_documents => encode::text(&item.to_string(), wire, out),
+            Json::Bool(flag) => encode::integer(flag.into(), wire, out),
+            Json::Number(number) => match number.as_i64() {
+                Some(number) => encode::integer(number, wire, out),
+                None => encode::text(&number.to_string(), wire, out),
+            },
+            Json::String(text) => encode::text(&text, wire, out),
+            Json::Array(_) | Json::Object(_) => None,
+        }?;
+        let length = word(out.len() - start - 4)?;
+        out[start..start + 4].copy_from_slice(&length);
+    }
+    Some(())
+}
+
+pub(super) fn decode(mut bytes: &[u8], element: &PgTypeInfo) -> Result<String, &'static str> {
+    let wire = Wire::of(element).ok_or(MALFORMED)?;
+    let [dimensions, _, _] = words(&mut bytes)?;
+    let lengths = (0..dimensions).map(|_| words(&mut bytes).map(|[length, _]| length));
+    let (lengths, mut text) = (lengths.collect::<Result<Vec<_>, _>>()?, String::new());
+    write_rows(&mut bytes, if lengths.is_empty() { &[0] } else { &lengths }, wire, &mut text)?;
+    Ok(text)
+}
+
+fn words<const N: usize>(bytes: &mut &[u8]) -> Result<[i32; N], &'static str> {
+    let words = bytes.split_off(..N * 4).ok_or(MALFORMED)?.as_chunks().0;
+    Ok(std::array::from_fn(|at| i32::from_be_bytes(words[at])))
+}
+
+fn write_rows(
+    bytes: &mut &[u8],
+    lengths: &[i32],
+    wire: Wire<'_>,
+    text: &mut String,
+) -> Result<(), &'static str> {
+    let Some((length, inner)) = lengths.split_first() else {
+        let [length] = words(bytes)?;
+        *text += &match usize::try_from(length) {
+            Ok(length) => to_json(bytes.split_off(..length).ok_or(MALFORMED)?, wire)?,
+            Err(_) => "null".to_owned(),
+        };
+        return Ok(());
+    };
+    text.push('[');
+    for at in 0..*length {
+        text.extend((at > 0).then_some(','));
+        write_rows(bytes, inner, wire, text)?;
+    }
+    text.push(']');
+    Ok(())
+}
+
+fn to_json(bytes: &[u8], wire: Wire<'_>) -> Result<String, &'static str> {
+    let content = match (super::decode(bytes, wire)?, wire) {
+        (Decoded::Text(rows), Wire::Array(_)) => return Ok(rows),
+        (Decoded::Text(text), _) => return Ok(Json::from(text).to_string()),
+        (_, Wire::Bytea) => return Ok(Json::from(to_hex(bytes)).to_string()),
+        (Decoded::Content(content), _) => content,
+    };
+    let text = || Cell(content).string().map_err(|_| MALFORMED);
+    Ok(match (content, wire) {
+        (_, Wire::Json | Wire::Jsonb) => return Ok(text()?.into_owned()),
+        (Content::Signed(flag), Wire::Bool) => Json::from(flag != 0),
+        (Content::Signed(number), _) => number.into(),
+        (Content::Float(number), _) if number.is_finite() => number.into(),
+        (Content::DateTime(time), _) => format!("{time:?}").into(),
+        _ => text()?.into(),
+    }
+    .to_string())
+}

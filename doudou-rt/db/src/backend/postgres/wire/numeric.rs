@@ -1,0 +1,78 @@
+//! The binary form of `numeric`: four numbers of 16 bits, then digits in base 10,000.
+//!
+//! The four are the number of digits, the power of the first digit, the sign and the scale.
+
+use std::fmt::Write as _;
+
+const NEGATIVE: u16 = 0x4000;
+
+/// Returns `None` unless the text is a number in plain notation.
+pub(super) fn encode(text: &str, out: &mut Vec<u8>) -> Option<()> {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let all = || whole.bytes().chain(fraction.bytes());
+    if whole.is_empty() || !all().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let (before, after) = (whole.len().div_ceil(4), fraction.len().div_ceil(4));
+    let count = i16::try_from(before + after).ok()?;
+    out.extend(count.to_be_bytes());
+    out.extend((i16::try_from(before).ok()? - 1).to_be_bytes());
+    out.extend(if text.starts_with('-') { NEGATIVE } else { 0 }.to_be_bytes());
+    out.extend(i16::try_from(fraction.len()).ok()?.to_be_bytes());
+    let mut padded = std::iter::repeat_n(b'0', before * 4 - whole.len()).chain(all());
+    for _ in 0..count {
+        let mut next = || u16::from(padded.next().map_or(0, |digit| digit - b'0'));
+        out.extend((0..4).fold(0, |group, _| group * 10 + next()).to_be_bytes());
+    }
+    Some(())
+}
+
+pub(super) fn decode(bytes: &[u8]) -> Option<String> {
+    let ([_, weight, sign, scale], digits) = bytes.as_chunks::<2>().0.split_first_chunk()?;
+    let (weight, scale) = (i32::from(i16::from_be_bytes(*weight)), u16::from_be_bytes(*scale));
+    let mut text = String::from(match u16::from_be_bytes(*sign) {
+        0 => "",
+        NEGATIVE => "-",
+        0xD000 => return Some("Infinity".into()),
+        0xF000 => return Some("-Infinity".into()),
+        _ => return Some("NaN".into()),
+    });
+    let digit = |power: i32| {
+        let found = usize::try_from(weight - power).ok().and_then(|at| digits.get(at));
+        found.map_or(0, |digit| u16::from_be_bytes(*digit))
+    };
+    write!(text, "{}", digit(weight.max(0))).ok()?;
+    (0..weight).rev().try_for_each(|power| write!(text, "{:04}", digit(power))).ok()?;
+    if scale > 0 {
+        text.push('.');
+        let length = text.len() + usize::from(scale);
+        let mut places = 1..=i32::from(scale.div_ceil(4));
+        places.try_for_each(|place| write!(text, "{:04}", digit(-place))).ok()?;
+        text.truncate(length);
+    }
+    Some(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The bytes are the results of `numeric_send`.
+    #[test]
+    fn numbers_have_the_form_of_the_server() {
+        for (text, groups) in [
+            ("-12345.60", &[3, 1, 0x4000, 2, 1, 2345, 6000][..]),
+            ("0.00000001", &[1, 0xFFFE, 0, 8, 1]),
+            ("100000000", &[1, 2, 0, 0, 1]),
+            ("0", &[0, 0, 0, 0]),
+        ] {
+            let sent: Vec<u8> = groups.iter().flat_map(|group: &u16| group.to_be_bytes()).collect();
+            assert_eq!(decode(&sent).as_deref(), Some(text));
+        }
+        let mut encoded = Vec::new();
+        encode("-12345.60", &mut encoded).unwrap();
+        assert_eq!(encoded, [0, 3, 0, 1, 0x40, 0, 0, 2, 0, 1, 9, 41, 23, 112]);
+        assert_eq!(["1e3", ".5", "", "NaN"].map(|text| encode(text, &mut encoded)), [None; 4]);
+    }
+}

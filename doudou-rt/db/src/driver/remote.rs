@@ -1,0 +1,254 @@
+//! The behaviour that all database servers share: logging in, failovers, and stopping a session.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures_util::future::BoxFuture;
+use tokio::time::{sleep, timeout};
+
+use super::link::{Failure, Link, Source};
+use crate::error::{Error, Result};
+use crate::sql::Builder;
+
+/// A connection that was idle for this long is tested before use.
+const TEST_AFTER: Duration = Duration::from_millis(500);
+/// The time that the server has to answer that test, or to accept a goodbye.
+const TEST_LIMIT: Duration = Duration::from_secs(1);
+const MAX_IDLE: Duration = Duration::from_mins(10);
+const MAX_AGE: Duration = Duration::from_mins(30);
+/// The shortest time between two retirements, so that writes to a replica cannot empty the pool
+/// all the time.
+const RETIRE_PAUSE: Duration = Duration::from_secs(1);
+/// The pause that lets a short statement end by itself, and between two looks at a session.
+const STOP_PAUSE: Duration = Duration::from_millis(10);
+/// The time after which a server that does not stop a session is taken for lost.
+const STOP_LIMIT: Duration = Duration::from_secs(3);
+
+/// A database server. It is a [`Source`] in an `Arc`.
+pub(crate) trait Server: Send + Sync + 'static {
+    type Link: Link;
+    /// Identifies a session, also among those of other servers.
+    type Identity: Send + Sync;
+
+    fn remote(&self) -> &Remote;
+
+    /// Makes one attempt to open a connection.
+    fn log_in(
+        self: &Arc<Self>,
+        tenure: Tenure,
+    ) -> impl Future<Output = Result<Self::Link, Refusal>> + Send;
+
+    /// Returns whether another session still exists, and then tells it to end.
+    fn kill(
+        link: &mut Self::Link,
+        session: &Self::Identity,
+    ) -> impl Future<Output = sqlx::Result<bool>> + Send;
+}
+
+/// A failed login.
+pub(crate) struct Refusal {
+    pub(crate) message: String,
+    /// Whether the server or the account has too many connections.
+    pub(crate) is_full: bool,
+    /// Whether a later login may succeed.
+    pub(crate) may_pass: bool,
+}
+
+/// The state of a server that its connections share.
+pub(crate) struct Remote {
+    /// The account and the address, for messages.
+    name: String,
+    pub(crate) builder: Arc<Builder>,
+    /// Connections of earlier generations may lead to a former primary.
+    generation: AtomicU64,
+    retired_at: Mutex<Option<Instant>>,
+    /// Whether the server ever accepted writes. If not, it is taken for a replica by design.
+    was_writable: AtomicBool,
+    /// Lets one replacement connect at a time. Holds the time at which the server was last lost.
+    stopping: tokio::sync::Mutex<Option<Instant>>,
+}
+
+/// The state of a connection that decides how long the pool keeps it.
+pub(crate) struct Tenure {
+    generation: u64,
+    opened: Instant,
+    /// Whether the session has a state that its next user must not get.
+    pub(crate) is_spoiled: bool,
+}
+
+impl Remote {
+    pub(crate) fn new(name: String, builder: Arc<Builder>, is_writable: bool) -> Self {
+        Self {
+            name,
+            builder,
+            generation: AtomicU64::new(0),
+            retired_at: Mutex::default(),
+            was_writable: is_writable.into(),
+            stopping: tokio::sync::Mutex::default(),
+        }
+    }
+
+    fn tenure(&self) -> Tenure {
+        let generation = self.generation.load(Ordering::Relaxed);
+        Tenure { generation, opened: Instant::now(), is_spoiled: false }
+    }
+
+    /// Keeps all open connections from being used again.
+    fn retire(&self) {
+        let mut last = self.retired_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.is_none_or(|last| last.elapsed() >= RETIRE_PAUSE) {
+            *last = Some(Instant::now());
+            self.generation.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Notes an error of a connection. After a failover, the address leads to the new primary while
+    /// the open connections do not, so these are retired.
+    pub(crate) fn note(&self, error: &Error, tenure: &mut Tenure) {
+        if matches!(error, Error::ReadOnly | Error::Connection(_)) {
+            tenure.is_spoiled = true;
+            self.retire();
+        }
+    }
+
+    /// Notes whether the server accepts writes. Returns whether it ever did before.
+    pub(crate) fn note_role(&self, is_read_only: bool) -> bool {
+        self.was_writable.fetch_or(!is_read_only, Ordering::Relaxed)
+    }
+
+    /// Fails if a server that accepted writes no longer does.
+    pub(crate) fn check_role(
+        &self,
+        is_read_only: bool,
+        tenure: &mut Tenure,
+    ) -> Result<(), Failure> {
+        if self.note_role(is_read_only) && is_read_only {
+            self.note(&Error::ReadOnly, tenure);
+            return Err(Failure::refused(Error::ReadOnly));
+        }
+        Ok(())
+    }
+
+    /// Implements [`Link::is_reusable`].
+    pub(crate) fn may_reuse(&self, tenure: &Tenure, idle: Duration) -> bool {
+        !tenure.is_spoiled
+            && tenure.generation == self.generation.load(Ordering::Relaxed)
+            && idle < MAX_IDLE
+            && tenure.opened.elapsed() < MAX_AGE
+    }
+
+    /// Implements [`Link::test`].
+    pub(crate) fn test<'a>(
+        &'a self,
+        connection: &'a mut impl sqlx::Connection,
+        idle: Duration,
+    ) -> Option<BoxFuture<'a, bool>> {
+        if idle < TEST_AFTER {
+            return None;
+        }
+        Some(Box::pin(async move {
+            let answer = timeout(TEST_LIMIT, connection.ping()).await;
+            if answer.is_err() {
+                // The other connections would each take as long to fail.
+                self.retire();
+            }
+            matches!(answer, Ok(Ok(())))
+        }))
+    }
+}
+
+impl<S: Server> Source for Arc<S> {
+    fn connect(&self, limit: Duration) -> BoxFuture<'_, Result<Box<dyn Link>>> {
+        Box::pin(async move {
+            let (remote, mut cause) = (self.remote(), format!("no answer within {limit:.0?}"));
+            let attempts = async {
+                let mut pause = Duration::from_millis(10);
+                loop {
+                    match self.log_in(remote.tenure()).await {
+                        Ok(link) => return Some(link),
+                        Err(refusal) => {
+                            cause = refusal.message;
+                            if !refusal.may_pass {
+                                return None;
+                            }
+                        }
+                    }
+                    sleep(pause).await;
+                    pause = Duration::from_millis(500).min(pause * 2);
+                }
+            };
+            match timeout(limit, attempts).await {
+                Ok(Some(link)) => Ok(Box::new(link) as _),
+                _ => Err(Error::Connection(format!("cannot connect to {}: {cause}", remote.name))),
+            }
+        })
+    }
+
+    fn builder(&self) -> Arc<Builder> {
+        Arc::clone(&self.remote().builder)
+    }
+
+    fn size(&self) -> Option<(usize, usize)> {
+        None
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+}
+
+/// Implements [`Link::close`].
+pub(crate) fn close(connection: impl sqlx::Connection + 'static) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let _ = timeout(TEST_LIMIT, connection.close()).await;
+    })
+}
+
+/// Implements [`Link::stop`] for a session whose socket was closed.
+///
+/// A session that waits for a lock does not notice that its client is gone. It would stay, and
+/// apply its statement later. So the connection that replaces it kills it first.
+pub(crate) async fn stop<S: Server>(server: Arc<S>, session: S::Identity) -> Option<Box<dyn Link>> {
+    let mut pause = STOP_PAUSE;
+    loop {
+        let start = Instant::now();
+        sleep(pause).await;
+        let mut lost_at = server.remote().stopping.lock().await;
+        if lost_at.is_some_and(|lost_at| lost_at > start) {
+            return None;
+        }
+        match timeout(STOP_LIMIT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
+            Stop::Done(replacement) => return Some(replacement),
+            Stop::Pending => pause = Duration::from_secs(1).min(pause * 4),
+            Stop::Lost => {
+                *lost_at = Some(Instant::now());
+                server.remote().retire();
+                return None;
+            }
+        }
+    }
+}
+
+enum Stop {
+    Done(Box<dyn Link>),
+    /// The session is rolling back, or takes the last connection that the server allows.
+    Pending,
+    Lost,
+}
+
+async fn replace<S: Server>(server: &Arc<S>, session: &S::Identity) -> Stop {
+    let mut link = match server.log_in(server.remote().tenure()).await {
+        Ok(link) => Box::new(link),
+        Err(refusal) => return if refusal.is_full { Stop::Pending } else { Stop::Lost },
+    };
+    for _ in 0..20 {
+        match S::kill(&mut link, session).await {
+            Ok(true) => sleep(STOP_PAUSE).await,
+            Ok(false) => return Stop::Done(link),
+            Err(_) => return Stop::Lost,
+        }
+    }
+    link.close().await;
+    Stop::Pending
+}

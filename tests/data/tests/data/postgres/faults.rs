@@ -1,0 +1,95 @@
+//! Cancellations, a pooler, and a failover.
+
+use doudou_data_tests::dao::user::{self, ID, SCORE};
+use doudou_data_tests::domain::User;
+use doudou_db::{Db, Error, Result};
+use futures_util::future::try_join_all;
+
+use super::until_waiting;
+use crate::postgres_server::{Database, private, servers};
+use crate::proxy::Proxy;
+use crate::{named, names, start};
+
+/// Drops updates that wait for a lock, through a pool of one connection to `url`.
+async fn cancel(database: &Database, url: &str) {
+    let holder = start(&database.url, &[]).await.unwrap();
+    let db = start(url, &[("DB_POOL_SIZE", "1"), ("DB_SYNC", "off")]).await.unwrap();
+    let id = holder.insert(named("held").with(SCORE.set(0))).await.unwrap().id;
+    let held = holder.transaction(async |holder| -> Result<()> {
+        holder.patch(id, SCORE.set(0)).await?;
+        for _ in 0..3 {
+            tokio::select! {
+                result = db.update_where(ID.eq(id), SCORE.increase(1)) => panic!("{result:?}"),
+                () = until_waiting(database, 1) => {}
+            }
+            db.ping().await?;
+            let waiting = database.column("SELECT pid::text FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE NOT granted AND datname = current_database()");
+            assert!(waiting.await.is_empty());
+        }
+        Ok(())
+    });
+    held.await.unwrap();
+    assert_eq!(db.get::<User>(id).await.unwrap().score, Some(0));
+}
+
+#[tokio::test]
+async fn a_cancelled_statement_is_stopped_before_its_place_is_used_again() {
+    for server in servers() {
+        let database = server.database("cancelled").await;
+        cancel(&database, &database.url).await;
+    }
+}
+
+#[tokio::test]
+async fn clients_of_a_pooler_run_only_their_own_statements() {
+    let (server, database) = (&servers()[0], servers()[0].database("pooled").await);
+    let pooler = server.pooler("default_pool_size = 3");
+    let url = database.url.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
+    start(&database.url, &[]).await.unwrap();
+    let db = start(&url, &[("DB_SYNC", "off")]).await.unwrap();
+    crate::operations::writes(db.clone()).await;
+    let ask = async |n: i32| -> Result<()> {
+        let sql = format!("SELECT {} + ?", n * 1000);
+        for round in 0..20 {
+            assert_eq!(db.query::<i32>(&sql, (round,)).await?, [n * 1000 + round]);
+        }
+        Ok(())
+    };
+    try_join_all((0..10).map(ask)).await.unwrap();
+    let prepared = db.query::<u8>("SELECT count(*) FROM pg_prepared_statements", ()).await;
+    assert_eq!(prepared.unwrap(), [0]);
+    fails!(db.execute("SET search_path = other", ()), Error::Unsupported(_), "SET LOCAL");
+    db.execute("VACUUM team", ()).await.unwrap();
+    let continued = db.transaction(async |db| {
+        db.execute("SET LOCAL lock_timeout = '1min'", ()).await?;
+        fails!(db.insert(named("Ada")), Error::Duplicate(user::unique::NAME_IDX));
+        db.insert(named("pooled")).await
+    });
+    continued.await.unwrap();
+    cancel(&database, &url).await;
+}
+
+#[tokio::test]
+async fn writes_and_readiness_follow_a_failover() {
+    let old = private("", &[]);
+    let url = format!("{}postgres", old.url);
+    start(&url, &[]).await.unwrap().insert(named("first")).await.unwrap();
+    let new = old.standby();
+    let (proxy, settings) = (Proxy::new(&url).await, [("DB_SYNC", "off")]);
+    let db = start(&proxy.url, &settings).await.unwrap();
+    db.ready()().await.unwrap();
+
+    let replica = Db::connect(&format!("{}postgres", new.url)).await.unwrap();
+    replica.ready()().await.unwrap();
+    assert_eq!(names(&replica).await, ["first"]);
+    fails!(replica.insert(named("refused")), Error::ReadOnly);
+
+    proxy.lead_to(&new.url);
+    old.process.as_ref().unwrap().stop();
+    fails!(db.ready()(), Error::Connection(_) | Error::ReadOnly);
+    fails!(db.ready()(), Error::ReadOnly);
+    new.run("SELECT pg_promote(true, 300)").await.unwrap();
+    db.ready()().await.unwrap();
+    db.insert(named("second")).await.unwrap();
+    assert_eq!(names(&replica).await, ["first", "second"]);
+}

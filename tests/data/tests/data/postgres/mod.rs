@@ -1,0 +1,22 @@
+//! The features and faults that only PostgreSQL has.
+
+mod faults;
+mod tables;
+mod transactions;
+
+use std::time::Duration;
+
+use crate::postgres_server::Database;
+
+/// Waits until this many sessions of a database wait for a lock.
+async fn until_waiting(database: &Database, count: usize) {
+    let sql = "SELECT pid::text FROM pg_stat_activity \
+               WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    for _ in 0..30_000 {
+        if database.column(sql).await.len() == count {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    panic!("never did {count} sessions wait");
+}

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod databases;
+mod dependencies;
 mod docs;
 mod modules;
 mod source;

@@ -1,5 +1,8 @@
 //! The databases, and the choice among them. No other module names one.
 
+#[cfg(not(any(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+compile_error!("doudou-db needs at least one of its features `mysql`, `postgres` and `sqlite`");
+
 mod admin;
 mod lowered;
 #[cfg(feature = "mysql")]
@@ -50,10 +53,19 @@ impl Backend {
             Self::Postgres => Ok(postgres::offline_builder()),
             #[cfg(feature = "sqlite")]
             Self::Sqlite => Ok(sqlite::offline_builder()),
-            #[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
-            _ => Err(Error::Unsupported(format!("the cargo feature for {self:?} is off"))),
+            #[cfg(not(feature = "mysql"))]
+            Self::MySql => Err(unavailable(Kind::MySql)),
+            #[cfg(not(feature = "postgres"))]
+            Self::Postgres => Err(unavailable(Kind::Postgres)),
+            #[cfg(not(feature = "sqlite"))]
+            Self::Sqlite => Err(unavailable(Kind::Sqlite)),
         }
     }
+}
+
+#[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+fn unavailable(kind: Kind) -> Error {
+    Error::Config(Target::unavailable(kind).to_string())
 }
 
 /// Opens a pool, and fails at once if the database cannot be reached.
@@ -70,6 +82,9 @@ pub(crate) async fn open(options: &Options) -> Result<Arc<Pool>> {
         Target::Postgres(target) => postgres::open(target, options).await,
         #[cfg(feature = "sqlite")]
         Target::Sqlite(url) => sqlite::open(url, options).await,
+        #[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+        #[allow(unreachable_patterns, reason = "another crate can give `Target` more variants")]
+        other => Err(unavailable(other.kind())),
     }
 }
 
@@ -84,6 +99,9 @@ pub(crate) fn admin(target: &Target) -> Result<&dyn Admin> {
         Target::Postgres(target) => Ok(&**target),
         #[cfg(feature = "sqlite")]
         Target::Sqlite(_) => Ok(&sqlite::SqliteAdmin),
+        #[cfg(not(all(feature = "mysql", feature = "postgres", feature = "sqlite")))]
+        #[allow(unreachable_patterns, reason = "another crate can give `Target` more variants")]
+        other => Err(unavailable(other.kind())),
     }
 }
 

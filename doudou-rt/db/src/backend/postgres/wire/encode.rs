@@ -92,7 +92,7 @@ pub(super) fn text(text: &str, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> 
     match wire {
         Wire::Bytea if text.contains('\\') => out.extend(from_hex(text)?),
         Wire::Text | Wire::Padded | Wire::Json | Wire::Bytea => {
-            out.extend_from_slice(text.as_bytes())
+            out.extend_from_slice(text.as_bytes());
         }
         // The first byte is the version of the form.
         Wire::Jsonb => out.extend([1].iter().chain(text.as_bytes())),

@@ -13,6 +13,8 @@ mod fixture;
 mod foresight;
 mod killed;
 mod names;
+mod postgres;
+mod postgres_server;
 mod properties;
 mod proxy;
 mod random;

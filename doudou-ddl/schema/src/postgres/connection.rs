@@ -9,7 +9,7 @@ use sqlx::Connection as _;
 use super::catalog::Catalog;
 use super::compare::{self, Compared};
 use super::diff::{self, Planned};
-use super::run::{self, Framing, Run};
+use super::run::{self, Run};
 use super::session::{Fault, SETTINGS, Session};
 use super::{connect, describe, lock};
 use crate::connection::Server;
@@ -222,8 +222,7 @@ impl Connection {
 
     /// Limits the wait for locks, and returns the namespace of tables that state none.
     async fn home(&mut self) -> Result<String, Error> {
-        let timeout = self.lock_wait_timeout.as_millis().max(1);
-        let query = format!("SET LOCAL lock_timeout = {timeout}; SELECT current_schema()");
+        let query = run::lock_timeout(self.lock_wait_timeout) + "; SELECT current_schema()";
         let home = self.session.value(&query).await.map_err(reading)?;
         if home.is_empty() {
             return Err(Error::Options(
@@ -283,12 +282,15 @@ impl Connection {
             && steps.iter().all(|it| it.cost.transaction.is_some());
         // This session's transaction must stay open to hold the advisory lock.
         let mut second = if is_single { None } else { Some(self.second_session().await?) };
-        let (session, framing) = match &mut second {
-            Some(second) => (second, Framing::Transactions),
-            None => (&mut self.session, Framing::Savepoint),
+        let mut run = Run {
+            session: second.as_mut().unwrap_or(&mut self.session),
+            server: &self.options,
+            is_begun: is_single,
+            allowed: &apply.allow,
+            patience: self.lock_wait_timeout,
+            progress,
         };
-        let (allowed, patience) = (&*apply.allow, self.lock_wait_timeout);
-        let report = Run { session, framing, allowed, patience, progress }.all(&steps).await;
+        let report = run.all(&steps).await;
         if let Some(second) = second {
             let _ = second.connection.close().await;
         }

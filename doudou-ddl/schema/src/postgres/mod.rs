@@ -25,6 +25,8 @@ mod lock;
 mod lower;
 #[cfg(feature = "postgres")]
 mod model;
+#[cfg(feature = "postgres")]
+mod monitor;
 pub mod names;
 #[cfg(feature = "postgres")]
 mod run;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use super::catalog::list;
 use super::diff::Step;
 use super::session::{Fault, Session};
+use super::{connect, monitor};
 use crate::plan::{
     Allow, AtStake, Change, Done, Error, Failed, Progress, RefusedChange, Report, Risk, TableLock,
     wording,
@@ -18,18 +19,11 @@ use crate::plan::{
 /// `deadlock_timeout`, so that a request never fails as the victim of a deadlock.
 const ATTEMPT: Duration = Duration::from_millis(500);
 
-/// The commands that begin, commit and roll back a group of steps.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Framing {
-    /// Each group is a transaction.
-    Transactions,
-    /// The only group runs in the session's open transaction, and leaves another one open.
-    Savepoint,
-}
-
 pub(super) struct Run<'a> {
     pub(super) session: &'a mut Session,
-    pub(super) framing: Framing,
+    pub(super) server: &'a connect::Options,
+    /// Whether the plan is one transaction, which the session has begun. Another stays open after it.
+    pub(super) is_begun: bool,
     pub(super) allowed: &'a [Allow],
     /// The time for which a transaction keeps trying to get its locks.
     pub(super) patience: Duration,
@@ -48,6 +42,11 @@ enum Stop {
 /// Splits the steps into transactions and single statements.
 pub(super) fn groups(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
     steps.chunk_by(|a, b| a.cost.transaction.is_some() && a.cost.transaction == b.cost.transaction)
+}
+
+/// Returns the statement that limits each wait for a lock. The server takes 0 for no limit.
+pub(super) fn lock_timeout(wait: Duration) -> String {
+    format!("SET LOCAL lock_timeout = {}", wait.as_millis().clamp(1, i32::MAX as u128))
 }
 
 impl Run<'_> {
@@ -116,7 +115,15 @@ impl Run<'_> {
         }
         self.progress.started(first + at, &step.statement);
         let start = Instant::now();
-        self.session.query(&step.statement.sql).await.map_err(|fault| Stop::Failed(at, fault))?;
+        let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
+        let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
+            self.progress.advanced(first + at, &step.statement, stage);
+        });
+        let result = tokio::select! {
+            result = self.session.query(&step.statement.sql) => result,
+            never = watch => match never {},
+        };
+        result.map_err(|fault| Stop::Failed(at, fault))?;
         Ok(start.elapsed())
     }
 
@@ -138,11 +145,9 @@ impl Run<'_> {
         attempts: u32,
     ) -> Result<Vec<Duration>, Stop> {
         let failed = |fault| Stop::Failed(0, fault);
-        let (begun, commit, rollback) = match self.framing {
-            Framing::Transactions => {
-                (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK")
-            }
-            Framing::Savepoint => (
+        let (begun, commit, rollback) = match self.is_begun {
+            false => (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK"),
+            true => (
                 self.session.query("SAVEPOINT run").await.map(drop),
                 "COMMIT AND CHAIN",
                 "ROLLBACK TO run",
@@ -191,24 +196,31 @@ impl Run<'_> {
         if attempts % 2 == 1 {
             locks.reverse();
         }
-        let (patience, attempt) =
-            (self.patience.as_millis().max(1), ATTEMPT.min(self.patience).as_millis().max(1));
-        if !locks.is_empty() {
-            let lock =
-                |name: &str, lock: TableLock| format!("LOCK {name} IN {} MODE;", lock.as_sql());
-            // This lock blocks no request, and only a long wait for it cancels an autovacuum.
-            let weak: String =
-                locks.iter().map(|it| lock(it.0, TableLock::ShareUpdateExclusive)).collect();
-            self.session.query(&format!("SET LOCAL lock_timeout = {patience}; {weak}")).await?;
-            let deadline = Instant::now() + ATTEMPT.min(self.patience);
-            for (name, strong) in locks.iter().filter(|it| it.1 > TableLock::ShareUpdateExclusive) {
-                let left = deadline.saturating_duration_since(Instant::now()).as_millis().max(1);
-                self.session
-                    .query(&format!("SET LOCAL lock_timeout = {left}; {}", lock(name, *strong)))
-                    .await?;
-            }
+        let attempt = ATTEMPT.min(self.patience);
+        // This lock blocks no request, and only a long wait for it cancels an autovacuum.
+        for (name, _) in &locks {
+            self.lock_table(name, TableLock::ShareUpdateExclusive, self.patience).await?;
         }
-        self.session.query(&format!("SET LOCAL lock_timeout = {attempt}")).await.map(drop)
+        let deadline = Instant::now() + attempt;
+        for (name, lock) in locks.iter().filter(|it| it.1 > TableLock::ShareUpdateExclusive) {
+            self.lock_table(name, *lock, deadline.saturating_duration_since(Instant::now()))
+                .await?;
+        }
+        self.session.query(&lock_timeout(attempt)).await.map(drop)
+    }
+
+    async fn lock_table(
+        &mut self,
+        name: &str,
+        lock: TableLock,
+        wait: Duration,
+    ) -> Result<(), Fault> {
+        let sql = format!("{}; LOCK {name} IN {} MODE", lock_timeout(wait), lock.as_sql());
+        let named = |fault: Fault| Fault {
+            message: format!("can't lock {name}: {}", fault.message),
+            ..fault
+        };
+        self.session.query(&sql).await.map(drop).map_err(named)
     }
 
     /// Repeats, under the locks, each count that admitted a lossy change because it found no rows.

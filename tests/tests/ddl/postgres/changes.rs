@@ -111,12 +111,20 @@ async fn a_change_arrives_or_is_refused_and_loses_nothing_without_permission() {
                 Loses(_) => ALL,
                 Same | Cheap | Arrives => &[],
             };
-            assert_eq!(apply(&mut connection, &tables, allow).await.expect(&case).failed, None, "{case}");
+            assert_eq!(
+                apply(&mut connection, &tables, allow).await.expect(&case).failed,
+                None,
+                "{case}"
+            );
             assert_eq!(plan(&mut connection, &tables).await.statements, [], "{case}");
             assert_eq!(database.column(file).await != old_file, rewrites, "{case}");
             assert!(!(rewrites && matches!(outcome, Cheap)), "{case}");
             if !holds.is_empty() {
-                assert_eq!(database.column(&format!("SELECT bool_and({holds}) FROM t")).await, ["t"], "{case}");
+                assert_eq!(
+                    database.column(&format!("SELECT bool_and({holds}) FROM t")).await,
+                    ["t"],
+                    "{case}"
+                );
             }
         }
     }
@@ -170,12 +178,17 @@ async fn partitions_made_at_run_time_follow_their_parent_and_are_not_pruned() {
         database.run(sql).await.unwrap();
         let indexed = with("#[dd(index)] n: i32");
         let done = sync(&mut connection, &indexed).await.done;
-        assert!(done.iter().any(|it| it.statement.sql.starts_with("CREATE INDEX CONCURRENTLY \"t1_n_idx\"")));
+        assert!(
+            done.iter()
+                .any(|it| it.statement.sql.starts_with("CREATE INDEX CONCURRENTLY \"t1_n_idx\""))
+        );
         let mut options = Options::default();
         options.prune = true;
         assert_eq!(connection.plan(&indexed, &options).await.unwrap().statements, []);
 
-        let other = tables(r#"#[dd(partition_by = "HASH (k)")] pub struct T { k: i32, #[dd(index)] n: i32 }"#);
+        let other = tables(
+            r#"#[dd(partition_by = "HASH (k)")] pub struct T { k: i32, #[dd(index)] n: i32 }"#,
+        );
         let error = apply(&mut connection, &other, &[]).await.unwrap_err().to_string();
         assert!(error.contains("under a new name"), "{error}");
     }

@@ -16,7 +16,8 @@ fn version(more: &str) -> Vec<Table> {
 #[tokio::test]
 async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() {
     let server = &servers()[0];
-    let (database, pooler) = (server.database("pooled").await, server.pooler("default_pool_size = 2"));
+    let (database, pooler) =
+        (server.database("pooled").await, server.pooler("default_pool_size = 2"));
     let direct = database.account("GRANT CREATE ON SCHEMA public TO {}").await;
     let url = direct.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
     for tables in [version(""), version("#[dd(index)] b: i32")] {
@@ -26,7 +27,8 @@ async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() 
         database.run("INSERT INTO t (id) VALUES (1) ON CONFLICT DO NOTHING").await.unwrap();
     }
     let mut client: sqlx::PgConnection = {
-        let options = url.parse::<sqlx::postgres::PgConnectOptions>().unwrap().extra_float_digits(None);
+        let options =
+            url.parse::<sqlx::postgres::PgConnectOptions>().unwrap().extra_float_digits(None);
         sqlx::Connection::connect_with(&options).await.unwrap()
     };
     let row = sqlx::Executor::fetch_one(&mut client, "SHOW lock_timeout").await.unwrap();

@@ -13,7 +13,8 @@ use doudou_schema::postgres::Connection;
 fn tables(structs: &str) -> Vec<Table> {
     let folder = tempfile::tempdir().unwrap();
     let source = structs.replace("pub struct", "#[derive(Table)] pub struct");
-    std::fs::write(folder.path().join("mod.rs"), format!("use doudou_ddl::Table;\n{source}")).unwrap();
+    std::fs::write(folder.path().join("mod.rs"), format!("use doudou_ddl::Table;\n{source}"))
+        .unwrap();
     declared(folder.path())
 }
 
@@ -32,7 +33,11 @@ async fn plan(connection: &mut Connection, tables: &[Table]) -> Plan {
     connection.plan(tables, &Options::default()).await.unwrap()
 }
 
-async fn apply(connection: &mut Connection, tables: &[Table], allow: &[Allow]) -> Result<Report, Error> {
+async fn apply(
+    connection: &mut Connection,
+    tables: &[Table],
+    allow: &[Allow],
+) -> Result<Report, Error> {
     let apply = ApplyOptions { allow: allow.to_vec(), ..ApplyOptions::default() };
     connection.apply(tables, &Options::default(), &apply, &mut ()).await
 }

@@ -3,14 +3,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Statement};
+use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage, Statement};
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::{apply, connect, plan, sync, tables};
 use crate::postgres_server::{Database, servers};
 use crate::server::on_a_thread;
 
-const BEFORE: &str = "CREATE TABLE t (id integer PRIMARY KEY, n integer); INSERT INTO t VALUES (1, 1)";
+const BEFORE: &str =
+    "CREATE TABLE t (id integer PRIMARY KEY, n integer); INSERT INTO t VALUES (1, 1)";
 
 fn with(field: &str) -> Vec<doudou_schema::declared::Table> {
     tables(&format!("pub struct T {{ #[dd(pk)] id: i32, {field} }}"))
@@ -75,7 +76,10 @@ async fn the_next_run_finishes_a_killed_one() {
         let (report, ()) = tokio::join!(apply(&mut connection, &keyed, &[]), kill);
         assert!(report.unwrap().failed.is_some());
         old.execute("COMMIT").await.unwrap();
-        assert_eq!(database.column("SELECT count(*) FROM pg_index WHERE NOT indisvalid").await, ["1"]);
+        assert_eq!(
+            database.column("SELECT count(*) FROM pg_index WHERE NOT indisvalid").await,
+            ["1"]
+        );
 
         // A service's own start finishes it too.
         let mut options = Options::default();
@@ -101,7 +105,8 @@ impl Progress for StopAt {
 
 #[tokio::test]
 async fn a_run_can_stop_before_any_statement() {
-    let changed = with(r#"#[dd(unique(constraint), references(T.id), check = "n > 0")] n: i32, m: i32"#);
+    let changed =
+        with(r#"#[dd(unique(constraint), references(T.id), check = "n > 0")] n: i32, m: i32"#);
     for server in servers() {
         let database = server.database("stopped").await;
         let mut connection = connect(&database.url).await;
@@ -117,6 +122,40 @@ async fn a_run_can_stop_before_any_statement() {
                 break;
             }
         }
+    }
+}
+
+/// Ends a transaction once the build has been seen to wait for it.
+struct Watching(Option<tokio::sync::oneshot::Sender<()>>);
+
+impl Progress for Watching {
+    fn poll_interval(&self) -> Option<Duration> {
+        Some(Duration::from_millis(5))
+    }
+
+    fn advanced(&mut self, _: usize, _: &Statement, stage: &Stage) {
+        self.0.take_if(|_| stage.name == "waiting for old snapshots");
+    }
+}
+
+#[tokio::test]
+async fn a_build_reports_what_it_waits_for() {
+    for server in servers() {
+        let database = server.database("progress").await;
+        database.run(BEFORE).await.unwrap();
+        let (mut old, mut connection) = (database.connect().await, connect(&database.url).await);
+        old.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await.unwrap();
+        let (sender, seen) = tokio::sync::oneshot::channel();
+        let (indexed, mut watching) = (with("#[dd(index)] n: Option<i32>"), Watching(Some(sender)));
+        let (options, apply) = (Options::default(), ApplyOptions::default());
+        let run = connection.apply(&indexed, &options, &apply, &mut watching);
+        let end = async {
+            let _ = seen.await;
+            old.execute("COMMIT").await.unwrap();
+            std::future::pending().await
+        };
+        let report = tokio::select! { report = run => report, never = end => never };
+        assert_eq!(report.unwrap().failed, None);
     }
 }
 
@@ -137,7 +176,8 @@ async fn a_value_that_is_written_after_the_count_is_not_lost() {
         let mut meanwhile = Meanwhile(&database, "INSERT INTO t VALUES (2, 0.5)");
         let (options, apply) = (Options::default(), ApplyOptions::default());
         let mut connection = connect(&database.url).await;
-        let result = connection.apply(&with("n: Option<i32>"), &options, &apply, &mut meanwhile).await;
+        let result =
+            connection.apply(&with("n: Option<i32>"), &options, &apply, &mut meanwhile).await;
         assert!(matches!(result, Err(Error::Refused(_))), "{result:?}");
         assert_eq!(database.column("SELECT n FROM t WHERE id = 2").await, ["0.5"]);
     }
@@ -191,11 +231,16 @@ async fn keys_are_added_under_load_and_no_request_fails() {
             is_done.store(true, Ordering::Relaxed);
             start.elapsed()
         };
-        let (times, took) = tokio::join!(futures_util::future::join_all((0..CLIENTS).map(client)), change);
-        let (count, longest) = (times.iter().flatten().count(), times.iter().flatten().max().unwrap());
+        let (times, took) =
+            tokio::join!(futures_util::future::join_all((0..CLIENTS).map(client)), change);
+        let (count, longest) =
+            (times.iter().flatten().count(), times.iter().flatten().max().unwrap());
         #[expect(clippy::print_stderr, reason = "the figures are the result")]
         {
-            eprintln!("{}: {rows} rows in {took:.1?}; {count} requests, the longest {longest:.1?}", server.name);
+            eprintln!(
+                "{}: {rows} rows in {took:.1?}; {count} requests, the longest {longest:.1?}",
+                server.name
+            );
         }
     }
 }

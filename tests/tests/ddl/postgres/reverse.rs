@@ -45,8 +45,10 @@ async fn structs_and_definitions_reproduce_their_tables() {
         let original = server.database("original").await;
         original.run(&format!("{GIVEN}{TABLES}")).await.unwrap();
         let mut connection = connect(&original.url).await;
-        let (folder, described) = (tempfile::tempdir().unwrap(), connection.describe(&[], "").await.unwrap());
-        let edits = update_declared(folder.path(), "", &Default::default(), &described.tables, None);
+        let (folder, described) =
+            (tempfile::tempdir().unwrap(), connection.describe(&[], "").await.unwrap());
+        let edits =
+            update_declared(folder.path(), "", &Default::default(), &described.tables, None);
         write(&edits.unwrap()).unwrap();
         let structs = declared(folder.path());
         assert_eq!(plan(&mut connection, &structs).await.statements, [], "{}", server.name);
@@ -54,7 +56,10 @@ async fn structs_and_definitions_reproduce_their_tables() {
         let (copy, scripted) = (server.database("copy").await, server.database("scripted").await);
         copy.run(GIVEN).await.unwrap();
         sync(&mut connect(&copy.url).await, &structs).await;
-        scripted.run(&format!("{GIVEN}{}", connection.definitions("").await.unwrap().0)).await.unwrap();
+        scripted
+            .run(&format!("{GIVEN}{}", connection.definitions("").await.unwrap().0))
+            .await
+            .unwrap();
         let expected = original.column(CATALOGUE).await;
         assert_eq!(copy.column(CATALOGUE).await, expected, "{}", server.name);
         assert_eq!(scripted.column(CATALOGUE).await, expected, "{}", server.name);
@@ -76,7 +81,9 @@ async fn a_description_has_the_spelling_of_the_structs() {
         sync(&mut connection, &structs).await;
         assert_eq!(connection.describe(&structs, "").await.unwrap().tables, structs);
         let fresh = connection.describe(&[], "").await.unwrap().tables.remove(0);
-        let types = |table: &doudou_schema::declared::Table| table.columns.iter().map(|it| it.ty.clone()).collect::<Vec<_>>();
+        let types = |table: &doudou_schema::declared::Table| {
+            table.columns.iter().map(|it| it.ty.clone()).collect::<Vec<_>>()
+        };
         assert_eq!((types(&fresh), fresh.checks.len()), (types(&structs[0]), 1), "{}", server.name);
     }
 }

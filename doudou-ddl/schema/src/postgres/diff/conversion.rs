@@ -45,7 +45,7 @@ fn family(ty: &Type) -> Family {
         Rust::DateTime | Rust::Instant => Family::Moment,
         Rust::Json => Family::Json,
         Rust::Bytes => Family::Bytes,
-        _ if matches!(ty.category, 'S' | 'E') || ty.enumeration.is_some() => Family::Text,
+        _ if matches!(ty.category, 'S' | 'E' | 'V') || ty.enumeration.is_some() => Family::Text,
         _ => Family::Other,
     }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::declared::{Described, Table};
 use crate::mysql::model::{Flavor, Mapping, Schema};
-use crate::plan::{ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement};
+use crate::plan::{
+    ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement,
+};
 use crate::target::Target;
 
 /// A connection that reads and changes the tables of one database.
@@ -115,6 +117,18 @@ impl Connection {
     /// The database can't hold a table, a change would break another object, or a query fails.
     pub async fn plan(&mut self, tables: &[Table], options: &Options) -> Result<Plan, Error> {
         each!(self, own => own.plan(tables, options).await)
+    }
+
+    /// Returns the lock and the work of a statement of the latest plan, if the database tells them.
+    #[must_use]
+    #[cfg_attr(not(feature = "postgres"), expect(unused_variables))]
+    pub fn cost(&self, statement: &Statement) -> Option<Cost> {
+        match self {
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => own.cost(statement),
+            #[allow(unreachable_patterns, reason = "PostgreSQL may be the only database")]
+            _ => None,
+        }
     }
 
     /// Takes the lock that serialises runs, plans again, and runs the plan if the

@@ -33,7 +33,8 @@ impl Compared<'_> {
 
     /// Formats the plan under its heading, without the summary.
     pub(crate) fn text(&self, allowed: &[Allow]) -> String {
-        format!("{}\n\n{}", self.heading(), text::plan(&self.plan, allowed))
+        let plan = text::plan(&self.plan, allowed, &|statement| self.connection.cost(statement));
+        format!("{}\n\n{plan}", self.heading())
     }
 }
 
@@ -113,11 +114,13 @@ fn write_plan(
     let shown = match arguments.format {
         PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
         PlanFormat::Sql => {
-            let statements = connection.script(plan, &script::statement);
+            let statements =
+                connection.script(plan, &|it| script::statement(it, connection.cost(it)));
             format!("-- {}\n{}{statements}", compared.heading(), script::head(plan))
         }
         PlanFormat::Json => {
-            document::plan(plan, database, connection.server()).map_err(|error| {
+            let costs = plan.statements.iter().filter_map(|it| connection.cost(it)).collect();
+            document::plan(plan, costs, database, connection.server()).map_err(|error| {
                 Failure::new(format!("the plan can't be serialised as JSON: {error}"))
             })?
         }

@@ -2,6 +2,7 @@
 
 use doudou_ddl::{Kept, Plan, Schema};
 use doudou_schema::connection::Server;
+use doudou_schema::plan::Cost;
 use serde::Serialize;
 
 /// The format version. Incremented on incompatible changes.
@@ -17,6 +18,9 @@ struct Document<'a, T> {
     server: Option<Server>,
     #[serde(flatten)]
     content: &'a T,
+    /// One for each statement of a plan, if the database tells them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    costs: Vec<Cost>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     inexpressible: &'a [Kept],
 }
@@ -24,6 +28,7 @@ struct Document<'a, T> {
 /// Serialises the plan for `database`.
 pub(crate) fn plan(
     plan: &Plan,
+    costs: Vec<Cost>,
     database: &str,
     server: Option<Server>,
 ) -> serde_json::Result<String> {
@@ -32,6 +37,7 @@ pub(crate) fn plan(
         database: Some(database),
         server,
         content: plan,
+        costs,
         inexpressible: &[],
     })
 }
@@ -42,7 +48,14 @@ pub(crate) fn schema(
     inexpressible: &[Kept],
     server: Option<Server>,
 ) -> serde_json::Result<String> {
-    write(&Document { version: VERSION, database: None, server, content: schema, inexpressible })
+    write(&Document {
+        version: VERSION,
+        database: None,
+        server,
+        content: schema,
+        costs: Vec::new(),
+        inexpressible,
+    })
 }
 
 fn write(document: &impl Serialize) -> serde_json::Result<String> {

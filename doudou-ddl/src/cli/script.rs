@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::plan::{Plan, Statement};
+use doudou_schema::plan::{Cost, Plan, Statement};
 
 use super::text;
 
@@ -15,12 +15,15 @@ pub(crate) fn head(plan: &Plan) -> String {
     script
 }
 
-/// Formats a statement, with its changes and risks as comments.
-pub(crate) fn statement(statement: &Statement) -> String {
+/// Formats a statement, with its changes, risks and cost as comments.
+pub(crate) fn statement(statement: &Statement, cost: Option<Cost>) -> String {
     let mut script = "\n".to_owned();
     for change in &statement.changes {
         let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
         comment(&mut script, &format!("{}: {}{risk}", statement.table, text::title(change)));
+    }
+    if let Some(cost) = cost {
+        comment(&mut script, &cost.to_string());
     }
     let _ = writeln!(script, "{};", super::wrap::wrap(&statement.sql));
     script
@@ -58,7 +61,7 @@ ALTER TABLE `biz_user`
 ";
         let plan = text::tests::example();
         assert_eq!(
-            head(&plan) + &String::from_iter(plan.statements.iter().map(statement)),
+            head(&plan) + &String::from_iter(plan.statements.iter().map(|it| statement(it, None))),
             expected
         );
     }

@@ -5,17 +5,21 @@ use std::fmt::Write as _;
 
 use anstyle::Style;
 use doudou_ddl::{Allow, AtStake, Change, Estimate, Kept, Plan, Risk, Sign, Statement};
+use doudou_schema::plan::Cost;
 use doudou_schema::plan::{Effect, RefusedChange, refused};
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 use super::wrap::wrap;
 
+/// Returns the cost of a statement, if the database tells it.
+type Costs<'a> = &'a dyn Fn(&Statement) -> Option<Cost>;
+
 /// Formats a plan in execution order, grouped by table. Changes not covered by `allowed` are marked
 /// as refused.
-pub(crate) fn plan(plan: &Plan, allowed: &[Allow]) -> String {
+pub(crate) fn plan(plan: &Plan, allowed: &[Allow], cost: Costs<'_>) -> String {
     let mut text = String::new();
     for group in plan.statements.chunk_by(|one, next| one.table == next.table) {
-        push_group(&mut text, group, allowed);
+        push_group(&mut text, group, allowed, cost);
         text.push('\n');
     }
     text += &kept(&plan.kept);
@@ -36,7 +40,7 @@ pub(crate) fn kept(kept: &[Kept]) -> String {
     text
 }
 
-fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow]) {
+fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: Costs<'_>) {
     let Some(first) = group.first() else { return };
     let (sign, style) = sign(table_sign(group));
     let table = tame(&first.table);
@@ -46,6 +50,9 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow]) {
     for statement in group {
         for change in &statement.changes {
             push_change(text, change, allowed);
+        }
+        if let Some(cost) = cost(statement) {
+            let _ = writeln!(text, "      {DIM}-- {cost}{DIM:#}");
         }
         for line in tame(&wrap(&statement.sql)).lines() {
             let _ = writeln!(text, "      {DIM}{line}{DIM:#}");
@@ -277,7 +284,7 @@ kept as it is:
   biz_old: no struct declares it; `--prune` would drop it
 
 ";
-        let text = plan(&example(), &[Allow::Drop]);
+        let text = plan(&example(), &[Allow::Drop], &|_| None);
         assert_eq!(plain(&text), expected);
         assert!(text.contains("\u{1b}[32m+"), "no colours: {text}");
     }

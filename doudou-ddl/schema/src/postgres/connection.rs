@@ -183,7 +183,9 @@ impl Connection {
         self.begin_reading().await?;
         let described = async {
             let home = self.home().await?;
-            describe::describe(&mut self.session, declared, prefix, home).await.map_err(reading)
+            describe::describe(&mut self.session, declared, prefix, home, &mut self.warnings)
+                .await
+                .map_err(reading)
         };
         let described = described.await;
         self.end().await;

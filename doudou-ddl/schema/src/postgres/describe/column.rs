@@ -29,8 +29,9 @@ impl Describe<'_> {
     pub(super) fn columns(&self) -> Vec<declared::Column> {
         let is_copy = |column: &Column| {
             let parent = self.parents.first().and_then(|parent| parent.column(&column.name));
+            let counts = column.default.as_ref().is_some_and(|it| it.text.starts_with("nextval("));
             parent.is_some_and(|parent| {
-                (parent.counter.is_some() || parent.default == column.default)
+                (parent.default == column.default || parent.counter.is_some() && counts)
                     && parent.is_required == column.is_required
                     && column.comment.is_empty()
             })

@@ -23,11 +23,13 @@ struct Describe<'a> {
     home: &'a str,
 }
 
+/// Adds the parts of described tables that no struct can declare to `warnings`.
 pub(super) async fn describe(
     session: &mut Session,
     declared: &[declared::Table],
     prefix: &str,
     home: String,
+    warnings: &mut Vec<String>,
 ) -> Result<Described, Fault> {
     let scope = Scope { namespaces: None, ..compare::scope(declared, prefix, &home) };
     let catalog = Catalog::read(session, &scope).await?;
@@ -65,11 +67,12 @@ pub(super) async fn describe(
         tables
             .push(Describe { table, stated: *stated, parents, compared: &compared, home }.table());
     }
-    for row in session.query(&queries::left_out(&list(labels.keys()), session.version)).await? {
-        let reason =
-            format!("no struct can declare {}; `sync` leaves it as it is", row.text("what"));
-        kept.push(Kept { table: labels[&row.number("owner")].clone(), reason });
-    }
+    let others = session.query(&queries::left_out(&list(labels.keys()), session.version)).await?;
+    warnings.extend(others.chunk_by(|a, b| a.text("owner") == b.text("owner")).map(|rows| {
+        let objects: Vec<_> = rows.iter().map(|row| row.text("what")).collect();
+        let (table, objects) = (&labels[&rows[0].number("owner")], objects.join(", "));
+        format!("`{table}`: `sync` keeps {objects}, but doesn't create them in another database")
+    }));
     Ok(Described { tables, omitted: kept, approximate: Vec::new() })
 }
 

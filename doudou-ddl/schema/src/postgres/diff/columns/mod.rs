@@ -83,7 +83,8 @@ impl Diff<'_> {
             self.require(at, &column, change, &mut alter);
         }
         if !alter.clauses.is_empty() {
-            let sql = format!("ALTER TABLE {} {}", new.name, alter.clauses.join(", "));
+            let gap = if alter.clauses.len() == 1 { " " } else { "\n  " };
+            let sql = format!("ALTER TABLE {}{gap}{}", new.name, alter.clauses.join(",\n  "));
             self.add(at, Step::new(Slot::Tables, sql, alter.changes).work(alter.work));
         }
         alter.after.into_iter().for_each(|step| self.add(at, step));

@@ -3,6 +3,8 @@
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{ApplyOptions, Options};
 use futures_util::future::join_all;
+use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::{Connection as _, Executor as _, Row as _};
 
 use super::{apply, connect, plan, sync, tables};
 use crate::postgres_server::servers;
@@ -21,18 +23,15 @@ async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() 
     let direct = database.account("GRANT CREATE ON SCHEMA public TO {}").await;
     let url = direct.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
     for tables in [version(""), version("#[dd(index)] b: i32")] {
-        let replica = |_| async { sync(&mut connect(&url).await, &tables).await.done.len() };
-        let done = join_all((0..3).map(replica)).await;
+        let replica = |_: u8| async { sync(&mut connect(&url).await, &tables).await.done.len() };
+        let done: Vec<usize> = join_all((0..3).map(replica)).await;
         assert_eq!(done.iter().filter(|count| **count > 0).count(), 1, "{done:?}");
         database.run("INSERT INTO t (id) VALUES (1) ON CONFLICT DO NOTHING").await.unwrap();
     }
-    let mut client: sqlx::PgConnection = {
-        let options =
-            url.parse::<sqlx::postgres::PgConnectOptions>().unwrap().extra_float_digits(None);
-        sqlx::Connection::connect_with(&options).await.unwrap()
-    };
-    let row = sqlx::Executor::fetch_one(&mut client, "SHOW lock_timeout").await.unwrap();
-    assert_eq!(sqlx::Row::get::<String, _>(&row, 0), "0");
+    let options = url.parse::<PgConnectOptions>().unwrap().extra_float_digits(None);
+    let mut client = PgConnection::connect_with(&options).await.unwrap();
+    let setting = client.fetch_one("SHOW lock_timeout").await.unwrap();
+    assert_eq!(setting.get::<&str, _>(0), "0", "a setting has reached another client");
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Changes beside other sessions.
 
+use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -152,9 +153,9 @@ async fn a_build_reports_what_it_waits_for() {
         let end = async {
             let _ = seen.await;
             old.execute("COMMIT").await.unwrap();
-            std::future::pending().await
+            std::future::pending::<Infallible>().await
         };
-        let report = tokio::select! { report = run => report, never = end => never };
+        let report = tokio::select! { report = run => report, never = end => match never {} };
         assert_eq!(report.unwrap().failed, None);
     }
 }

@@ -22,7 +22,7 @@ async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() 
         (server.database("pooled").await, server.pooler("default_pool_size = 2"));
     let direct = database.account("GRANT CREATE ON SCHEMA public TO {}").await;
     let url = direct.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
-    for tables in [version(""), version("#[dd(index)] b: i32")] {
+    for tables in [version(""), version("#[dd(index)] b: Option<i32>")] {
         let replica = |_: u8| async { sync(&mut connect(&url).await, &tables).await.done.len() };
         let done: Vec<usize> = join_all((0..3).map(replica)).await;
         assert_eq!(done.iter().filter(|count| **count > 0).count(), 1, "{done:?}");

@@ -8,6 +8,7 @@ mod reverse;
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{Allow, ApplyOptions, Error, Options, Plan, Report};
 use doudou_schema::postgres::Connection;
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 /// Parses structs. Each one gets the derive.
 fn tables(structs: &str) -> Vec<Table> {
@@ -27,6 +28,12 @@ fn declared(folder: &std::path::Path) -> Vec<Table> {
 
 async fn connect(url: &str) -> Connection {
     Connection::open(&url.parse().unwrap()).await.unwrap()
+}
+
+/// Returns the first column of a query. A login costs more than most cases, so they share a client.
+async fn column(client: &mut PgConnection, sql: &str) -> Vec<String> {
+    let rows = client.fetch_all(AssertSqlSafe(sql)).await.expect(sql);
+    rows.iter().map(|row| row.get_unchecked(0)).collect()
 }
 
 async fn plan(connection: &mut Connection, tables: &[Table]) -> Plan {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage, Statement};
 use sqlx::{AssertSqlSafe, Executor as _};
 
-use super::{apply, connect, plan, sync, tables};
+use super::{apply, column, connect, plan, sync, tables};
 use crate::postgres_server::{Database, servers};
 use crate::server::on_a_thread;
 
@@ -24,8 +24,9 @@ async fn waiting(database: &Database, start: &str) -> String {
         "SELECT pid FROM pg_stat_activity WHERE datname = current_database() \
          AND wait_event_type = 'Lock' AND query ~ '{start}'"
     );
+    let mut client = database.connect().await;
     loop {
-        if let Some(process) = database.column(&query).await.pop() {
+        if let Some(process) = column(&mut client, &query).await.pop() {
             return process;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -111,9 +112,10 @@ async fn a_run_can_stop_before_any_statement() {
     for server in servers() {
         let database = server.database("stopped").await;
         let mut connection = connect(&database.url).await;
+        let mut client = database.connect().await;
         for number in 0.. {
             let sql = format!("DROP TABLE IF EXISTS t; {BEFORE}; CREATE INDEX t_n_key ON t (n)");
-            database.run(&sql).await.unwrap();
+            column(&mut client, &sql).await;
             let (options, apply) = (Options::default(), ApplyOptions::default());
             let report = connection.apply(&changed, &options, &apply, &mut StopAt(number, 0)).await;
             let report = report.unwrap();

@@ -80,6 +80,7 @@ pub(crate) struct Selection {
 #[command(after_help = "Examples:
   doudou new bookshop
   doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
+  doudou new crm --database postgres://user:password@localhost/crm
   doudou new blog --database sqlite://blog.db
   doudou new petshop --from openapi.yaml
   doudou new .          add the missing files to the current folder")]
@@ -87,7 +88,7 @@ pub(crate) struct New {
     /// Folder to create; its name is the name of the package
     #[arg(value_name = "NAME")]
     pub(crate) folder: PathBuf,
-    /// MySQL, MariaDB or SQLite database whose tables the service lists, reads and changes
+    /// Database whose tables the service lists, reads and changes
     #[arg(long, value_name = "URL")]
     pub(crate) database: Option<String>,
     /// Tables to serve, separated by commas [default: all]

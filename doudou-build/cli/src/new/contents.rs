@@ -18,8 +18,8 @@ pub(super) struct Application {
     pub(super) files: Files,
     /// Additional lines for `[dependencies]`.
     pub(super) dependencies: String,
-    /// The feature of doudou-rt that the column types need; empty without a database.
-    pub(super) feature: &'static str,
+    /// The features of doudou-rt for the database and the column types; empty without a database.
+    pub(super) features: Vec<&'static str>,
     /// Additional lines for `.env`.
     pub(super) settings: String,
     /// The line of `main` that syncs the tables.
@@ -58,7 +58,7 @@ pub(super) fn books(names: &Names) -> Application {
     Application {
         files: fill_all(BOOKS, &values),
         dependencies: String::new(),
-        feature: "db",
+        features: vec!["db"],
         settings: fill(template!("books/env"), &values),
         sync: sync_statement(names),
     }
@@ -80,7 +80,7 @@ pub(super) fn imported(document: &Path, names: &Names, origin: &Origin) -> Resul
     {
         files.insert(path, text.replace("/go-doudou/", &format!("{root}/go-doudou/")));
     }
-    Ok(Application { files, dependencies, settings, feature: "", sync: String::new() })
+    Ok(Application { files, dependencies, settings, features: Vec::new(), sync: String::new() })
 }
 
 pub(super) fn sync_statement(names: &Names) -> String {
@@ -107,25 +107,25 @@ pub(super) fn project(
         ("doudou-build", &origin.dependency("doudou-build")),
         ("doudou-ddl", &origin.dependency("doudou-ddl")),
         ("dependencies", &application.dependencies),
-        ("feature", application.feature),
+        ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),
         ("sync", &application.sync),
         ("profile", if is_member { "" } else { PROFILE }),
     ];
     let mut files = fill_all(PROJECT, &values);
-    if application.feature.is_empty() {
+    if application.features.is_empty() {
         files.insert("Cargo.toml".into(), fill(template!("document/Cargo.toml.in"), &values));
     }
     files.extend(application.files);
     if !is_member {
-        files.extend(docker(&names.package, origin, application.feature));
+        files.extend(docker(&names.package, origin, &application.features));
     }
     formatted(&files).unwrap_or(files)
 }
 
 /// Returns the files that the members of a workspace share.
 pub(super) fn workspace(names: &Names, origin: &Origin) -> Files {
-    let mut files = docker(&names.package, origin, "db");
+    let mut files = docker(&names.package, origin, &["db"]);
     files.insert(".gitignore".into(), template!("project/gitignore").into());
     files
 }
@@ -137,8 +137,8 @@ fn rust_version() -> String {
     stable.unwrap_or_else(|| env!("CARGO_PKG_RUST_VERSION").to_owned())
 }
 
-/// Returns the files that build an image. `feature` is that of [`Application`].
-fn docker(binary: &str, origin: &Origin, feature: &str) -> Files {
+/// Returns the files that build an image. `features` are those of [`Application`].
+fn docker(binary: &str, origin: &Origin, features: &[&str]) -> Files {
     let mut checkout = String::new();
     if let Origin::Path(root) = origin {
         checkout += "# The path dependencies on doudou. `doudou push` passes --build-context doudou=PATH.\n";
@@ -149,7 +149,7 @@ fn docker(binary: &str, origin: &Origin, feature: &str) -> Files {
     }
     let rust = rust_version();
     // The image has no `.env`.
-    let database = if feature.is_empty() { "" } else { " DB_TIMEOUT_MS=30000" };
+    let database = if features.is_empty() { "" } else { " DB_TIMEOUT_MS=30000" };
     let values =
         [("rust", &*rust), ("checkout", &checkout), ("binary", binary), ("database", database)];
     Files::from([

@@ -14,6 +14,7 @@ const RESERVED: &[&str] = &[
     "api", "dao", "domain", "svc", "lib", "main", "serde", "thiserror", "tokio", "doudou_rt",
     "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "build",
     "deps", "examples", "incremental", "bigdecimal", "chrono", "rust_decimal", "serde_json",
+    "uuid",
 ];
 
 /// Types that the sample code uses. A trait of such a name gets the suffix `Service`.

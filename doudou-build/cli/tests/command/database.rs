@@ -64,11 +64,7 @@ fn a_database_becomes_a_service() {
     let (mut folder, port) = (Folder::empty(), free_ports(15_000));
     let _server = start_mariadb(&folder, port);
     let new = format!("doudou new --database 'mysql://shop:hunter$2@127.0.0.1:{port}/shop'");
-    folder.expect(
-        2,
-        "doudou new crm --database postgres://a/b",
-        &["only MySQL, MariaDB and SQLite"],
-    );
+    folder.expect(2, "doudou new crm --database oracle://a/b", &["unsupported database URL"]);
     assert!(!folder.run(2, &format!("{} crm", new.replace("$2", "3"))).contains("hunter"));
     folder.expect(2, &format!("{new} crm --tables customer,other"), &["no table `other`"]);
     folder.expect(2, &format!("{new} crm --tables log"), &["no primary key"]);

@@ -176,10 +176,10 @@ fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, 
     let text = format!("\n{}", text.trim_end());
     match anchor.and_then(|at| item.variants.pairs().nth(at)) {
         Some(Pair::Punctuated(_, comma)) => {
-            source.insert(source.end_of_line(bytes(comma).end), text)
+            source.insert(source.end_of_line(bytes(comma).end), text);
         }
         Some(Pair::End(last)) => {
-            source.insert(bytes(last).end, format!(",{}", text.trim_end_matches(',')))
+            source.insert(bytes(last).end, format!(",{}", text.trim_end_matches(',')));
         }
         None => {
             let open = item.brace_token.span.open().byte_range().end;

@@ -19,6 +19,7 @@ const CRATES: &[(&str, &str)] = &[
     ("chrono", r#"{ version = "0.4", default-features = false, features = ["serde"] }"#),
     ("rust_decimal", r#"{ version = "1", default-features = false, features = ["serde"] }"#),
     ("serde_json", r#""1""#),
+    ("uuid", r#"{ version = "1", features = ["serde"] }"#),
 ];
 
 /// The column types that the generator doesn't know, with their schemas.
@@ -37,6 +38,7 @@ pub(super) fn application(
     resources: &[Resource],
     structs: &[File],
     url: &str,
+    mut features: Vec<&'static str>,
     difference: Option<&str>,
     names: &Names,
 ) -> Application {
@@ -62,7 +64,7 @@ pub(super) fn application(
         tests += &write(template!("tables/test.rs.in"));
     }
     let has_type =
-        |ty: &str| resources.iter().flat_map(|it| &it.fields).any(|field| field.ty == ty);
+        |ty: &str| resources.iter().flat_map(|it| &it.fields).any(|field| field.ty.contains(ty));
     let externs: String = EXTERN_TYPES
         .iter()
         .filter(|(ty, _)| has_type(ty))
@@ -97,10 +99,11 @@ pub(super) fn application(
             .any(|it| it.text.lines().any(|line| line.starts_with(&format!("use {name}::"))))
     };
     let needed = CRATES.iter().filter(|(name, _)| imports(name));
+    features.extend(imports("bigdecimal").then_some("bigdecimal"));
     Application {
         files,
         dependencies: needed.map(|(name, source)| format!("{name} = {source}\n")).collect(),
-        feature: if imports("bigdecimal") { "db-bigdecimal" } else { "db" },
+        features,
         settings: [template!("tables/env"), difference.map_or(CHECK_TABLES, |_| "")].concat(),
         sync: difference.map_or_else(
             || sync_statement(names),
@@ -121,11 +124,11 @@ fn with_serde(text: &str) -> String {
                 .replace("sqlx::Type", &format!("{SERDE}, doudou_rt::db::Value"));
             continue;
         }
-        // Callers see the members of an `ENUM` as the database spells them.
+        // Callers see the labels of an enum as the database spells them.
         if in_enum && line.starts_with("    #[sqlx(rename") {
             result += &line.replacen("sqlx", "serde", 1);
         }
-        if line.starts_with("    pub ") && line.contains("Vec<u8>") {
+        if line.starts_with("    pub ") && line.contains("Vec<u8>") && !line.contains("Vec<Vec<") {
             result += &base64_attribute(line.contains("Option<"));
         }
         result += line;

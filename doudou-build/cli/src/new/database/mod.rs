@@ -4,17 +4,16 @@ mod code;
 mod resource;
 mod source;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use doudou_ddl::Schema;
-use doudou_ddl::model::{Index, Table, same_name};
+use doudou_schema::declared::names::same_name;
+use doudou_schema::declared::{Described, Index, Table};
 
 use super::contents::Application;
 use super::names::Names;
 use crate::outcome::{Result, failure};
 use crate::output;
 use resource::{Resource, defaults_to_zero_date};
-use source::Source;
 
 /// The bookkeeping tables of migration tools. They are left out unless `--tables` names them.
 #[rustfmt::skip]
@@ -26,9 +25,9 @@ const MIGRATION_TABLES: &[&str] = &[
 
 /// Reads the database without changing it. An empty `chosen` means all tables.
 pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result<Application> {
-    let Source { url, mut schema, omitted, server, is_sqlite } = source::read(url)?;
+    let (source, Described { mut tables, omitted, approximate }) = source::read(url)?;
     let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
-    let all: Vec<String> = schema.tables.iter().map(|table| table.name.clone()).collect();
+    let all: Vec<String> = tables.iter().map(name).collect();
     let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
     let chosen = chosen.iter().map(|name| find_table(&known, name)).collect::<Result<Vec<_>>>()?;
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
@@ -40,9 +39,10 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
             bookkeeping.into_iter().map(|it| (it, "it belongs to a migration tool".into())),
         );
     }
-    keep_with_references(&mut schema, &wanted);
-    let mut difference = is_sqlite.then_some("only approximate the SQLite tables");
-    let columns = schema.tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
+    keep_with_references(&mut tables, &wanted);
+    let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
+    let mut difference = is_approximate.then_some("only approximate the SQLite tables");
+    let columns = tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
         let is_key = |name: &str| primary_key.iter().flat_map(Index::columns).any(|it| it == name);
         columns.iter_mut().filter(move |column| !is_key(&column.name))
     });
@@ -54,14 +54,13 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
         }
     }
 
-    // `emit_wide` returns one file per table in the same order, and then mod.rs.
-    let structs = doudou_ddl::emit::emit_wide("", &schema, &server);
+    // The first files are those of the tables, in the same order.
+    let structs = doudou_ddl::emit::emit_declared("", &tables);
     let mut resources = Vec::new();
-    for (table, file) in schema.tables.iter().zip(&structs).filter(|it| wanted.contains(&it.0.name))
-    {
+    for (table, file) in tables.iter().zip(&structs).filter(|it| wanted.contains(&name(it.0))) {
         match Resource::new(table, file, &resources) {
             Ok(resource) => resources.push(resource),
-            Err(reason) => left_out.push((table.name.clone(), reason.message)),
+            Err(reason) => left_out.push((name(table), reason.message)),
         }
     }
     for (table, reason) in left_out {
@@ -83,7 +82,19 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
             "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"
         ));
     }
-    Ok(code::application(&resources, &structs, &url, difference, names))
+    Ok(code::application(
+        &resources,
+        &structs,
+        &source.url,
+        source.features(&tables),
+        difference,
+        names,
+    ))
+}
+
+/// Returns the name by which `--tables` chooses a table: `users` or `auth.users`.
+fn name(table: &Table) -> String {
+    table.full_name().to_string()
 }
 
 /// Returns a table's name as the database spells it.
@@ -98,15 +109,18 @@ fn find_table(known: &[&String], name: &str) -> Result<String> {
     }
 }
 
-/// Removes all tables but the wanted ones and the targets of their foreign keys.
-fn keep_with_references(schema: &mut Schema, wanted: &[String]) {
+/// Removes all tables but the wanted ones, their parents and the targets of their foreign keys.
+fn keep_with_references(tables: &mut Vec<Table>, wanted: &[String]) {
+    let by_name: BTreeMap<_, _> = tables.iter().map(|table| (name(table), table)).collect();
     let (mut kept, mut pending) = (BTreeSet::new(), wanted.to_vec());
     while let Some(name) = pending.pop() {
-        if let Some(table) = schema.table(&name)
+        if let Some(table) = by_name.get(&name)
             && kept.insert(name)
         {
-            pending.extend(table.foreign_keys.iter().map(|key| key.table.clone()));
+            let parents = table.inherits.iter().chain(table.partition_of.iter().map(|it| &it.0));
+            let referenced = table.foreign_keys.iter().map(|key| &key.parent);
+            pending.extend(parents.chain(referenced).map(ToString::to_string));
         }
     }
-    schema.tables.retain(|table| kept.contains(&table.name));
+    tables.retain(|table| kept.contains(&name(table)));
 }

@@ -1,9 +1,8 @@
 //! The names and fields with which the generated API exposes a table.
 
-use doudou_build::syntax::ident_text;
-use doudou_build::syntax::{identifier, is_identifier};
-use doudou_ddl::emit::File;
-use doudou_ddl::model::{Column, ColumnType, DefaultValue, IndexKind, Table, same_name};
+use doudou_build::syntax::{ident_text, identifier, is_identifier};
+use doudou_ddl::emit::{File, type_path};
+use doudou_schema::declared::{Column, DefaultValue, Index, IndexKind, Table, Type};
 use quote::ToTokens;
 use syn::Item;
 
@@ -11,7 +10,7 @@ use crate::outcome::{Context, Result, failure};
 
 /// Names that the generated svc.rs uses for crates and modules.
 const RESERVED: &[&str] =
-    &["chrono", "domain", "doudou_rt", "rust_decimal", "serde", "std", "thiserror"];
+    &["chrono", "domain", "doudou_rt", "rust_decimal", "serde", "std", "thiserror", "uuid"];
 
 /// The parameters of every list, which no filter may use.
 const LIST_PARAMETERS: &[&str] = &["order_by", "page_size", "page_token"];
@@ -26,8 +25,8 @@ pub(super) fn base64_attribute(optional: bool) -> String {
 
 /// Whether MySQL fills a column with `0000-00-00`, which no date type can hold.
 pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
-    matches!(column.ty, ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_))
-        && matches!(&column.default, Some(DefaultValue::Literal(it)) if it.starts_with("0000-00-00"))
+    matches!(column.ty, Type::Date | Type::DateTime | Type::Instant)
+        && matches!(&column.default, Some(DefaultValue::Sql(it)) if it.starts_with("'0000-00-00"))
 }
 
 pub(super) struct Resource {
@@ -60,6 +59,9 @@ pub(super) struct Field {
 impl Resource {
     /// Pairs a table with its emitted struct. The error says why the table can't be served.
     pub(super) fn new(table: &Table, file: &File, others: &[Self]) -> Result<Self> {
+        if let Some((parent, _)) = &table.partition_of {
+            return Err(failure!("it is a partition of `{parent}`"));
+        }
         let primary =
             table.primary_key.as_ref().ok_or_else(|| failure!("it has no primary key"))?;
         let items = syn::parse_file(&file.text).context(&file.name)?.items;
@@ -73,7 +75,7 @@ impl Resource {
             .map(|(field, column)| Field::new(field, column, table))
             .collect();
         let key = primary.columns().map(|name| {
-            let field = fields.iter().find(|it| same_name(&it.column.name, name) && it.scalar);
+            let field = fields.iter().find(|it| it.column.name == name && it.scalar);
             field
                 .cloned()
                 .ok_or_else(|| failure!("the type of its key `{name}` doesn't fit in a path"))
@@ -98,7 +100,7 @@ impl Resource {
 
     /// Returns the fields that an insert can set.
     pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
-        self.fields.iter().filter(|it| !it.column.auto_increment && it.column.generated.is_none())
+        self.fields.iter().filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
     }
 
     /// Returns the fields that an update sets.
@@ -111,24 +113,25 @@ impl Resource {
 impl Field {
     fn new(field: &syn::Field, column: &Column, table: &Table) -> Self {
         let written = field.ty.to_token_stream().to_string().replace(' ', "");
-        let inner = written.strip_prefix("Option<").and_then(|rest| rest.strip_suffix('>'));
-        let (ty, scalar) = match inner.unwrap_or(&written) {
-            name if matches!(column.ty, ColumnType::Enum(_)) => (format!("domain::{name}"), true),
-            name @ ("NaiveDate" | "NaiveDateTime") => (format!("chrono::{name}"), true),
-            "DateTime<Utc>" => ("chrono::DateTime<chrono::Utc>".into(), true),
-            "Decimal" => ("rust_decimal::Decimal".into(), true),
-            "BigDecimal" => ("bigdecimal::BigDecimal".into(), false),
-            "TimeDelta" => ("chrono::TimeDelta".into(), false),
-            "Value" => ("serde_json::Value".into(), false),
-            name @ "Vec<u8>" => {
-                (name.into(), !matches!(column.ty, ColumnType::Geometry(_) | ColumnType::Other(_)))
-            }
-            name => (name.to_owned(), true),
+        // The innermost name of `Option<Vec<Mood>>`.
+        let of_enum = written.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
+        let ty = type_path(&column.ty, &format!("domain::{of_enum}"));
+        let scalar = match column.ty {
+            Type::BigDecimal | Type::Duration | Type::Json | Type::List(_) => false,
+            // Geometries and vectors are bytes too.
+            Type::Bytes => column
+                .sql_type
+                .as_deref()
+                .is_none_or(|sql| ["binary", "blob"].iter().any(|word| sql.contains(word))),
+            _ => true,
         };
         let ident = field.ident.to_token_stream().to_string();
-        let indexes = table.primary_key.iter().chain(&table.indexes);
-        let mut ordered = indexes.filter(|index| index.kind != IndexKind::Fulltext);
-        let indexed = ordered.any(|index| index.columns().any(|it| same_name(it, &column.name)));
+        let is_ordered = |index: &&Index| {
+            index.kind != IndexKind::Fulltext
+                && index.method.as_deref().is_none_or(|method| ["btree", "hash"].contains(&method))
+        };
+        let mut columns = table.keys().filter(is_ordered).flat_map(Index::columns);
+        let indexed = columns.any(|it| it == column.name);
         // A page token can't tell a zero date from null.
         let is_ambiguous = column.nullable && defaults_to_zero_date(column);
         let searchable = indexed && scalar && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);

@@ -260,3 +260,55 @@ fn mistakes_in_the_manifest_are_reported() {
     let unknown = plan("wide_columns = true");
     assert!(unknown.code == Some(0) && unknown.err.contains("unknown setting"), "{unknown:?}");
 }
+
+/// The files hold the statements of the released version, and must not be edited: a table is up to
+/// date only if it has this text, so another spelling would rebuild every user's tables.
+#[test]
+fn sqlite_tables_keep_their_released_spelling() {
+    for (is_wide, expected) in
+        [(false, include_str!("stored/narrow.sql")), (true, include_str!("stored/wide.sql"))]
+    {
+        let folder = Folder::new()
+            .with(".env", "DATABASE_URL=sqlite://a.db?mode=rwc")
+            .with("Cargo.toml", &format!("[package.metadata.doudou]\nwide-columns = {is_wide}\n"))
+            .with("domain.rs", include_str!("stored/domain.rs"));
+        let synced = folder.run("sync", &[]);
+        assert_eq!(synced.code, Some(0), "{synced:?}");
+        assert_eq!(folder.run("inspect", &[]).out, expected);
+        assert_eq!(folder.run("check", &[]).code, Some(0));
+    }
+}
+
+#[test]
+fn renamed_sqlite_tables_can_take_each_others_index_names() {
+    let structs = |names: [(&str, &str); 2]| {
+        let one = |(name, attribute)| {
+            format!("#[derive(Table)] {attribute} struct {name} {{ #[dd(index)] n: i32 }}\n")
+        };
+        names.map(one).concat()
+    };
+    let folder = Folder::new()
+        .with(".env", "DATABASE_URL=sqlite://a.db?mode=rwc")
+        .with("domain.rs", &structs([("A", ""), ("B", "")]));
+    assert_eq!(folder.run("sync", &[]).code, Some(0));
+    let chain = [("B", r#"#[dd(rename_from = "a")]"#), ("C", r#"#[dd(rename_from = "b")]"#)];
+    folder.write("domain.rs", &structs(chain));
+    for command in ["sync", "check"] {
+        let run = folder.run(command, &[]);
+        assert_eq!(run.code, Some(0), "{run:?}");
+    }
+}
+
+#[test]
+fn a_new_column_that_old_rows_may_not_read_is_a_warning() {
+    let folder =
+        Folder::new().with(".env", "DATABASE_URL=sqlite://a.db?mode=rwc").with("domain.rs", STRUCT);
+    assert_eq!(folder.run("sync", &[]).code, Some(0));
+    for (field, warns) in
+        [("Json<Vec<u8>>", true), ("Option<Json<Vec<u8>>>", false), ("String", false)]
+    {
+        folder.write("domain.rs", &STRUCT.replace("u64", &format!("u64, pub extra: {field}")));
+        let run = folder.run("sync --dry-run", &[]);
+        assert_eq!((run.code, run.err.contains("new column `extra`")), (Some(0), warns), "{run:?}");
+    }
+}

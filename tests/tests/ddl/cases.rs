@@ -1,4 +1,4 @@
-//! Runs every case of `ddl/` on every server.
+//! Runs every case of `ddl/` on every server, and on SQLite.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,6 +8,7 @@ use tokio::task::JoinSet;
 
 use crate::case::{Case, cases};
 use crate::server::{Database, TestServer, servers};
+use crate::sqlite::{self, State, Verdict};
 use crate::sync::{Outcome, left, sync};
 
 /// The number of concurrent cases. Most of the time is spent in the servers.
@@ -24,38 +25,62 @@ async fn every_case_gives_its_expected_result() {
         running.spawn(async move {
             let _turn = gate.acquire().await.unwrap();
             let mut failures = Vec::new();
-            let mut first = true;
+            let (mut first, mut verdict) = (true, None);
             // Servers run in order, because the first one blesses the default files.
             for server in servers().iter().filter(|server| case.is_for(server)) {
-                for wrong in check(&case, server, first).await {
+                for wrong in check(&case, server, first, &mut verdict).await {
                     failures.push(format!("== {} on {}: {wrong}", case.name, server.name));
                 }
                 first = false;
             }
-            failures
+            (failures, verdict)
         });
     }
-    let mut failures = Vec::new();
+    let (mut failures, mut counts) = (Vec::new(), BTreeMap::<_, usize>::new());
     while let Some(found) = running.join_next().await {
         match found {
-            Ok(found) => failures.extend(found),
+            Ok((found, verdict)) => {
+                failures.extend(found);
+                *counts.entry(verdict).or_default() += 1;
+            }
             Err(panic) => failures.push(panic.to_string()),
         }
+    }
+    for (verdict, count) in counts {
+        let verdict = verdict.map_or("NotRun".to_owned(), |verdict| format!("{verdict:?}"));
+        println!("on SQLite: {count:3} {verdict}");
     }
     failures.sort();
     let all = failures.join("\n");
     assert!(failures.is_empty(), "{all}\n{} differences", failures.len());
 }
 
-/// Runs a case and returns its failures.
-async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<String> {
+/// Runs a case and returns its failures. SQLite is compared with the `first` server.
+async fn check(
+    case: &Case,
+    server: &'static TestServer,
+    first: bool,
+    verdict: &mut Option<Verdict>,
+) -> Vec<String> {
     let database = case.create_database(server).await;
     database.run(&case.text("before.sql", server)).await.unwrap();
     let before = database.definitions().await;
     let dump = database.dump().await;
+    let initial = if first { Some(State::read(&database).await) } else { None };
 
     let found = sync(case, &database).await;
+    let is_refused = !found.refused.is_empty() || !found.error.is_empty();
+    if !is_refused {
+        database.run(&case.text("then.sql", server)).await.unwrap();
+    }
     let mut wrong = Vec::new();
+    if let Some(initial) = initial {
+        let states = (&initial, &State::read(&database).await);
+        match sqlite::check(case, &database, states, &found).await {
+            Ok(found) => *verdict = Some(found),
+            Err(difference) => wrong.push(format!("on SQLite, {difference}")),
+        }
+    }
     let texts = [
         ("plan.sql", &found.plan),
         ("kept.txt", &found.kept),
@@ -65,7 +90,7 @@ async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<Str
     for (file, text) in texts {
         wrong.extend(case.compare(file, server, first, text));
     }
-    if !found.refused.is_empty() || !found.error.is_empty() {
+    if is_refused {
         let now = database.dump().await;
         if now != dump {
             wrong.push(format!("something changed\n--- before\n{dump}--- now\n{now}"));
@@ -73,7 +98,6 @@ async fn check(case: &Case, server: &'static TestServer, first: bool) -> Vec<Str
         return wrong;
     }
 
-    database.run(&case.text("then.sql", server)).await.unwrap();
     wrong.extend(case.compare("after", server, first, &database.rows().await));
     if case.is_literal(server) {
         wrong.extend(definitions(case, &database, &before).await);

@@ -21,6 +21,7 @@ mod random;
 mod schemas;
 mod server;
 mod spelling;
+mod sqlite;
 mod sync;
 mod tls;
 mod wide;

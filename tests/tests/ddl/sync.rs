@@ -74,7 +74,7 @@ pub(crate) async fn left(case: &Case, database: &Database) -> Outcome {
     }
 }
 
-fn structs(case: &Case) -> Result<Schema, String> {
+pub(crate) fn structs(case: &Case) -> Result<Schema, String> {
     let parsed = parse(&case.domain(), &case.options.prefix).unwrap();
     let mut findings = String::new();
     for finding in parsed.diagnostics.iter() {
@@ -98,7 +98,7 @@ fn kept(planned: &Planned) -> String {
     kept.map(|Kept { table, reason }| format!("{table}: {reason}\n")).collect()
 }
 
-fn refusal(text: &mut String, table: &str, change: &Change) {
+pub(crate) fn refusal(text: &mut String, table: &str, change: &Change) {
     write!(text, "{table}: {}: {}", change.object, change.reason).unwrap();
     if let Some(stake) = &change.at_stake {
         let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());

@@ -2,13 +2,14 @@
 
 use super::catalog::Actual;
 use super::changes::{change, guard, removal, rows_where, statement};
-use super::convert::{convert, zero};
+use super::convert::{Conversion, convert, zero};
 use super::definition::{Definition, Kind};
 use super::dependents::{Dependents, ROWID};
 use super::error::Error;
 use super::impact::Converted;
 use super::tokens::{identifier, string};
 use super::undeclared::Comparison;
+use super::violations::{Outlook, Parents};
 use super::{indexes, write};
 use crate::mysql::model::{Column, Table};
 use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
@@ -29,6 +30,7 @@ pub(super) fn alter(
     table: &Table,
     actual: &Actual,
     dependents: &Dependents<'_>,
+    parents: &Parents<'_>,
     options: &Options,
     kept: &mut Vec<Kept>,
 ) -> Result<Option<Statement>, Error> {
@@ -47,15 +49,19 @@ pub(super) fn alter(
 
     let rebuilds = !changes.is_empty();
     let mut steps = Vec::new();
+    let create = write::create_table(SCRATCH, &clauses, has_rowids);
+    let rebuilt = rebuilds.then(|| Definition::parse(&create, table.columns.len()));
+    let result = rebuilt.as_ref().unwrap_or(&old);
+    let outlook = Outlook::new(&comparison, result, &copied);
     if rebuilds {
-        let create = write::create_table(SCRATCH, &clauses, has_rowids);
-        let result = Definition::parse(&create, table.columns.len());
-        let moved = keep_rowids(table, &old, &result, &mut copied);
-        changes.extend(dependents.check_rebuild(&table.name, &old, &result, &converted, moved)?);
+        changes.extend(outlook.guards(parents));
+        let moved = keep_rowids(table, &old, result, &mut copied);
+        changes.extend(dependents.check_rebuild(&table.name, &old, result, &converted, moved)?);
         steps = rebuild(table, actual, create.clone(), copied);
     }
     steps.extend(indexes::compare(
         &comparison,
+        &outlook,
         actual,
         dependents,
         rebuilds,
@@ -77,7 +83,7 @@ fn compare_columns<'a>(
 ) -> Columns<'a> {
     let mut columns = Columns::default();
     for column in &table.columns {
-        let value = columns.compare(actual, old, new, column);
+        let value = columns.compare(table, actual, old, new, column);
         columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
@@ -104,6 +110,7 @@ impl<'a> Columns<'a> {
     /// Records the changes of a column. Returns the expression that fills it in a rebuild, if any.
     fn compare(
         &mut self,
+        table: &Table,
         actual: &'a Actual,
         old: &'a Definition<'a>,
         new: &Definition<'_>,
@@ -123,22 +130,32 @@ impl<'a> Columns<'a> {
             return is_stored.then_some(name);
         }
         let conversion = convert(&name, stored.recorded.as_ref(), ty);
+        // Replacing NULL in a foreign key would create orphans, and in an `auto` key a false id.
+        let mut referring = table.foreign_keys.iter().flat_map(|key| &key.columns);
+        let replaces_null = !column.nullable
+            && !column.auto_increment
+            && old.rule(&stored.key, Kind::NotNull).is_none()
+            && old.rowid_column() != Some(&stored.key)
+            && !referring.any(|it| it.eq_ignore_ascii_case(&column.name));
         if is_stored {
             let reason =
                 format!("redefined as {ty}{}", if column.nullable { "" } else { " NOT NULL" });
             self.changes.push(change(Sign::Change, &object, &reason, Risk::Rebuild));
-            let null = format!("{name} IS NULL");
+            let Conversion { invalid, lossy, .. } = &conversion;
+            // A value that doesn't fit is not also reported as cut.
+            let cut = format!("({lossy}) AND ({invalid}) IS NOT TRUE");
             let conditions = [
-                (&conversion.invalid, "rows that do not fit the type", None),
-                (&conversion.lossy, "rows whose value would be cut", Some(Allow::DataLoss)),
+                (invalid.clone(), "rows that do not fit the type", None),
+                (cut, "rows whose value would be cut", Some(Allow::DataLoss)),
             ];
-            let null = (!column.nullable).then_some((&null, "rows with NULL", None));
-            for (condition, what, allow) in conditions.into_iter().chain(null) {
-                // A value that doesn't fit is not also reported as cut.
-                let condition = match allow {
-                    Some(_) => format!("({condition}) AND ({}) IS NOT TRUE", conversion.invalid),
-                    None => condition.clone(),
-                };
+            let null = (
+                format!("{name} IS NULL"),
+                "rows with NULL",
+                replaces_null.then_some(Allow::DataLoss),
+            );
+            for (condition, what, allow) in
+                conditions.into_iter().chain((!column.nullable).then_some(null))
+            {
                 let at_stake = rows_where(&actual.name, &condition, what);
                 self.changes.push(Change { allow, ..guard(&object, &reason, at_stake) });
             }
@@ -150,7 +167,10 @@ impl<'a> Columns<'a> {
                 None => discarding(actual, &column.name, changed),
             });
         }
-        let value = is_stored.then(|| conversion.value.clone());
+        let value = is_stored.then(|| match replaces_null {
+            true => format!("iif({name} IS NULL, {}, {})", zero(ty), conversion.value),
+            false => conversion.value.clone(),
+        });
         self.converted.push(Converted { table: &actual.name, old: stored, ty, conversion });
         value
     }

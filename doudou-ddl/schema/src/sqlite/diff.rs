@@ -1,6 +1,6 @@
 //! Compares declared tables with the catalog.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::alter::alter;
 use super::catalog::Catalog;
@@ -9,6 +9,7 @@ use super::dependents::Dependents;
 use super::error::{Error, conflict, first};
 use super::renames::Paired;
 use super::tokens::identifier;
+use super::violations::Parents;
 use super::write;
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::plan::{Change, Kept, Object, Options, Plan, Risk, Sign, Statement};
@@ -23,11 +24,25 @@ pub(super) fn diff(
     let mut plan = Plan { statements: Vec::new(), kept: paired.kept.clone() };
     let mut created = Vec::new();
     let dependents = Dependents::new(catalog);
-    for table in &desired.tables {
+    let declared = desired.tables.iter().map(|table| (table.name.to_ascii_lowercase(), table));
+    let parents = Parents { catalog, declared: declared.collect() };
+    // In a chain of renames, each table gives up its index names before the next one takes them.
+    let renames = paired.tables.renames.iter().enumerate();
+    let turns: BTreeMap<_, _> = renames.map(|(turn, rename)| (&rename.to, turn)).collect();
+    let mut tables: Vec<_> = desired.tables.iter().collect();
+    tables.sort_by_key(|table| turns.get(&table.name));
+    for table in tables {
         match catalog.get(&table.name.to_ascii_lowercase()) {
             None => created.push(create(table)?),
             Some(actual) if actual.kind == "table" => {
-                plan.statements.extend(alter(table, actual, &dependents, options, &mut plan.kept)?);
+                plan.statements.extend(alter(
+                    table,
+                    actual,
+                    &dependents,
+                    &parents,
+                    options,
+                    &mut plan.kept,
+                )?);
             }
             Some(_) => {
                 let message = "a view or virtual table has this name; drop it or rename the struct";

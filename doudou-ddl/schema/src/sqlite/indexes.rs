@@ -1,21 +1,23 @@
 //! Compares the indexes of a table.
 
 use super::catalog::Actual;
-use super::changes::change;
+use super::changes::{change, guard};
 use super::dependents::Dependents;
 use super::error::Error;
 use super::impact::on_expression;
 use super::tokens::{code, column_at, has, identifier, is, key, list, tokens};
 use super::undeclared::{Comparison, Fate, note};
+use super::violations::Outlook;
 use super::write;
-use crate::mysql::model::{Index, IndexKind};
-use crate::plan::{AtStake, Change, Kept, Object, Risk, Sign};
+use crate::mysql::model::IndexKind;
+use crate::plan::{Change, Kept, Object, Risk, Sign};
 
 /// Records the changes of the indexes, and returns the statements for them.
 ///
 /// If the table is rebuilt, these create all indexes.
 pub(super) fn compare(
     comparison: &Comparison<'_>,
+    outlook: &Outlook<'_>,
     actual: &Actual,
     dependents: &Dependents<'_>,
     rebuilds: bool,
@@ -68,7 +70,16 @@ pub(super) fn compare(
         }
     }
     for (new, index, is_new) in declared {
-        changes.extend(is_new.then(|| added(actual, &index)));
+        let (object, is_unique) = (Object::Index(&index.name), index.kind == IndexKind::Unique);
+        let columns: Vec<_> = index.columns().map(identifier).collect();
+        let reason = format!("({})", columns.join(", "));
+        let at_stake = is_unique.then(|| outlook.duplicates(&index)).flatten();
+        if is_new {
+            let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
+            changes.push(Change { at_stake, ..change(Sign::Add, object, reason, risk) });
+        } else if at_stake.is_some() && outlook.converts(index.columns()) {
+            changes.push(guard(&object.to_string(), &reason, at_stake));
+        }
         steps.extend((is_new || rebuilds).then_some(new));
     }
     Ok(steps)
@@ -87,27 +98,4 @@ fn split<'a>(content: &[&'a str]) -> (Vec<String>, Vec<&'a str>) {
         .partition(|part| part.len() == 1 || is(part.get(1), &["ASC", "DESC", "COLLATE"]));
     computed.push(content.iter().copied().skip_while(|it| !is(Some(it), &["WHERE"])).collect());
     (plain.iter().map(|part| key(part[0])).collect(), computed.join(&","))
-}
-
-fn added(actual: &Actual, index: &Index) -> Change {
-    let columns = index.columns().map(identifier).collect::<Vec<_>>();
-    let list = columns.join(", ");
-    let added = change(
-        Sign::Add,
-        Object::Index(&index.name).to_string(),
-        format!("({list})"),
-        Risk::Rebuild,
-    );
-    let existing = index.columns().filter_map(|name| actual.position(name)).count();
-    if index.kind != IndexKind::Unique || existing < index.parts.len() {
-        return added;
-    }
-    let query = format!(
-        "SELECT coalesce(sum(n - 1), 0) FROM \
-         (SELECT count(*) AS n FROM {} WHERE {} NOT NULL GROUP BY {list})",
-        identifier(&actual.name),
-        columns.join(" NOT NULL AND ")
-    );
-    let at_stake = Some(AtStake { query, what: "duplicate rows".to_owned(), rows: None });
-    Change { risk: Risk::MayFail, at_stake, ..added }
 }

@@ -27,6 +27,7 @@ mod run;
 mod tokens;
 mod undeclared;
 mod verify;
+mod violations;
 mod write;
 
 #[doc(hidden)]

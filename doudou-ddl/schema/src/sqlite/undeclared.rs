@@ -265,7 +265,7 @@ fn sql(rule: &Rule<'_>) -> String {
 }
 
 /// Returns the kind of a rule, and its name or text with its column.
-fn title(rule: &Rule<'_>) -> (&'static str, String) {
+pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
     let kind = match rule.kind {
         Kind::PrimaryKey => "primary key",
         Kind::Unique => "unique constraint",

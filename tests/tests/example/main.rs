@@ -8,7 +8,11 @@ mod calls;
 mod cluster;
 mod databases;
 mod end;
+#[path = "../ddl/executable.rs"]
+mod executable;
 mod management;
+#[path = "../ddl/postgres_server.rs"]
+mod postgres_server;
 mod process;
 mod readme;
 mod refusals;

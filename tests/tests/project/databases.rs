@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use super::source::{Sources, code, crates, paths};
 
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
-/// declares the folders and re-exports released paths.
+/// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
+/// released functions, which take MySQL's model.
 const SELECTORS: [(&str, &[&str]); 4] = [
-    ("doudou", &[]),
+    ("doudou", &["new/database/source"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
-    ("doudou-ddl", &[""]),
+    ("doudou-ddl", &["", "emit", "parse"]),
     ("doudou-schema", &["", "connection", "kind", "target"]),
 ];
 
@@ -25,7 +26,7 @@ const NAMES: [(&str, &str); 5] = [
 ];
 
 /// The modules of MySQL that SQLite's folder may use: its stored tables record those type names.
-const SHARED_WITH_SQLITE: [&str; 2] = ["model", "sql"];
+const SHARED_WITH_SQLITE: [&str; 4] = ["describe", "lower", "model", "sql"];
 
 /// Returns the folders of the databases that an identifier names.
 fn named(identifier: &str) -> impl Iterator<Item = &'static str> {

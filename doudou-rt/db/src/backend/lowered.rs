@@ -6,6 +6,9 @@ use doudou_schema::mysql::model::{self, ColumnType, DefaultValue};
 
 use crate::table::{Definition, Initial, Tables, Type};
 
+/// SQLite reads MySQL's quotes and placeholders, so one builder writes the statements of both.
+pub(super) const SYNTAX: sea_query::MysqlQueryBuilder = sea_query::MysqlQueryBuilder;
+
 impl Tables {
     /// Returns the table definitions, for use with `doudou_ddl` as a library.
     pub fn schema(self, prefix: &str) -> model::Schema {

@@ -36,6 +36,21 @@ pub struct Server {
 }
 
 impl Server {
+    /// Returns MySQL 8.4 with its defaults, but for the collation.
+    #[cfg(feature = "sqlite")]
+    pub(crate) fn with_collation(collation: &str) -> Self {
+        Self {
+            flavor: Flavor::MySql,
+            version: (8, 4, 0),
+            charset: "utf8mb4".into(),
+            collation: collation.into(),
+            engine: "InnoDB".into(),
+            explicit_timestamps: true,
+            lower_case_tables: false,
+            charsets: Charsets::default(),
+        }
+    }
+
     /// Returns the form in which this server compares a table name.
     #[doc(hidden)]
     pub fn table_key(&self, name: &str) -> String {

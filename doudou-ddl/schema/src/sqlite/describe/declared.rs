@@ -11,9 +11,7 @@ use crate::declared::{self, Described};
 use crate::mysql::describe::fresh;
 use crate::mysql::describe::spelling::{Comparison, share_enums};
 use crate::mysql::lower;
-use crate::mysql::model::{
-    Charsets, Column, ColumnType, DefaultValue, Flavor, Index, Mapping, Server, Table,
-};
+use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, Mapping, Server, Table};
 
 /// The collation that compares as SQLite does by default.
 const BINARY: &str = "utf8mb4_bin";
@@ -80,16 +78,7 @@ fn remove_unfit_keys(Described { tables, approximate, .. }: &mut Described) {
 
 /// Structs omit the attributes that equal a server's defaults. SQLite's tables have no others.
 fn server() -> Server {
-    Server {
-        flavor: Flavor::MySql,
-        version: (8, 4, 0),
-        charset: "utf8mb4".into(),
-        collation: BINARY.into(),
-        engine: "InnoDB".into(),
-        explicit_timestamps: true,
-        lower_case_tables: false,
-        charsets: Charsets::default(),
-    }
+    Server::with_collation(BINARY)
 }
 
 fn without_set_members(table: &Table) -> Table {

@@ -3,8 +3,8 @@
 use doudou_schema::declared;
 use doudou_schema::mysql::model::Server;
 use sea_query::{
-    BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, OnConflict,
-    QueryStatement, SqlWriterValues, Value,
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, QueryStatement,
+    SqlWriterValues, Value,
 };
 
 use super::handwritten;
@@ -118,11 +118,11 @@ impl Dialect for MySqlDialect {
     }
 
     fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues) {
-        write_query(query, &MysqlQueryBuilder, sql);
+        write_query(query, &lowered::SYNTAX, sql);
     }
 
     fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
-        write_window((limit, ""), offset, &MysqlQueryBuilder, sql);
+        write_window((limit, ""), offset, &lowered::SYNTAX, sql);
     }
 
     fn quote(&self, name: &str) -> String {

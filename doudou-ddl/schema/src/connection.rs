@@ -1,10 +1,10 @@
 //! One connection over all databases: the place that selects one.
 
 use std::fmt;
-use std::time::Duration;
 
 use crate::declared::{Described, Table};
 use crate::mysql::model::{Flavor, Mapping, Schema};
+pub use crate::plan::Waits;
 use crate::plan::{
     ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement,
 };
@@ -36,15 +36,6 @@ macro_rules! each {
             Connection::Sqlite($own) => $call,
         }
     };
-}
-
-/// The longest waits for other sessions. `None` is the database's default.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Waits {
-    /// For another run. A database with an advisory lock uses [`ApplyOptions::wait`] instead.
-    pub run: Option<Duration>,
-    /// For a table that another session uses.
-    pub table: Option<Duration>,
 }
 
 /// The properties of a server. It is displayed as its product and version.
@@ -101,7 +92,14 @@ impl Connection {
     /// Returns the server's properties, or `None` for a database without a server.
     #[must_use]
     pub fn server(&self) -> Option<Server> {
-        each!(self, own => own.server())
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => Some(Server::MySql(Box::new(own.0.server().clone()))),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => Some(Server::Postgres { version: own.version() }),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => None,
+        }
     }
 
     /// Returns the database's name as the server spells it.

@@ -6,6 +6,7 @@
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub mod connection;
 pub mod declared;
+mod fills;
 mod kind;
 pub mod matching;
 pub mod mysql;
@@ -23,4 +24,5 @@ pub mod target;
 
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub use connection::Connection;
+pub use fills::{Fill, fills};
 pub use kind::{Kind, is_required};

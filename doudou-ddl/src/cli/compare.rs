@@ -5,7 +5,8 @@ use std::fs;
 
 use doudou_ddl::Parsed;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::plan::{Allow, Error, Options, Plan, fills};
+use doudou_schema::fills;
+use doudou_schema::plan::{Allow, Error, Options, Plan};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};

@@ -5,9 +5,10 @@ use sqlx::Connection as _;
 use super::database::{self, ConnectOptions, STRICT};
 use super::model::{Mapping, Schema};
 use super::{lower, sql};
-use crate::connection::{Server, Waits};
 use crate::declared::{Described, Table};
-use crate::plan::{ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement};
+use crate::plan::{
+    ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Waits,
+};
 
 /// A connection to one database. The methods are those of [`crate::Connection`].
 #[derive(Debug)]
@@ -27,10 +28,6 @@ impl Connection {
             return Err(Error::Options(message.to_owned()));
         }
         Ok(Self(Box::new(connection)))
-    }
-
-    pub(crate) fn server(&self) -> Option<Server> {
-        Some(Server::MySql(Box::new(self.0.server().clone())))
     }
 
     pub(crate) fn database(&self) -> &str {

@@ -2,7 +2,6 @@
 
 mod cost;
 mod error;
-mod fills;
 mod options;
 mod policy;
 mod run;
@@ -10,10 +9,9 @@ pub(crate) mod wording;
 
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
-pub use fills::{Fill, fills};
 pub use options::{Conflict, Options};
 pub use policy::{admit, refused};
-pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage};
+pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage, Waits};
 pub use wording::{Effect, Object};
 
 /// The statements that make a database match the structs.

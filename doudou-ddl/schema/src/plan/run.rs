@@ -33,6 +33,15 @@ impl Default for ApplyOptions {
     }
 }
 
+/// The longest waits for other sessions. `None` is the database's default.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Waits {
+    /// For another run. A database with an advisory lock uses [`ApplyOptions::wait`] instead.
+    pub run: Option<Duration>,
+    /// For a table that another session uses.
+    pub table: Option<Duration>,
+}
+
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident: $what:literal, $($(#[$variant_doc:meta])* $variant:ident $word:literal,)*) => {
         $(#[$doc])*

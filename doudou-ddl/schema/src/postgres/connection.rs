@@ -12,7 +12,6 @@ use super::diff::{self, Planned};
 use super::run::{self, Run};
 use super::session::{Fault, SETTINGS, Session};
 use super::{connect, describe, lock};
-use crate::connection::Server;
 use crate::declared::{Described, Table};
 use crate::plan::{
     ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
@@ -72,10 +71,6 @@ impl Connection {
     /// Returns the warnings since the last call.
     pub fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.warnings)
-    }
-
-    pub(crate) fn server(&self) -> Option<Server> {
-        Some(Server::Postgres { version: self.version() })
     }
 
     pub(crate) fn database(&self) -> &str {

@@ -6,12 +6,11 @@ use std::time::Duration;
 use sqlx::{Connection as _, SqliteConnection};
 
 use super::run;
-use crate::connection::{Server, Waits};
 use crate::declared::{Described, Table};
 use crate::mysql::lower;
 use crate::mysql::model::{Mapping, Schema};
 use crate::plan::{
-    ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
+    ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Waits, admit,
 };
 
 /// The default wait for other connections.
@@ -76,10 +75,6 @@ impl Connection {
             Link::Own(connection) => Ok(connection),
             Link::Lent(lender) => lender.lend().ok_or_else(|| failure("the connection is lost")),
         }
-    }
-
-    pub(crate) fn server(&self) -> Option<Server> {
-        None
     }
 
     pub(crate) fn database(&self) -> &str {

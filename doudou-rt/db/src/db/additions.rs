@@ -1,6 +1,6 @@
 //! Keeps a sync from giving existing rows a value that their struct cannot read.
 
-use doudou_schema::plan::Fill;
+use doudou_schema::Fill;
 
 use super::handle::Db;
 use crate::error::{Error, Result};

@@ -84,7 +84,7 @@ impl Db {
             doudou_text::log!(WARN, "{warning}");
         }
         if self.should_apply(&declared, &plan)? {
-            let mut fills = plan::fills(&plan, &declared);
+            let mut fills = doudou_schema::fills(&plan, &declared);
             fills.retain(|fill| self.is_unreadable(tables, fill));
             if !fills.is_empty() {
                 // The check needs a connection of the pool, and this may be its only one.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{Object, Plan, Sign};
 use crate::Kind;
 use crate::declared::{Column, Table, Type};
+use crate::plan::{Object, Plan, Sign};
 
 /// A new required column without a default. Existing rows get the zero value of its SQL type.
 ///

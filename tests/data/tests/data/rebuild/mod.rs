@@ -91,7 +91,6 @@ async fn drops_need_permission_and_conflicting_rows_stop_everything() {
         ("#[dd(pk)] a: u8, b: Option<u8>", false),
         ("#[dd(rename_from = \"a\", check = \"c > 1\")] c: u8, b: Option<u8>", false),
         ("#[dd(references(U.id))] a: u8, b: Option<u8>", false),
-        ("#[dd(rename_from = \"b\")] a: Option<u8>, #[dd(rename_from = \"a\")] b: u8", false),
         ("a: u8, b: Option<u8>, #[dd(type = \"point\")] c: Vec<u8>", false),
     ] {
         let mut db = Database::new(

@@ -1,10 +1,13 @@
-//! The columns of MySQL's model, which SQLite's tables follow too.
+//! The parts that SQLite shares with MySQL: the columns of its model, and its quotes.
 
 use doudou_schema::declared;
 use doudou_schema::mysql::lower;
 use doudou_schema::mysql::model::{self, ColumnType, DefaultValue};
 
 use crate::table::{Definition, Initial, Tables, Type};
+
+/// The builder that writes names in backticks.
+pub(super) const BACKTICKS: sea_query::MysqlQueryBuilder = sea_query::MysqlQueryBuilder;
 
 impl Tables {
     /// Returns the table definitions, for use with `doudou_ddl` as a library.

@@ -9,8 +9,7 @@ use std::time::SystemTime;
 use chrono::{DateTime, Utc};
 use doudou_schema::declared;
 use sea_query::{
-    BinOper, Expr, ExprTrait as _, Func, InsertStatement, MysqlQueryBuilder, QueryStatement,
-    SqlWriterValues, Value,
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, QueryStatement, SqlWriterValues, Value,
 };
 
 use super::catalogue::{Catalogue, Stored};
@@ -119,12 +118,12 @@ impl Dialect for SqliteDialect {
     }
 
     fn write(&self, query: &QueryStatement, sql: &mut SqlWriterValues) {
-        write_query(query, &MysqlQueryBuilder, sql);
+        write_query(query, &lowered::BACKTICKS, sql);
     }
 
     fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
         // SQLite compiles a statement again at each run if its limit is a bare parameter.
-        write_window((limit, " + 0"), offset, &MysqlQueryBuilder, sql);
+        write_window((limit, " + 0"), offset, &lowered::BACKTICKS, sql);
     }
 
     fn quote(&self, name: &str) -> String {

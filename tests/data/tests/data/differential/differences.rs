@@ -53,7 +53,7 @@ pub(super) fn of_storing(pair: &Pair, value: &Bound) -> Option<&'static str> {
         _ if pair.is_on("time") && !matches!(value, Bound::Time(_)) => "`time`",
         _ if pair.is_on("json") && pair.field.class != Class::Json => "`json`",
         _ if pair.is_on("float") => "`float`",
-        _ if pair.is_on("binary varbinary") => "`binary(n)`",
+        _ if pair.is_on("binary") => "`binary(n)`",
         Bound::Text(text) if pair.is_on("char") && text.ends_with(' ') => "Trailing spaces",
         _ if is_text && pair.is_on("date datetime timestamp") => "Text in a date column",
         _ => return None,
@@ -132,9 +132,17 @@ pub(super) async fn check(subjects: &[Subject], mut seen: Seen) {
     let section = manual.split("\n## Differences\n").nth(1).unwrap().split("\n## ").next().unwrap();
     let titles = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let mut listed: Seen = titles.skip(1).collect();
-    // In these, the server acts as SQLite does, or the random values do not show the difference.
+    // In these, the server acts as SQLite does on the columns that are tried.
     let alike: &[_] = match subjects[1].name.split('-').next().unwrap() {
-        "postgres" => &["`insert` without a key", "`on_update`", "`timestamp`"],
+        "postgres" => &[
+            "Equality and order of text",
+            "Ignoring case, `lower`, `upper`",
+            "`insert` without a key",
+            "`json`",
+            "`on_update`",
+            "`timestamp`",
+            "`u64`",
+        ],
         "mariadb" => &[
             "`insert` without a key",
             "`json`",

@@ -1,6 +1,7 @@
 //! Changes beside other sessions.
 
 use std::convert::Infallible;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -8,6 +9,7 @@ use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage, S
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::{apply, column, connect, plan, sync, tables};
+use crate::cli::executable;
 use crate::postgres_server::{Database, servers};
 use crate::server::on_a_thread;
 
@@ -245,5 +247,25 @@ async fn keys_are_added_under_load_and_no_request_fails() {
                 server.name
             );
         }
+    }
+}
+
+#[tokio::test]
+async fn every_format_of_a_plan_shows_locks_and_work() {
+    let folder = tempfile::tempdir().unwrap();
+    let source = "#[derive(doudou_ddl::Table)] pub struct T { #[dd(pk)] id: i32, n: Option<i64> }";
+    std::fs::write(folder.path().join("domain.rs"), source).unwrap();
+    let database = servers()[0].database("formats").await;
+    database.run(BEFORE).await.unwrap();
+    for (format, expected) in [
+        ("text", "ACCESS EXCLUSIVE lock, blocks reads and writes; rewrites the table"),
+        ("sql", "rewrites the table; transaction 1\nALTER TABLE"),
+        ("sql", "::bigint;\n\nCOMMIT;\n"),
+        ("json", "\"work\": \"rewrite\""),
+    ] {
+        let mut command = Command::new(executable());
+        command.args(["plan", "--format", format]).env("DATABASE_URL", &database.url);
+        let shown = command.current_dir(&folder).output().unwrap();
+        assert!(String::from_utf8_lossy(&shown.stdout).contains(expected), "{shown:?}");
     }
 }

@@ -6,7 +6,7 @@ use super::{connect, declared, plan, sync, tables};
 use crate::postgres_server::servers;
 
 /// The objects that no struct declares.
-const GIVEN: &str = "CREATE DOMAIN year AS integer; CREATE SEQUENCE shared;";
+const GIVEN: &str = "CREATE DOMAIN year AS integer; CREATE SEQUENCE shared; CREATE TABLE empty ();";
 
 const TABLES: &str = r#"
     CREATE SCHEMA audit; CREATE TYPE audit."Level" AS ENUM ('low', 'very high');

@@ -57,6 +57,7 @@ pub(super) async fn describe(
         let problem = match stated {
             None if !table.is_owned && name.namespace != home => Some("another role owns it"),
             None if parents.len() < table.parents.len() => Some("its parent lacks the prefix"),
+            None if table.columns.is_empty() => Some("it has no columns"),
             _ => None,
         };
         if let Some(problem) = problem {

@@ -57,6 +57,11 @@ const CASES: &[Case] = &[
     ("e text", "('Up'); CREATE TYPE way AS ENUM ('Up'); ALTER TABLE t ALTER e TYPE way USING e::way", r#"#[dd(default = "'Down'")] e: Option<Way> } pub enum Way { Down, Up }"#, Cheap, "e > 'Down'"),
     ("e text", "('Up'); CREATE TYPE way AS ENUM ('Up', 'In', 'Down'); ALTER TABLE t ALTER e TYPE way USING e::way", "e: Option<Way> } pub enum Way { Down, Up }", Arrives, "e > 'Down'"),
     ("e text", "('In')", "e: Option<Way> } pub enum Way { Down, Up }", Refused("1 rows with a value that is no label"), ""),
+    ("n int", "(1), (1)", r#"e: Way, #[dd(unique(where = "e = 'Down'"))] n: Option<i32> } pub enum Way { Down, Up }"#, Refused("2 rows with a duplicate"), ""),
+    ("n int", "(1), (1)", r#"e: Way, #[dd(unique(where = "e = 'Up'"))] n: Option<i32> } pub enum Way { Down, Up }"#, Cheap, "e = 'Down'"),
+    ("n int", "(1), (1)", r#"e: Way, #[dd(unique(where = "e < 'Up'"))] n: Option<i32> } pub enum Way { Down, Up }"#, Refused("the server refuses"), ""),
+    ("n int", "(1)", r#"n: Option<i32>, #[dd(check = "e <> 'Down'")] e: Way } pub enum Way { Down, Up }"#, Refused("1 rows that fail the check"), ""),
+    ("n int", "(1)", r#"n: Option<i32>, #[dd(check = "e::way = 'Up'::way")] e: Way } pub enum Way { Down, Up }"#, Refused("the server refuses"), ""),
     // Sequences
     ("n serial", "(DEFAULT); SELECT setval('t_n_seq', 50)", "#[dd(auto)] n: i64 }", Arrives, "nextval('t_n_seq') = 51"),
     ("n int NOT NULL", "(8)", r#"#[dd(auto = "serial")] n: i32 }"#, Cheap, "nextval('t_n_seq') = 9"),
@@ -64,6 +69,7 @@ const CASES: &[Case] = &[
     ("n int CONSTRAINT old UNIQUE", "(1)", "#[dd(unique(constraint))] n: Option<i32> }", Cheap, "to_regclass('t_n_key') IS NOT NULL"),
     ("n int", "(1); CREATE UNIQUE INDEX t_n_idx ON t (n)", "#[dd(index(desc))] n: Option<i32> }", Cheap, ""),
     ("n int", "(5)", "#[dd(references(T.id))] n: Option<i32> }", Refused("1 rows that refer to no row"), ""),
+    ("n int", "(5)", "n: Option<i32>, #[dd(references(T.id))] up: i32 }", Refused("add the column as an `Option`"), ""),
     ("n int REFERENCES t", "(1)", r#"#[dd(references(T.id, on_delete = "cascade"))] n: Option<i64> }"#, Arrives, "n = 1"),
     ("a varchar(5) DEFAULT 'x' CHECK (a IN ('x', 'y')), d interval DEFAULT '1 hour'", "('x')", r#"#[dd(type = "VARCHAR (5)", default = "'x'", check = "`a` in ('x','y')")] a: Option<String>, #[dd(default = "'60 min'")] d: Option<TimeDelta> }"#, Same, ""),
     // Other objects

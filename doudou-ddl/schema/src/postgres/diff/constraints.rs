@@ -9,9 +9,6 @@ use crate::postgres::expression::mentions;
 use crate::postgres::model::{Check, ForeignKey, Link, Oid, Table, write};
 use crate::postgres::names::{LEFTOVER, identifier, range_check};
 
-const FAILING: &str = "rows that fail the check";
-const ORPHANS: &str = "rows that refer to no row";
-
 fn alter(table: &Table, slot: Slot, clause: &str, change: Change) -> Step {
     Step::new(slot, format!("ALTER TABLE {} {clause}", table.name), [change])
 }
@@ -84,17 +81,14 @@ impl Diff<'_> {
                 if source.is_valid || !check.is_valid {
                     continue;
                 }
-                validated = self.violated(at, validated, self.failing_check(at, check), FAILING);
+                validated = self.with_failing(at, validated, check);
             } else if old.is_none() && check.is_valid {
                 continue;
             } else {
-                let query = self.failing_check(at, check).filter(|_| check.is_valid);
-                let added = self.violated(
-                    at,
-                    change(Sign::Add, &object, &check.condition.text),
-                    query,
-                    FAILING,
-                );
+                let mut added = change(Sign::Add, &object, &check.condition.text);
+                if check.is_valid {
+                    added = self.with_failing(at, added, check);
+                }
                 let at_once = check.is_valid && !self.is_online(at);
                 let step = alter(
                     new,
@@ -186,7 +180,7 @@ impl Diff<'_> {
             self.rename_constraint(at, &object, source.oid, [&source.name, &key.name]);
             if key.is_valid && !source.is_valid {
                 let validated = change(Sign::Add, object, "validated");
-                let validated = self.violated(at, validated, self.orphans(at, &key.link), ORPHANS);
+                let validated = self.with_orphans(at, validated, &key.link);
                 self.add(at, validate(new, Slot::ValidateForeignKeys, &key.name, validated));
             }
         }
@@ -205,8 +199,7 @@ impl Diff<'_> {
         let ((table, old), link) = (self.pair(at), &key.link);
         let object = Object::ForeignKey(&key.name);
         let added = change(Sign::Add, object, format!("to `{}`", self.label(&link.parent)));
-        let added =
-            self.violated(at, added, self.orphans(at, link).filter(|_| key.is_valid), ORPHANS);
+        let added = if key.is_valid { self.with_orphans(at, added, link) } else { added };
         let is_late = self.is_late(link);
         let can_wait = table.partition_key.is_none() || self.compared.version >= 18;
         let waits = can_wait

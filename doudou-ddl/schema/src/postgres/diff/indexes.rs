@@ -224,8 +224,7 @@ impl Diff<'_> {
         }
         let mut added = change(Sign::Add, object(index), definition(index));
         if index.role.is_unique() && !index.is_inherited {
-            added =
-                self.violated(at, added, self.duplicates(at, index), "rows with a duplicate value");
+            added = self.with_duplicates(at, added, index);
         }
         let is_online = index.role != Role::Exclusion && self.is_online(at);
         self.states[at].has_late_keys |= is_online && index.role.is_unique();

@@ -6,10 +6,13 @@
 use std::collections::BTreeSet;
 
 use super::Diff;
-use crate::plan::{AtStake, Change, Refusal, Risk};
+use crate::plan::{AtStake, Change, Refusal, Risk, wording};
 use crate::postgres::expression;
 use crate::postgres::model::{Check, Index, Link, Name, Table, write};
 use crate::postgres::names::identifier;
+
+const FAILING: &str = "rows that fail the check";
+const ORPHANS: &str = "rows that refer to no row";
 
 /// Returns a query for the number of rows of an existing table that meet a condition.
 pub(super) fn count_where(table: &Table, condition: &str) -> String {
@@ -72,35 +75,84 @@ impl Diff<'_> {
         }
     }
 
-    /// Returns a subquery with the future values of those `names` that are columns. Returns `None`
-    /// if the table is new or a value is unknown.
-    fn future(&self, at: usize, names: Vec<String>, with_children: bool) -> Option<String> {
+    /// Like [`violated`](Self::violated), for a rule on these columns. A rule that can't be counted
+    /// joins the first transaction, so that its failure leaves nothing changed.
+    fn broken(
+        &mut self,
+        at: usize,
+        change: Change,
+        (query, columns): (Option<String>, &[String]),
+        what: &str,
+    ) -> Change {
+        let (new, Some(old)) = self.pair(at) else { return change };
+        // With text in place of an enum, the query may be invalid.
+        let query = query.filter(|query| {
+            self.unsettled_enums.is_empty()
+                || !matches!(self.facts.ask(&format!("EXPLAIN {query}")), Some(Err(_)))
+        });
+        self.states[at].is_locked |= query.is_none();
+        let added = columns.iter().find(|it| new.column(it).is_some() && old.column(it).is_none());
+        let what = added.map_or(what.to_owned(), |column| wording::after_adding(what, column));
+        self.violated(at, change, query, &what)
+    }
+
+    /// Adds the rows that fail a check to its change.
+    pub(super) fn with_failing(&mut self, at: usize, change: Change, check: &Check) -> Change {
+        let columns = expression::columns(&check.condition.text);
+        self.broken(at, change, (self.failing_check(at, check), &columns), FAILING)
+    }
+
+    /// Adds the duplicates of a unique index to its change.
+    pub(super) fn with_duplicates(&mut self, at: usize, change: Change, index: &Index) -> Change {
+        let keys = index.shape.parts.iter().map(|part| write::key(&part.key));
+        let columns = expression::columns(&keys.collect::<Vec<_>>().join(", "));
+        self.broken(
+            at,
+            change,
+            (self.duplicates(at, index), &columns),
+            "rows with a duplicate value",
+        )
+    }
+
+    /// Adds the rows without a parent to the change of a foreign key.
+    pub(super) fn with_orphans(&mut self, at: usize, change: Change, link: &Link) -> Change {
+        self.broken(at, change, (self.orphans(at, link), &link.columns), ORPHANS)
+    }
+
+    /// Returns a subquery with the future values of the columns that `sql` uses. Returns `None` if
+    /// the table is new or a value is unknown.
+    fn future(&self, at: usize, sql: &str, with_children: bool) -> Option<String> {
         let ((new, old), mut values) = (self.pair(at), Vec::new());
-        let old = old?;
-        for column in BTreeSet::from_iter(names).iter().filter_map(|name| new.column(name)) {
-            if column.ty.enumeration.as_ref().is_some_and(|it| self.unsettled_enums.contains(it)) {
-                return None;
-            }
-            let value = match self.states[at].values.get(&column.name) {
+        let (old, names) = (old?, BTreeSet::from_iter(expression::columns(sql)));
+        for column in names.iter().filter_map(|name| new.column(name)) {
+            let mut value = match self.states[at].values.get(&column.name) {
                 Some(value) => {
                     format!("({}){}", value.as_ref()?, write::collate(column.collation.as_ref()))
                 }
                 None => identifier(&old.column(&column.name)?.stored),
             };
+            // The labels of a future type can be compared as text, but not ordered.
+            if column.ty.enumeration.as_ref().is_some_and(|it| self.unsettled_enums.contains(it)) {
+                let sql = sql.replace("<>", "").to_lowercase();
+                if ["<", ">", "between", "least", "greatest"].iter().any(|it| sql.contains(it)) {
+                    return None;
+                }
+                let text = if column.ty.is_array() { "::text[]" } else { "::text" };
+                value = value.replace(&format!("::{}", column.ty.sql), text) + text;
+            }
             values.push(format!("{value} AS {}", identifier(&column.name)));
         }
         let only = if with_children || old.partition_key.is_some() { "" } else { "ONLY " };
         Some(format!("(SELECT {} FROM {only}{})", values.join(", "), old.stored))
     }
 
-    pub(super) fn failing_check(&self, at: usize, check: &Check) -> Option<String> {
-        let rows =
-            self.future(at, expression::columns(&check.condition.text), !check.no_inherit)?;
+    fn failing_check(&self, at: usize, check: &Check) -> Option<String> {
+        let rows = self.future(at, &check.condition.text, !check.no_inherit)?;
         let alias = identifier(&self.pair(at).0.name.name);
         Some(format!("SELECT count(*) FROM {rows} AS {alias} WHERE NOT ({})", check.condition))
     }
 
-    pub(super) fn duplicates(&self, at: usize, index: &Index) -> Option<String> {
+    fn duplicates(&self, at: usize, index: &Index) -> Option<String> {
         let shape = &index.shape;
         let keys = shape
             .parts
@@ -112,7 +164,7 @@ impl Diff<'_> {
             .chain(filled.map(|key| format!("{key} IS NOT NULL")));
         let condition = conditions.reduce(|all, one| format!("{all} AND {one}"));
         let (keys, condition) = (keys.join(", "), condition.unwrap_or("true".into()));
-        let rows = self.future(at, expression::columns(&format!("{keys}, {condition}")), false)?;
+        let rows = self.future(at, &format!("{keys}, {condition}"), false)?;
         let alias = identifier(&self.pair(at).0.name.name);
         Some(format!(
             "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {rows} AS {alias} \
@@ -120,8 +172,10 @@ impl Diff<'_> {
         ))
     }
 
-    pub(super) fn orphans(&self, at: usize, link: &Link) -> Option<String> {
-        let rows = self.future(at, link.columns.clone(), false)?;
+    fn orphans(&self, at: usize, link: &Link) -> Option<String> {
+        let quoted =
+            |names: &[String]| names.iter().map(|it| identifier(it) + ", ").collect::<String>();
+        let rows = self.future(at, &quoted(&link.columns), false)?;
         let own: Vec<_> =
             link.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
         let (least, list) = (if link.match_full { 1 } else { own.len() }, own.join(", "));
@@ -129,7 +183,7 @@ impl Diff<'_> {
             format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
         let parents = match self.positions.get(&link.parent) {
             Some(parent) if self.pair(*parent).1.is_none() => return Some(query),
-            Some(parent) => self.future(*parent, link.references.clone(), false)?,
+            Some(parent) => self.future(*parent, &quoted(&link.references), false)?,
             None => link.parent.to_string(),
         };
         let pairs = link.references.iter().zip(&own);

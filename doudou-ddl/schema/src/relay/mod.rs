@@ -107,6 +107,7 @@ impl Relay {
 
 fn start<H: Handshake>(route: Route) -> io::Result<Arc<Relay>> {
     let mut random = [0; 16];
+    #[allow(deprecated, reason = "the driver and the server use ring")]
     let filled = ring::default_provider().secure_random.fill(&mut random);
     filled.map_err(|_| io::Error::other("the system has no random numbers"))?;
     let token = format!("{:0TOKEN_LENGTH$x}", u128::from_ne_bytes(random));

@@ -29,6 +29,7 @@ pub(crate) async fn encrypt<S: Stream>(stream: S, route: &Route) -> io::Result<T
 }
 
 fn configuration(route: &Route) -> io::Result<ClientConfig> {
+    #[allow(deprecated, reason = "the driver and the server use ring")]
     let provider = Arc::new(ring::default_provider());
     let verifier = Verifier::new(&route.ca, route.checks_name)?;
     let builder = ClientConfig::builder_with_provider(provider)
@@ -68,6 +69,7 @@ impl Verifier {
         for certificate in &trusted {
             roots.add(certificate.clone()).map_err(|error| invalid(ca, &error))?;
         }
+        #[allow(deprecated, reason = "the driver and the server use ring")]
         let algorithms = ring::default_provider().signature_verification_algorithms;
         Ok(Self { trusted, roots, algorithms, checks_name })
     }

@@ -2,7 +2,7 @@
 
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{
-    self, ApplyOptions, Change, Effect, Kept, Object, Plan, Sign, Statement,
+    self, Allow, ApplyOptions, Change, Effect, Kept, Object, Plan, Sign, Statement,
 };
 
 use super::handle::Db;
@@ -135,7 +135,10 @@ impl Db {
             }
             return Ok(!plan.is_empty());
         }
-        let advice = if applies {
+        let advice = if plan.changes().any(|change| change.allow == Some(Allow::Drop)) {
+            ", which shows how to allow changes that put data at risk; it would drop what the \
+             structs lack, so after a rollback set DB_SYNC=off instead"
+        } else if applies {
             ", which shows how to allow changes that put data at risk"
         } else {
             ", or set DB_SYNC=apply"

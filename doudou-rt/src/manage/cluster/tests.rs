@@ -84,7 +84,7 @@ fn management(registry: Option<Registry>, config: &Config) -> Manage {
     let address = SocketAddr::from(([127, 0, 0, 1], 80));
     Manage::new(
         config,
-        &config::Overrides::default(),
+        &crate::config::Overrides::default(),
         &services,
         address,
         metrics,

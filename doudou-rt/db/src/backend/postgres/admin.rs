@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use doudou_schema::Connection;
 use doudou_schema::postgres::connect::{self, Options};
+use doudou_schema::postgres::names::identifier;
 use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, Executor as _};
 
@@ -11,6 +12,8 @@ use crate::backend::admin::{Admin, separate};
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::Target;
+
+const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 impl Admin for Options {
     fn connect<'a>(&'a self, _: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>> {
@@ -43,5 +46,14 @@ async fn run(target: &Options, sql: String) -> Result<()> {
         Err(_) => connect::open(target).await.map_err(|it| Error::Connection(it.to_string()))?,
     };
     let result = opened.connection.execute(AssertSqlSafe(sql)).await;
-    result.map(drop).map_err(|error| Error::Other(error.into()))
+    result.map(drop).map_err(|error| match error.as_database_error() {
+        Some(refusal) if refusal.code().as_deref() == Some(INSUFFICIENT_PRIVILEGE) => {
+            Error::Config(format!(
+                "{}; run `ALTER ROLE {} CREATEDB`",
+                refusal.message(),
+                identifier(&target.user)
+            ))
+        }
+        _ => Error::Other(error.into()),
+    })
 }

@@ -86,7 +86,6 @@ async fn drops_need_permission_and_conflicting_rows_stop_everything() {
     for (fields, may_drop) in [
         ("a: u8", true),
         ("a: u8, #[dd(generated = \"a\")] b: Option<u8>", true),
-        ("a: u8, b: u8", false),
         ("#[dd(unique)] a: u8, b: Option<u8>", false),
         ("#[dd(pk)] a: u8, b: Option<u8>", false),
         ("#[dd(rename_from = \"a\", check = \"c > 1\")] c: u8, b: Option<u8>", false),

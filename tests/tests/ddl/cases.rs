@@ -46,6 +46,7 @@ async fn every_case_gives_its_expected_result() {
             Err(panic) => failures.push(panic.to_string()),
         }
     }
+    #[allow(clippy::print_stdout, reason = "`--nocapture` shows the counts")]
     for (verdict, count) in counts {
         let verdict = verdict.map_or("NotRun".to_owned(), |verdict| format!("{verdict:?}"));
         println!("on SQLite: {count:3} {verdict}");

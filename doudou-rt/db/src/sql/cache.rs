@@ -100,7 +100,7 @@ impl Outline {
         let mut outline = Self::new(first.rows.shape, Kind::Union);
         let scope = builder.scope(first.rows.shape, None);
         parts.iter().try_for_each(|part| outline.query(&scope, part, false))?;
-        outline.values.extend(window(first).into_iter().flatten().map(Value::from));
+        outline.window(&scope, first)?;
         Some(outline)
     }
 
@@ -162,7 +162,15 @@ impl Outline {
         if with_total {
             self.values.extend_from_within(..);
         }
-        self.values.extend(window(select).into_iter().flatten().map(Value::from));
+        self.window(scope, select)
+    }
+
+    fn window(&mut self, scope: &Scope<'_>, select: &Select) -> Option<()> {
+        let [mut limit, offset] = window(select);
+        if let Some(written) = limit.take_if(|_| !scope.dialect.capabilities().binds_limit) {
+            self.key.push(written.try_into().ok()?);
+        }
+        self.values.extend([limit, offset].into_iter().flatten().map(Value::from));
         Some(())
     }
 

@@ -35,6 +35,8 @@ pub(crate) struct Capabilities {
     pub(crate) sorts_enums: bool,
     /// Whether one ordered scan of an index can serve several ranges that `OR` joins.
     pub(crate) joins_ranges: bool,
+    /// Whether a limit is an argument. Otherwise it is in the text, where the planner sees it.
+    pub(crate) binds_limit: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.
     pub(crate) has_zero_dates: bool,
     /// Whether the error for a violated foreign key names it.

@@ -39,6 +39,7 @@ impl MySqlDialect {
             sorts_enums: true,
             sorts_null_first: true,
             joins_ranges: true,
+            binds_limit: true,
             has_zero_dates: true,
             names_foreign_keys: true,
             sorted_bytes: Some(1024),

@@ -1,10 +1,12 @@
 //! The SQL of PostgreSQL.
 
+use std::fmt::Write as _;
+
 use doudou_schema::declared::{self, Deferral, TableName};
 use doudou_schema::postgres::names::{clip, identifier, qualified};
 use sea_query::{
-    BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryStatement,
-    SelectStatement, SqlWriterValues, Value,
+    BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
+    QueryStatement, SelectStatement, SqlWriterValues, Value,
 };
 
 use super::forms::{self, EXACT_TEXT};
@@ -14,7 +16,6 @@ use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
     Capabilities, Dialect, Form, Purpose, coerce_now, fill, like, wildcards, write_query,
-    write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -29,6 +30,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorts_enums: true,
     sorts_null_first: false,
     joins_ranges: false,
+    binds_limit: false,
     has_zero_dates: false,
     names_foreign_keys: true,
     sorted_bytes: None,
@@ -68,8 +70,13 @@ impl Dialect for PostgresDialect {
         write_query(query, &Syntax, sql);
     }
 
+    /// The plan for an unknown limit expects a tenth of the rows, and would scan in sort order.
     fn write_window(&self, limit: u64, offset: Option<u64>, sql: &mut SqlWriterValues) {
-        write_window((limit, ""), offset, &Syntax, sql);
+        let _ = write!(sql, " LIMIT {limit}");
+        if let Some(offset) = offset {
+            let _ = sql.write_str(" OFFSET ");
+            Syntax.prepare_value(offset.into(), sql);
+        }
     }
 
     fn quote(&self, name: &str) -> String {

@@ -34,6 +34,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorts_enums: false,
     sorts_null_first: true,
     joins_ranges: false,
+    binds_limit: true,
     has_zero_dates: false,
     names_foreign_keys: false,
     sorted_bytes: None,

@@ -20,3 +20,10 @@ async fn until_waiting(database: &Database, count: usize) {
     }
     panic!("never did {count} sessions wait");
 }
+
+#[test]
+fn the_planner_sees_the_limit() {
+    let query = crate::dao::user::all().limit(20).offset(40);
+    let sql = query.to_sql(doudou_db::Backend::Postgres).unwrap().text;
+    assert!(sql.contains(" LIMIT 20 OFFSET $1"), "{sql}");
+}

@@ -11,7 +11,7 @@ pub struct Options {
     /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
     /// Whether to leave indexes, checks and foreign keys that no struct declares. They are listed
-    /// in [`Plan::kept`].
+    /// in [`Plan::kept`](super::Plan::kept).
     pub keep_undeclared: bool,
 }
 

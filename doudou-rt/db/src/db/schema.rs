@@ -39,7 +39,7 @@ fn log(statement: &Statement) {
 }
 
 impl Db {
-    /// Compares the tables with the structs and acts as [`Options::sync`] says.
+    /// Compares the tables with the structs and acts as [`Options::sync`](crate::Options::sync) says.
     ///
     /// It never drops a table, a column or an undeclared index or constraint, and never cuts a value
     /// or adds one that its field cannot read.

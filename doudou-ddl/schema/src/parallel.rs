@@ -35,7 +35,11 @@ pub fn map<'a, T: Sync, R: Send>(items: &'a [T], work: impl Fn(&'a T) -> R + Syn
         batches
     });
     batches.sort_unstable_by_key(|(number, _)| *number);
-    batches.into_iter().flat_map(|(_, results)| results).collect()
+    let mut all = Vec::with_capacity(items.len());
+    for (_, mut results) in batches {
+        all.append(&mut results);
+    }
+    all
 }
 
 /// Drops the items, on another thread if they are many. That thread isn't waited for.

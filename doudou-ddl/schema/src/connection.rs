@@ -117,7 +117,7 @@ impl Connection {
         each!(self, own => own.plan(tables, options).await)
     }
 
-    /// Returns the lock and the work of a statement of the latest plan, if the database tells them.
+    /// Returns the lock and the work of a statement of the latest plan, if the database reports them.
     #[must_use]
     #[cfg_attr(not(feature = "postgres"), expect(unused_variables))]
     pub fn cost(&self, statement: &Statement) -> Option<Cost> {

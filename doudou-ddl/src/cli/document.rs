@@ -18,7 +18,7 @@ struct Document<'a, T> {
     server: Option<Server>,
     #[serde(flatten)]
     content: &'a T,
-    /// One for each statement of a plan, if the database tells them.
+    /// One for each statement of a plan, if the database reports them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     costs: Vec<Cost>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]

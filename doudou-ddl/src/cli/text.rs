@@ -11,7 +11,7 @@ use doudou_schema::plan::{Effect, RefusedChange, refused};
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 use super::wrap::wrap;
 
-/// Returns the cost of a statement, if the database tells it.
+/// Returns the cost of a statement, if the database reports it.
 type Costs<'a> = &'a dyn Fn(&Statement) -> Option<Cost>;
 
 /// Formats a plan in execution order, grouped by table. Changes not covered by `allowed` are marked

@@ -124,7 +124,7 @@ pub enum DefaultValue {
     Sql(String),
 }
 
-/// The source of the values of an `auto` column. Only a database with sequences tells them apart.
+/// The source of the values of an `auto` column. Only a database with sequences distinguishes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Auto {
     /// `auto`: an identity that an insert may set.

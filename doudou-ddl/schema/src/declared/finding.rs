@@ -53,13 +53,13 @@ pub struct Finding {
     pub place: Place,
     /// The faulty bytes of the attribute's SQL, if they are known.
     pub within: Option<Range<usize>>,
-    /// What is wrong.
+    /// The description of the mistake.
     pub message: String,
     /// A note beside `place`; may be empty.
     pub label: String,
     /// A related declaration, and a note beside it.
     pub also: Option<(Place, &'static str)>,
-    /// What to do.
+    /// The suggested fix.
     pub help: Option<String>,
     /// The table in which a key is missed. An unreadable attribute there may have declared it.
     pub misses_key_of: Option<usize>,

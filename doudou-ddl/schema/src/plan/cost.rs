@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The cost of a statement, on a database that can tell it in advance.
+/// The cost of a statement, on a database that reports it in advance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 #[non_exhaustive]

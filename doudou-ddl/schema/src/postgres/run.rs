@@ -130,7 +130,7 @@ impl Run<'_> {
     async fn concurrently(&mut self, step: &Step, number: usize) -> Result<Vec<Duration>, Stop> {
         let result = self.step(step, number, 0).await;
         if let (Err(Stop::Failed(_, fault)), Some(cleanup)) = (&result, &step.cleanup) {
-            // An object that had the name before isn't this step's. The next run drops what is left.
+            // An object that had the name before isn't this step's. The next run drops leftovers.
             if fault.code != "42P07" {
                 let _ = self.session.query(cleanup).await;
             }

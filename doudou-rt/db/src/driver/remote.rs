@@ -39,7 +39,7 @@ pub(crate) trait Server: Send + Sync + 'static {
         tenure: Tenure,
     ) -> impl Future<Output = Result<Self::Link, Refusal>> + Send;
 
-    /// Returns whether another session still exists, and then tells it to end.
+    /// Kills another session, and returns whether it still existed.
     fn kill(
         link: &mut Self::Link,
         session: &Self::Identity,

@@ -39,15 +39,7 @@ pub(crate) fn translate(command: Svc) -> Result<Command> {
             _ => Command::Generate(generate(http)),
         },
         Svc::Run(run) => Command::Run(Run { once: !run.watch, ..run }),
-        Svc::Push(push) => Command::Push(push),
-        Svc::Deploy(mut deploy) => {
-            deploy.manifest.stateful = true;
-            Command::Deploy(deploy)
-        }
-        Svc::Shutdown(mut shutdown) => {
-            shutdown.manifest.stateful = true;
-            Command::Shutdown(shutdown)
-        }
+        Svc::Production(command) => Command::Production(command.into()),
     })
 }
 

@@ -11,13 +11,13 @@ mod files;
 mod generate;
 mod go_doudou;
 mod import;
-mod kubernetes;
 mod name;
 mod new;
 mod origin;
 mod outcome;
 mod output;
 mod port;
+mod production;
 mod project;
 mod run;
 mod seed;
@@ -51,9 +51,7 @@ fn execute(command: Command) -> Result<Outcome> {
         Command::Client(arguments) => import::client(&arguments),
         Command::Diff(arguments) => diff::diff(&arguments),
         Command::Name(arguments) => name::name(&arguments),
-        Command::Push(arguments) => kubernetes::push(&arguments),
-        Command::Deploy(arguments) => kubernetes::deploy(&arguments),
-        Command::Shutdown(arguments) => kubernetes::shutdown(&arguments),
+        Command::Production(command) => production::execute(&command),
         Command::Ddl { arguments } => ddl(&arguments),
         Command::Seed => seed::seed(),
         Command::Doctor => Ok(doctor::doctor()),

@@ -7,8 +7,8 @@ use std::process::Command;
 use super::names::Names;
 use crate::origin::Origin;
 use crate::outcome::Result;
-use crate::template::{fill, quoted, template};
-use crate::{files, import, tools};
+use crate::template::{fill, template};
+use crate::{files, import, production, tools};
 
 /// File contents by relative path.
 pub(super) type Files = BTreeMap<String, String>;
@@ -118,44 +118,20 @@ pub(super) fn project(
     }
     files.extend(application.files);
     if !is_member {
-        files.extend(docker(&names.package, origin, &application.features));
+        files.extend(production::project_files(
+            &names.package,
+            origin,
+            !application.features.is_empty(),
+        ));
     }
     formatted(&files).unwrap_or(files)
 }
 
 /// Returns the files that the members of a workspace share.
 pub(super) fn workspace(names: &Names, origin: &Origin) -> Files {
-    let mut files = docker(&names.package, origin, &["db"]);
+    let mut files = production::project_files(&names.package, origin, true);
     files.insert(".gitignore".into(), template!("project/gitignore").into());
     files
-}
-
-/// Returns the version of the `rust` image: that of the local stable compiler, for which cargo
-/// selects the dependencies.
-fn rust_version() -> String {
-    let stable = tools::version("rustc").ok().filter(|version| !version.contains('-'));
-    stable.unwrap_or_else(|| env!("CARGO_PKG_RUST_VERSION").to_owned())
-}
-
-/// Returns the files that build an image. `features` are those of [`Application`].
-fn docker(binary: &str, origin: &Origin, features: &[&str]) -> Files {
-    let mut checkout = String::new();
-    if let Origin::Path(root) = origin {
-        checkout += "# The path dependencies on doudou. `doudou push` passes --build-context doudou=PATH.\n";
-        for part in ["Cargo.toml", "doudou-build", "doudou-ddl", "doudou-rt"] {
-            let destination = quoted(&root.join(part).to_string_lossy());
-            checkout += &format!("COPY --from=doudou [\"{part}\", {destination}]\n");
-        }
-    }
-    let rust = rust_version();
-    // The image has no `.env`.
-    let database = if features.is_empty() { "" } else { " DB_TIMEOUT_MS=30000" };
-    let values =
-        [("rust", &*rust), ("checkout", &checkout), ("binary", binary), ("database", database)];
-    Files::from([
-        ("Dockerfile".to_owned(), fill(template!("docker/Dockerfile.in"), &values)),
-        (".dockerignore".to_owned(), template!("docker/ignore").to_owned()),
-    ])
 }
 
 /// Runs rustfmt, if it is installed: the order of imports depends on the project's name.

@@ -9,7 +9,7 @@ use doudou_rt::config::Mode;
 use serde_json::Value;
 
 use super::manifest::Kind;
-use crate::arguments::{Deploy, ManifestChoice, Shutdown};
+use crate::arguments::production::{Deploy, ManifestChoice, Shutdown};
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Outcome, Result, failure};
 use crate::project::Workspace;

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::image_edit::replace_image;
 use super::manifest::{self, Kind, resource_name};
-use crate::arguments::Push;
+use crate::arguments::production::Push;
 use crate::files::{self, TextFile};
 use crate::origin::Origin;
 use crate::outcome::{Failure, Outcome, Result, failure};

@@ -1,5 +1,7 @@
 //! The command line. The doc comments are the text of `--help`.
 
+pub(crate) mod production;
+
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -36,12 +38,8 @@ pub(crate) enum Command {
     Diff(Diff),
     /// Add serde names to the fields of structs
     Name(Name),
-    /// Build and push an image; write Kubernetes manifests
-    Push(Push),
-    /// Apply a manifest and wait until its pods are ready
-    Deploy(Deploy),
-    /// Delete the resources of a manifest
-    Shutdown(Shutdown),
+    #[command(flatten)]
+    Production(production::Command),
     /// Keep tables and structs equal (runs doudou-ddl)
     #[command(disable_help_flag = true)]
     Ddl {
@@ -224,61 +222,6 @@ pub(crate) enum Strategy {
     Snake,
 }
 
-#[derive(Args)]
-#[command(after_help = "Examples:
-  doudou push -r registry.example.com/team
-  doudou push -r registry.example.com/team --pre shop- --ver 1.4.0")]
-pub(crate) struct Push {
-    #[command(flatten)]
-    pub(crate) selection: Selection,
-    /// Registry and namespace; without it the image is only built
-    #[arg(short, long)]
-    pub(crate) repo: Option<String>,
-    /// Prefix of the image's name
-    #[arg(long, value_name = "PREFIX", requires = "repo")]
-    pub(crate) pre: Option<String>,
-    /// Tag of the image [default: v and the time in UTC]
-    #[arg(long, value_name = "TAG", requires = "repo")]
-    pub(crate) ver: Option<String>,
-}
-
-#[derive(Args)]
-pub(crate) struct ManifestChoice {
-    #[command(flatten)]
-    pub(crate) selection: Selection,
-    /// Manifest, or a folder of them [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` with
-    /// `GDD_MODE=micro` or `svc`]
-    #[arg(short, long, value_name = "FILE", conflicts_with = "package")]
-    pub(crate) k8sfile: Option<PathBuf>,
-    /// Whether the default is the stateful set in every mode.
-    #[arg(skip)]
-    pub(crate) stateful: bool,
-}
-
-#[derive(Args)]
-#[command(after_help = "Examples:
-  doudou deploy
-  doudou deploy -k staging.yaml --timeout 10m")]
-pub(crate) struct Deploy {
-    #[command(flatten)]
-    pub(crate) manifest: ManifestChoice,
-    /// Maximum wait for each rollout
-    #[arg(long, value_name = "DURATION", default_value = "2m")]
-    pub(crate) timeout: String,
-}
-
-#[derive(Args)]
-#[command(after_help = "Examples:
-  doudou shutdown
-  doudou shutdown -k staging.yaml -y")]
-pub(crate) struct Shutdown {
-    #[command(flatten)]
-    pub(crate) manifest: ManifestChoice,
-    /// Don't ask for confirmation on a terminal
-    #[arg(short, long)]
-    pub(crate) yes: bool,
-}
-
 #[derive(Subcommand)]
 pub(crate) enum Svc {
     /// Like `new`, but the folder may contain files
@@ -291,12 +234,8 @@ pub(crate) enum Svc {
     Http(Http),
     /// Like `run --once`; with -w, like `run`
     Run(Run),
-    /// Like `push`
-    Push(Push),
-    /// Like `deploy`, with the stateful set as the default
-    Deploy(Deploy),
-    /// Like `shutdown`, with the stateful set as the default
-    Shutdown(Shutdown),
+    #[command(flatten)]
+    Production(production::Svc),
 }
 
 #[derive(Args)]

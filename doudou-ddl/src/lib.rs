@@ -1,5 +1,12 @@
 #![doc = include_str!("../README.md")]
 
+// The program uses the library by its public paths.
+#[cfg(feature = "cli")]
+extern crate self as doudou_ddl;
+
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod cli;
 mod dao;
 pub mod emit;
 pub mod parse;

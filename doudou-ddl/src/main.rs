@@ -1,7 +1,5 @@
 //! The program `doudou-ddl`.
 
-mod cli;
-
 use std::process::ExitCode;
 
 /// With glibc's allocator, a third of the parser's instructions manage memory.
@@ -9,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    cli::run()
+    doudou_ddl::cli::run("doudou-ddl", std::env::args_os().skip(1))
 }

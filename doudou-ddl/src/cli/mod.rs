@@ -1,4 +1,4 @@
-//! The command-line program.
+//! The command-line program, which is both `doudou-ddl` and `doudou ddl`. Not a stable API.
 
 mod arguments;
 mod compare;
@@ -19,6 +19,7 @@ mod sync;
 mod text;
 mod wrap;
 
+use std::ffi::OsString;
 use std::io;
 use std::process::ExitCode;
 
@@ -29,11 +30,12 @@ use arguments::{Arguments, Command, Common};
 use outcome::{Failure, Outcome};
 use session::Session;
 
-/// Parses the process arguments and runs the command.
-pub(crate) fn run() -> ExitCode {
-    let Arguments { common, command, .. } = match arguments::parse(std::env::args_os()) {
+/// Parses the arguments and runs the command. `program` is its name in help texts.
+pub fn run(program: &str, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    let words = std::iter::once(program.into()).chain(arguments);
+    let Arguments { common, command, .. } = match arguments::parse(words) {
         Ok(arguments) => arguments,
-        Err(error) => return usage(&error),
+        Err(error) => return usage(program, &error),
     };
     output::set_color(common.color);
     if common.dao {
@@ -45,7 +47,7 @@ pub(crate) fn run() -> ExitCode {
         );
         return ExitCode::from(2);
     }
-    let Some(command) = command else { return usage(&no_command(&common)) };
+    let Some(command) = command else { return usage(program, &no_command(&common)) };
     match execute(&command, &common) {
         Ok(outcome) => outcome.into(),
         // The reader closed the pipe, as `head` does.
@@ -79,8 +81,8 @@ fn no_command(common: &Common) -> clap::Error {
 }
 
 /// Prints help or a usage error. Credentials in quoted URLs are removed.
-fn usage(error: &clap::Error) -> ExitCode {
-    let text = error.render().ansi().to_string();
+fn usage(program: &str, error: &clap::Error) -> ExitCode {
+    let text = error.render().ansi().to_string().replace("doudou-ddl", program);
     if !error.use_stderr() {
         let _ = output::print(&text);
         return ExitCode::SUCCESS;

@@ -1,5 +1,6 @@
 //! Configuration of load-balanced clients.
 
+use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use super::nodes::{Channels, Limits, Nodes};
 use super::timeouts::NO_LIMIT;
 use super::transport::{Channel, Transport};
 use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics};
-use crate::registry::Discover;
+use crate::registry::{Discover, Registry};
 
 /// Default connect timeout. It is short because another node can be tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -52,6 +53,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct ClientBuilder {
     service: Arc<str>,
     provider: Option<Arc<dyn Discover>>,
+    uses_gossip: bool,
     options: BalanceOptions,
     limits: Limits,
     connect_timeout: Option<Duration>,
@@ -76,6 +78,7 @@ impl ClientBuilder {
         Self {
             service: service.into(),
             provider: None,
+            uses_gossip: false,
             options: BalanceOptions::default(),
             limits: Limits::default(),
             connect_timeout: None,
@@ -86,6 +89,7 @@ impl ClientBuilder {
 
     /// Sets the source of endpoints, such as a cluster, a list, DNS or etcd. Required.
     pub fn discover(mut self, provider: impl Discover) -> Self {
+        self.uses_gossip = (&provider as &dyn Any).is::<Registry>();
         self.provider = Some(Arc::new(provider));
         self
     }
@@ -206,7 +210,8 @@ impl ClientBuilder {
     /// [`http`](Self::http) is combined with `connect_timeout` or `http2`. [`AddressError::System`]
     /// if the HTTP client cannot be initialized.
     pub fn build(self) -> Result<Client, AddressError> {
-        let Self { service, provider, options, limits, connect_timeout, http2, http } = self;
+        let Self { service, provider, uses_gossip, options, limits, connect_timeout, http2, http } =
+            self;
         let refuse = |reason: &str| AddressError::Builder {
             service: service.to_string(),
             reason: reason.to_owned(),
@@ -228,10 +233,13 @@ impl ClientBuilder {
             None => Channels { main: connect()?, unrepeatable: http2.then(connect).transpose()? },
         };
         let balancer = Balancer::new(provider.watch(&service), options);
-        let nodes = Arc::new(Nodes::new(service, provider, balancer, channels, limits));
+        let mut nodes = Nodes::new(service, provider, balancer, channels, limits);
+        nodes.uses_gossip = uses_gossip;
+        let nodes = Arc::new(nodes);
         metrics::watch(&nodes);
         Ok(Client {
             base_url: Arc::default(),
+            mock: None,
             transport: Transport::Nodes(nodes),
             identity: Arc::default(),
         })

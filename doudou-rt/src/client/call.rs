@@ -45,6 +45,13 @@ impl<T, E> Call<T, E> {
         Self { state: State::Waiting(Some(request), mode), shape: None, read }
     }
 
+    pub(super) fn running(
+        exchange: Exchange,
+        read: fn(Answer) -> Result<T, ClientError<E>>,
+    ) -> Self {
+        Self { state: State::Running(exchange), shape: None, read }
+    }
+
     /// Sets the timeout. See [`Request::timeout`].
     pub fn timeout(self, time: Duration) -> Self {
         self.change(|request| request.timeout(time))

@@ -36,6 +36,7 @@ mod held;
 mod identity;
 mod idle_timeout;
 mod metrics;
+mod mocked;
 mod nodes;
 mod options;
 mod pacing;
@@ -69,6 +70,7 @@ use doudou_cluster::syntax::redact_url;
 use http::Method;
 use identity::Identity;
 use reqwest::Url;
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 use transport::{Channel, Transport};
@@ -101,6 +103,8 @@ pub struct Client {
     base_url: Arc<str>,
     transport: Transport,
     identity: Arc<Identity>,
+    /// The generated mock that answers all calls instead of the transport.
+    mock: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 impl Client {
@@ -126,7 +130,7 @@ impl Client {
         let http = connections::to_url(&base_url, CONNECT_TIMEOUT);
         let http = http.map_err(AddressError::System)?;
         let transport = Transport::Direct(Channel::Default(http));
-        Ok(Self { base_url, transport, identity })
+        Ok(Self { base_url, transport, identity, mock: None })
     }
 
     /// Starts building a load-balanced client. `service` is the trait's name, ignoring case.
@@ -195,7 +199,7 @@ impl Client {
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
         let transport = Transport::Direct(Channel::Custom(http));
         let (base_url, identity) = parse(base_url)?;
-        Ok(Self { base_url, transport, identity })
+        Ok(Self { base_url, transport, identity, mock: None })
     }
 
     /// Creates a client that calls a service in this process directly.
@@ -203,7 +207,12 @@ impl Client {
         call: impl Fn(http::Request<Body>) -> BoxFuture<Response> + Send + Sync + 'static,
     ) -> Self {
         let transport = Transport::Direct(Channel::Memory(Arc::new(call)));
-        Self { base_url: "http://localhost".into(), transport, identity: Arc::default() }
+        Self {
+            base_url: "http://localhost".into(),
+            transport,
+            identity: Arc::default(),
+            mock: None,
+        }
     }
 
     /// Returns the base URL without a trailing slash. It is empty for a load-balanced client.

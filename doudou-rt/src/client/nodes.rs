@@ -40,6 +40,8 @@ pub(super) struct Channels {
 pub(super) struct Nodes {
     pub(super) service: Arc<str>,
     provider: Arc<dyn Discover>,
+    /// Whether the provider is a `Registry`.
+    pub(super) uses_gossip: bool,
     balancer: Balancer,
     pub(super) channels: Channels,
     pub(super) limits: Limits,
@@ -71,6 +73,7 @@ impl Nodes {
             metrics: Metrics::of(&service),
             service,
             provider,
+            uses_gossip: false,
             balancer,
             channels,
             limits,
@@ -141,10 +144,14 @@ impl Nodes {
 
     #[cold]
     fn no_node(&self) -> ClientError<Problem> {
-        let reason = format!(
+        let mut reason = format!(
             "{:?} has none; is one running, reachable from here, and registered under this name?",
             self.provider
         );
+        if self.uses_gossip {
+            reason += " Both services need GDD_MODE=micro, and one needs the other in \
+                       GDD_MEM_SEED; `doudou run --all` sets both";
+        }
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use doudou_text::escape::OneLine;
 use http::{HeaderMap, StatusCode};
 use serde::de::{DeserializeOwned, Error, IgnoredAny};
+use std::any::Any;
 use std::fmt;
 
 /// The content type of server-sent events.
@@ -47,6 +48,8 @@ impl fmt::Debug for Answer {
 enum Content {
     Whole(Bytes),
     Stream(Body),
+    /// The typed result of a mock, which needs no decoding.
+    Mocked(Box<dyn Any + Send>),
 }
 
 impl Answer {
@@ -56,6 +59,16 @@ impl Answer {
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
         Self { status, headers, content: Content::Stream(body), shape: None, variant: None }
+    }
+
+    pub(super) fn mocked(result: Box<dyn Any + Send>) -> Self {
+        let empty = Self::whole(StatusCode::OK, HeaderMap::new(), Bytes::new());
+        Self { content: Content::Mocked(result), ..empty }
+    }
+
+    pub(super) fn into_mocked(self) -> Option<Box<dyn Any + Send>> {
+        let Content::Mocked(result) = self.content else { return None };
+        Some(result)
     }
 
     pub(super) fn of_variant(self, variant: Option<u16>) -> Self {
@@ -90,7 +103,7 @@ impl Answer {
     pub fn into_bytes(self) -> Bytes {
         match self.content {
             Content::Whole(bytes) => bytes,
-            Content::Stream(_) => Bytes::new(),
+            Content::Stream(_) | Content::Mocked(_) => Bytes::new(),
         }
     }
 
@@ -128,7 +141,7 @@ impl Answer {
     fn bytes(&self) -> &[u8] {
         match &self.content {
             Content::Whole(bytes) => bytes,
-            Content::Stream(_) => &[],
+            Content::Stream(_) | Content::Mocked(_) => &[],
         }
     }
 
@@ -199,6 +212,7 @@ impl Answer {
         let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
             Content::Stream(body) => body,
+            Content::Mocked(_) => Body::default(),
         };
         Download::received(&self.headers, body)
     }
@@ -218,6 +232,7 @@ impl Answer {
         let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
             Content::Stream(body) => body,
+            Content::Mocked(_) => Body::default(),
         };
         Ok(EventStream::received(body, self.shape))
     }

@@ -1,4 +1,6 @@
-//! Internals that the `doudou` command needs. Not part of the public API.
+//! Internals that the `doudou` command and doudou-link need. Not part of the public API.
+
+use std::path::{Path, PathBuf};
 
 use crate::compat::Change;
 pub use crate::compat::summarise;
@@ -7,6 +9,77 @@ pub use crate::document::{DocumentError, read_document, read_value, yaml_documen
 use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
+use crate::project::Manifest;
+use crate::source::Sources;
+
+/// A package that is read from outside of its own build. Its default features are assumed.
+#[derive(Debug)]
+pub struct OtherPackage(Manifest);
+
+impl OtherPackage {
+    /// Reads the manifest in a folder. Returns `None` if there is no package.
+    pub fn read(folder: &Path) -> Option<Self> {
+        Some(Self(Manifest::read(folder))).filter(|package| package.0.name().is_some())
+    }
+
+    /// Returns the package's name.
+    pub fn name(&self) -> &str {
+        self.0.name().unwrap_or_default()
+    }
+
+    /// Returns the package's manifest, and that of its workspace if it inherits from it.
+    pub fn manifests(&self) -> &[PathBuf] {
+        &self.0.files
+    }
+
+    /// Returns the build script, and the name of doudou-build in it.
+    pub fn script(&self) -> (PathBuf, String) {
+        (self.0.script(), self.0.generator())
+    }
+
+    /// Whether the package has a build script that uses doudou-build.
+    pub fn declares_service(&self) -> bool {
+        let (script, generator) = self.script();
+        std::fs::read(script).is_ok_and(|it| String::from_utf8_lossy(&it).contains(&generator))
+    }
+
+    /// Returns the names of the dependencies in Rust code.
+    pub fn dependencies(&self) -> Vec<String> {
+        self.0.dependencies().iter().map(|(name, _)| name.replace('-', "_")).collect()
+    }
+
+    /// Returns the name of doudou-rt in Rust code.
+    pub fn runtime(&self) -> String {
+        self.0.runtime_alias().unwrap_or_else(|| "doudou_rt".to_owned())
+    }
+
+    /// Returns the root files of the library and of the binaries.
+    pub fn crate_roots(&self) -> Vec<PathBuf> {
+        self.0.crate_roots(&self.0.library(), false)
+    }
+
+    /// Makes a builder generate what it would in this package's build script.
+    pub fn adopt(&self, mut builder: crate::Builder) -> crate::Builder {
+        builder.settings.detached = true;
+        let features = self.0.default_features().into_iter();
+        let features = features.map(|feature| (format!("feature = {feature:?}"), true));
+        // The script's own `.cfg(…)` comes later, and wins.
+        builder.settings.cfg.splice(..0, features);
+        builder.root(&self.0.dir)
+    }
+
+    /// Returns an empty module tree that evaluates `#[cfg]` as an adopted builder does.
+    pub fn tree(&self, crate_root: &Path, builder: &crate::Builder) -> Modules {
+        let folder = crate_root.parent().unwrap_or(crate_root);
+        let mut tree = Modules::new(Sources::new(&self.0.dir), folder);
+        let mut cfg = builder.settings.checked_cfg().unwrap_or_default();
+        for option in self.0.constant_cfgs() {
+            cfg.options.entry(option).or_insert(true);
+        }
+        tree.cfg = Some(cfg);
+        tree
+    }
+}
 
 /// Returns the path of a module, such as `["crate", "svc"]`.
 pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
@@ -14,7 +87,7 @@ pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
 }
 
 /// Removes the option `typescript` from a builder and returns its path.
-pub fn take_typescript_path(builder: &mut crate::Builder) -> Option<std::path::PathBuf> {
+pub fn take_typescript_path(builder: &mut crate::Builder) -> Option<PathBuf> {
     builder.settings.typescript.take()
 }
 
@@ -22,7 +95,7 @@ pub fn take_typescript_path(builder: &mut crate::Builder) -> Option<std::path::P
 ///
 /// # Errors
 /// The path isn't that of a TypeScript module, or the file exists and was not generated.
-pub fn typescript(service: &Service, path: &std::path::Path) -> Result<String, crate::Error> {
+pub fn typescript(service: &Service, path: &Path) -> Result<String, crate::Error> {
     crate::generate::typescript::previous(path)?;
     Ok(crate::emit::typescript::emit(service))
 }

@@ -1,20 +1,26 @@
 //! `doudou diff`: compares two versions of an API.
 
-use std::path::Path;
-use std::process::Command;
+use std::path::{Path, PathBuf};
 
+use doudou_build::tooling::OtherPackage;
 use doudou_build::{Change, Impact, compat_all, tooling};
 
 use crate::arguments::Diff;
-use crate::files;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::{Declared, Package, Workspace, enter_build_environment};
-use crate::{output, tools};
+use crate::project::{Declared, Package, Revision, Workspace, enter_build_environment};
+use crate::{files, output};
 
 /// One side of the comparison.
-enum Version {
+enum Side {
     /// An OpenAPI document as JSON.
     Document(String),
+    Revision(Revision),
+    WorkingTree,
+}
+
+/// The API of one package on one side.
+enum Api<'a> {
+    Document(&'a str),
     Source(Vec<Declared>),
 }
 
@@ -22,37 +28,95 @@ enum Version {
 struct Tally {
     breaking: usize,
     compatible: usize,
+    /// Precedes each file name. With `--all`, it is the package's folder.
+    prefix: String,
 }
 
 pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
     let names = [Some(&*arguments.old), arguments.new.as_deref()];
-    // Before any document is read: a pipe can't be read again after the restart.
-    if !names.iter().all(|name| name.is_some_and(is_document)) {
-        enter_build_environment(Workspace::load()?.select(&arguments.selection)?)?;
+    if arguments.all && names.into_iter().flatten().any(is_document) {
+        return Err(failure!("--all compares git revisions, not documents")
+            .help("compare a document with one package: doudou diff -p NAME FILE"));
     }
-    let (old, new) = (read(names[0], arguments)?, read(names[1], arguments)?);
     let mut tally = Tally::default();
-    match (&old, &new) {
-        (Version::Source(old), Version::Source(new)) if old.len() > 1 || new.len() > 1 => {
-            for old in old {
-                if let Some(new) = new.iter().find(|new| new.model.name == old.model.name) {
-                    tally.compare(&old.document, &new.document, Some(new))?;
-                } else {
-                    tally.report(&format!("the service `{}` was removed", old.model.name));
-                }
+    if let [Some(old), Some(new)] = names
+        && is_document(old)
+        && is_document(new)
+    {
+        tally.compare(&read_document(old)?, &read_document(new)?, None)?;
+        return Ok(tally.finish());
+    }
+    // Before any document is read: a pipe can't be read again after the restart.
+    enter_build_environment(None)?;
+    let workspace = Workspace::load()?;
+    let packages = match arguments.all {
+        true => workspace.packages.iter().filter(|it| declares_service(it.folder())).collect(),
+        false => vec![workspace.select(&arguments.selection)?],
+    };
+    let inside = if arguments.all { &workspace.root } else { packages[0].folder() };
+    let open = |name| Side::open(name, inside, &workspace);
+    let (old, new) = (open(names[0])?, open(names[1])?);
+    let mut compared = Vec::new();
+    for package in packages {
+        if arguments.all {
+            output::bold(&package.name);
+            tally.prefix = format!("{}/", files::relative(package.folder(), &workspace.root));
+        }
+        let folders = [&old, &new].map(|side| side.folder(package, &workspace));
+        tally.compare_package(package, [&old, &new], &folders, arguments.service.as_deref())?;
+        compared.extend(folders.into_iter().flatten());
+    }
+    if let (true, Side::Revision(old)) = (arguments.all, &old) {
+        for package in old.members(&workspace) {
+            let is_kept = matches!(&new, Side::Revision(new) if new.find(&package.name).is_some());
+            let folder = package.folder();
+            if declares_service(folder) && !compared.iter().any(|it| it == folder) && !is_kept {
+                tally.report(&format!("the package `{}` was removed", package.name));
             }
         }
-        _ => {
-            let (document, source) = new.single()?;
-            tally.compare(old.single()?.0, document, source)?;
-        }
     }
-    let breaking = output::count(tally.breaking, "breaking change");
-    output::bold(format_args!("{breaking}, {} compatible", tally.compatible));
-    Ok(Outcome::found_if(tally.breaking > 0))
+    Ok(tally.finish())
 }
 
-impl Version {
+impl Side {
+    /// Reads a document, a git revision, or for `None` the working tree.
+    fn open(name: Option<&str>, inside: &Path, workspace: &Workspace) -> Result<Self> {
+        Ok(match name {
+            Some(name) if is_document(name) => Self::Document(read_document(name)?),
+            Some(name) => Self::Revision(Revision::check_out(name, inside, workspace)?),
+            None => Self::WorkingTree,
+        })
+    }
+
+    /// Returns the source folder of a package, or `None` for a document or a revision without it.
+    fn folder(&self, package: &Package, workspace: &Workspace) -> Option<PathBuf> {
+        match self {
+            Self::Document(_) => None,
+            Self::Revision(it) => {
+                it.folder_of(package, workspace).filter(|it| declares_service(it))
+            }
+            Self::WorkingTree => Some(package.folder().to_owned()),
+        }
+    }
+
+    /// Returns the API in a folder of this side, or `None` if the side lacks the package.
+    fn api(&self, folder: Option<&Path>, service: Option<&str>) -> Result<Option<Api<'_>>> {
+        let services = match (self, folder) {
+            (Self::Document(json), _) => return Ok(Some(Api::Document(json))),
+            (_, None) => return Ok(None),
+            (Self::WorkingTree, Some(folder)) => Declared::read(folder, service)?,
+            (Self::Revision(revision), Some(folder)) => {
+                Declared::read(folder, service).map_err(|mut failure| {
+                    failure.message = format!("at `{}`: {}", revision.name, failure.message);
+                    failure
+                })?
+            }
+        };
+        Ok(Some(Api::Source(services)))
+    }
+}
+
+impl Api<'_> {
     fn single(&self) -> Result<(&str, Option<&Declared>)> {
         match self {
             Self::Document(json) => Ok((json, None)),
@@ -62,6 +126,39 @@ impl Version {
 }
 
 impl Tally {
+    /// Compares a package on the old and the new side. `folders` are its source folders there.
+    fn compare_package(
+        &mut self,
+        package: &Package,
+        sides: [&Side; 2],
+        folders: &[Option<PathBuf>; 2],
+        service: Option<&str>,
+    ) -> Result<()> {
+        let api = |index: usize| sides[index].api(folders[index].as_deref(), service);
+        let name = &package.name;
+        match (api(0)?, api(1)?) {
+            (None, None) => output::line(format_args!("neither revision has the service {name}")),
+            (None, Some(_)) => {
+                output::line(format_args!("{name} is new, so it has no callers yet"))
+            }
+            (Some(_), None) => self.report(&format!("the package `{name}` was removed")),
+            (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {
+                for old in old {
+                    if let Some(new) = new.iter().find(|new| new.model.name == old.model.name) {
+                        self.compare(&old.document, &new.document, Some(new))?;
+                    } else {
+                        self.report(&format!("the service `{}` was removed", old.model.name));
+                    }
+                }
+            }
+            (Some(old), Some(new)) => {
+                let (document, source) = new.single()?;
+                self.compare(old.single()?.0, document, source)?;
+            }
+        }
+        Ok(())
+    }
+
     fn compare(&mut self, old: &str, new: &str, source: Option<&Declared>) -> Result<()> {
         let changes = compat_all(old, new).context("can't compare the documents")?;
         let (breaking, compatible): (Vec<Change>, Vec<Change>) =
@@ -76,7 +173,7 @@ impl Tally {
             Some(source) => {
                 for change in tooling::locate_changes(&source.model, &breaking) {
                     let location = source.diagnostics.locate(change.primary.0);
-                    self.report(&format!("{location}: {}", change.message));
+                    self.report(&format!("{}{location}: {}", self.prefix, change.message));
                 }
             }
         }
@@ -87,6 +184,16 @@ impl Tally {
         self.breaking += 1;
         output::line(change);
     }
+
+    fn finish(&self) -> Outcome {
+        let breaking = output::count(self.breaking, "breaking change");
+        output::bold(format_args!("{breaking}, {} compatible", self.compatible));
+        Outcome::found_if(self.breaking > 0)
+    }
+}
+
+fn declares_service(folder: &Path) -> bool {
+    OtherPackage::read(folder).is_some_and(|package| package.declares_service())
 }
 
 fn is_document(name: &str) -> bool {
@@ -94,49 +201,9 @@ fn is_document(name: &str) -> bool {
     path.exists() && !path.is_dir() || files::has_extension(path, &["json", "yaml", "yml"])
 }
 
-/// Reads a document, a git revision, or for `None` the working tree.
-fn read(name: Option<&str>, arguments: &Diff) -> Result<Version> {
-    if let Some(name) = name.filter(|name| is_document(name)) {
-        let unreadable = format!("can't read {name}");
-        let bytes = std::fs::read(name).context(&unreadable)?;
-        let document = tooling::read_document(&bytes).context(&unreadable)?;
-        return Ok(Version::Document(document.to_string()));
-    }
-    let workspace = Workspace::load()?;
-    let (package, service) =
-        (workspace.select(&arguments.selection)?, arguments.service.as_deref());
-    Ok(Version::Source(match name {
-        Some(revision) => read_revision(package, revision, service)?,
-        None => Declared::read(package, package.folder(), service)?,
-    }))
-}
-
-/// Checks a revision out into a temporary folder. The repository and its index don't change.
-fn read_revision(
-    package: &Package,
-    revision: &str,
-    service: Option<&str>,
-) -> Result<Vec<Declared>> {
-    let scratch = files::temporary()?;
-    let (index, tree) = (scratch.path().join("index"), scratch.path().join("tree"));
-    let git = |arguments: &[&str], folder: &Path| {
-        tools::capture(
-            Command::new("git").args(arguments).current_dir(folder).env("GIT_INDEX_FILE", &index),
-        )
-    };
-    let prefix = git(&["rev-parse", "--show-prefix"], package.folder())?;
-    let root = git(&["rev-parse", "--show-toplevel"], package.folder())?;
-    git(&["read-tree", "--", revision], root.as_ref()).map_err(|_| {
-        failure!("`{revision}` is neither a file nor a git revision")
-            .help("name a branch, a tag or a commit; a new repository needs a first commit")
-    })?;
-    git(&["checkout-index", "--all", &format!("--prefix={}/", tree.display())], root.as_ref())?;
-    let folder = tree.join(prefix);
-    if !folder.join("Cargo.toml").is_file() {
-        return Err(failure!("{} doesn't exist at `{revision}`", package.name));
-    }
-    Declared::read(package, &folder, service).map_err(|mut failure| {
-        failure.message = format!("at `{revision}`: {}", failure.message);
-        failure
-    })
+/// Returns an OpenAPI document as JSON.
+fn read_document(name: &str) -> Result<String> {
+    let unreadable = format!("can't read {name}");
+    let bytes = std::fs::read(name).context(&unreadable)?;
+    Ok(tooling::read_document(&bytes).context(&unreadable)?.to_string())
 }

@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use crate::origin::Origin;
 use crate::outcome::{Outcome, Result, failure};
-use crate::project::{Package, Workspace};
+use crate::project::{Package, Source, Workspace};
 use crate::{files, output, port, tools};
 
 pub(crate) fn doctor() -> Outcome {
@@ -13,10 +13,12 @@ pub(crate) fn doctor() -> Outcome {
     if cfg!(unix) {
         checks.push(c_compiler());
     }
+    let mut warning = None;
     let in_project = |dir: &Path| dir.ancestors().any(|dir| dir.join("Cargo.toml").is_file());
     if files::current_dir().is_ok_and(|dir| in_project(&dir)) {
         match Workspace::load() {
             Ok(workspace) => {
+                warning = workspace.origin().as_ref().and_then(Source::local_warning);
                 for package in workspace.services() {
                     checks.extend([versions(&workspace, package), settings(package)]);
                 }
@@ -33,15 +35,16 @@ pub(crate) fn doctor() -> Outcome {
             }
         }
     }
+    warning.iter().for_each(|text| output::line(format_args!("warning  {text}")));
     let optional =
-        [("git", "diff"), ("docker", "push"), ("kubectl", "deploy"), ("doudou-ddl", "ddl")];
-    for (program, command) in optional {
-        if is_on_path(program) {
+        [(&["git"][..], "diff"), (&["docker", "podman"], "push"), (&["kubectl"], "deploy")];
+    for (programs, command) in optional {
+        if let Some(program) = programs.iter().find(|program| is_on_path(program)) {
             output::line(format_args!("ok       {program}"));
         } else {
-            let how = tools::install_page(program)
-                .map_or_else(Origin::ddl_install_command, str::to_owned);
-            output::line(format_args!("missing  {program}, for `doudou {command}`: {how}"));
+            let (program, page) =
+                (programs[0], tools::install_page(programs[0]).unwrap_or_default());
+            output::line(format_args!("missing  {program}, for `doudou {command}`: {page}"));
         }
     }
     Outcome::found_if(checks.iter().any(Result::is_err))
@@ -79,13 +82,14 @@ fn versions(workspace: &Workspace, package: &Package) -> Result<String> {
         let locked = dependency.source.as_ref().and_then(|source| {
             Origin::of_source_id(lock.split('"').find(|id| id.starts_with(&format!("{source}#")))?)
         });
-        if locked.or_else(|| dependency.origin()).as_ref() != Some(&own) {
-            let name = &dependency.name;
-            return Err(failure!(
-                "{}: {name} and this command have different sources",
-                package.name
-            )
-            .help(format!("reinstall the command, or use `{}`", own.dependency(name))));
+        let (package, name) = (&package.name, &dependency.name);
+        let Some(origin) = locked.or_else(|| dependency.origin()) else {
+            return Err(failure!("{package}: {name} is in a checkout that this machine lacks")
+                .help("name the repository of doudou for all machines: doudou source URL#COMMIT"));
+        };
+        if !origin.is_same(&own) {
+            return Err(failure!("{package}: {name} and this command have different sources")
+                .help(format!("install the project's command: {}", origin.install_command())));
         }
     }
     Ok(format!("{}: the doudou crates and this command have the same source", package.name))

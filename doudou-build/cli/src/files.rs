@@ -44,6 +44,11 @@ impl TextFile {
         })
     }
 
+    /// Parses the text as TOML. Spans are offsets into `text`.
+    pub(crate) fn parse_toml(&self) -> Result<toml_edit::Document<String>> {
+        toml_edit::Document::parse(self.text.clone()).context(shown(&self.path))
+    }
+
     /// Replaces a range that overlaps no other edit. Line breaks follow the file's convention.
     pub(crate) fn replace(&mut self, range: Range<usize>, text: &str) {
         self.edits.push((range, text.replace('\n', self.newline)));
@@ -61,16 +66,32 @@ impl TextFile {
 
     /// Applies the edits and writes the file, if there are any.
     pub(crate) fn save(mut self) -> Result<()> {
-        if self.edits.is_empty() {
+        if !self.is_edited() {
             return Ok(());
         }
+        let edited = self.edited();
+        write(&self.path, &(self.bom.to_owned() + &edited))
+    }
+
+    pub(crate) fn is_edited(&self) -> bool {
+        !self.edits.is_empty()
+    }
+
+    /// Replaces all edits with a new text, whose line breaks follow the file's convention.
+    pub(crate) fn set(&mut self, text: &str) {
+        self.edits.clear();
+        self.replace(0..self.text.len(), &text.replace("\r\n", "\n"));
+    }
+
+    /// Returns the text with the edits applied.
+    pub(crate) fn edited(&mut self) -> String {
         self.edits.sort_by_key(|(range, _)| range.start);
-        let (mut edited, mut copied) = (self.bom.to_owned(), 0);
+        let (mut edited, mut copied) = (String::new(), 0);
         for (range, text) in &self.edits {
             edited.extend([&self.text[copied..range.start], text]);
             copied = range.end;
         }
-        write(&self.path, &(edited + &self.text[copied..]))
+        edited + &self.text[copied..]
     }
 }
 

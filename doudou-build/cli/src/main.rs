@@ -4,13 +4,13 @@
 //! packages, `files` edits their files, and `tools` starts other programs.
 
 mod arguments;
-mod attributes;
 mod diff;
 mod doctor;
 mod files;
 mod generate;
 mod go_doudou;
 mod import;
+mod link;
 mod name;
 mod new;
 mod origin;
@@ -21,16 +21,15 @@ mod production;
 mod project;
 mod run;
 mod seed;
+mod source;
 mod template;
 mod tools;
 
-use std::ffi::OsString;
-use std::process::{self, ExitCode};
+use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 
 use arguments::{Arguments, Command};
-use origin::Origin;
 use outcome::{Outcome, Result};
 
 fn main() -> ExitCode {
@@ -46,13 +45,17 @@ fn main() -> ExitCode {
 fn execute(command: Command) -> Result<Outcome> {
     match command {
         Command::New(arguments) => new::new(&arguments),
+        Command::Link(arguments) => link::link(&arguments),
+        Command::Source(arguments) => source::source(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Generate(arguments) => generate::generate(&arguments),
         Command::Client(arguments) => import::client(&arguments),
         Command::Diff(arguments) => diff::diff(&arguments),
         Command::Name(arguments) => name::name(&arguments),
         Command::Production(command) => production::execute(&command),
-        Command::Ddl { arguments } => ddl(&arguments),
+        Command::Ddl { arguments } => {
+            Ok(Outcome::Exit(doudou_ddl::cli::run("doudou ddl", arguments)))
+        }
         Command::Seed => seed::seed(),
         Command::Doctor => Ok(doctor::doctor()),
         Command::Completions { shell } => {
@@ -63,9 +66,4 @@ fn execute(command: Command) -> Result<Outcome> {
         }
         Command::Svc(command) => execute(go_doudou::translate(command)?),
     }
-}
-
-fn ddl(arguments: &[OsString]) -> Result<Outcome> {
-    tools::hand_over(process::Command::new("doudou-ddl").args(arguments))
-        .map_err(|failure| failure.help(format!("install it: {}", Origin::ddl_install_command())))
 }

@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use doudou_build::Case;
+use doudou_link::tooling::attributes::{self, find};
 use heck::ToSnakeCase;
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{Block, Field, Ident, ImplItem, Item, ItemStruct, Meta, Stmt, Type, Visibility};
 
 use crate::arguments::{Name, Strategy};
-use crate::attributes::{self, find};
 use crate::files::{self, TextFile};
 use crate::outcome::{Outcome, Result, failure};
 use crate::output;

@@ -2,23 +2,37 @@
 //! have the same version.
 
 use std::path::{Path, PathBuf};
-use std::{env, fs};
+use std::process::Command;
+use std::{env, fmt, fs};
 
 use serde_json::Value;
 use url::Url;
 
-use crate::files;
 use crate::outcome::{Result, failure};
 use crate::template::quoted;
-use crate::tools::shell_word;
+use crate::{files, tools};
 
-#[derive(PartialEq)]
+/// The folder of each crate that a project may depend on, in a checkout.
+pub(crate) const CRATES: &[(&str, &str)] = &[
+    ("doudou-rt", "doudou-rt"),
+    ("doudou-build", "doudou-build"),
+    ("doudou-ddl", "doudou-ddl"),
+    ("doudou-link", "doudou-build/link"),
+    ("doudou-cluster", "doudou-rt/cluster"),
+    ("doudou-db", "doudou-rt/db"),
+];
+
+/// The keys of a git dependency that select a commit.
+pub(crate) const GIT_REFERENCES: [&str; 3] = ["rev", "branch", "tag"];
+
+#[derive(Clone, PartialEq)]
 pub(crate) enum Origin {
     /// The root of a checkout.
     Path(PathBuf),
     Git {
         url: String,
-        commit: Option<String>,
+        /// One of [`GIT_REFERENCES`] and its value. `None` means the default branch.
+        reference: Option<(String, String)>,
     },
     Registry,
 }
@@ -32,6 +46,48 @@ impl Origin {
             failure!("the source from which this command was built no longer exists")
                 .help("name a checkout or a git repository of doudou: --doudou PATH|URL")
         })
+    }
+
+    /// Returns the source for a new project. If this command was installed from a checkout of a
+    /// published commit, that is the commit, which other machines can fetch too.
+    pub(crate) fn for_projects() -> Result<Self> {
+        Self::installed().and_then(|it| it.published()).map_or_else(Self::of_command, Ok)
+    }
+
+    /// Returns the remote and the commit of a checkout, if a remote branch has exactly its files.
+    pub(crate) fn published(&self) -> Option<Self> {
+        let Self::Path(root) = self else { return None };
+        let git = |arguments: &[&str]| {
+            tools::capture(Command::new("git").args(arguments).current_dir(root)).ok()
+        };
+        let changes = git(&["status", "--porcelain", "--untracked-files=no"])?;
+        if !git(&["rev-parse", "--show-prefix"])?.is_empty() || !changes.is_empty() {
+            return None;
+        }
+        let remotes = git(&["remote"])?;
+        let mut remotes: Vec<_> = remotes.lines().collect();
+        remotes.sort_by_key(|name| *name != "origin");
+        let url = remotes.into_iter().find_map(|name| {
+            let branches =
+                git(&["for-each-ref", "--contains=HEAD", &format!("refs/remotes/{name}")])?;
+            let url = git(&["config", &format!("remote.{name}.url")])?;
+            shared_url(&url).filter(|_| !branches.is_empty())
+        })?;
+        Some(Self::Git { url, reference: Some(("rev".into(), git(&["rev-parse", "HEAD"])?)) })
+    }
+
+    /// Whether two sources have the same code. One commit may have several URLs and checkouts.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        let commit = |origin: &Self| match origin.published().as_ref().unwrap_or(origin) {
+            Self::Git { reference: Some((key, commit)), .. } if key == "rev" => {
+                Some(commit.clone())
+            }
+            _ => None,
+        };
+        self == other
+            || commit(self)
+                .zip(commit(other))
+                .is_some_and(|(one, other)| one.starts_with(&other) || other.starts_with(&one))
     }
 
     fn installed() -> Option<Self> {
@@ -48,11 +104,12 @@ impl Origin {
         match kind {
             "path" => Self::above(&url.to_file_path().ok()?),
             "git" => {
-                let rev = url.query_pairs().find(|(key, _)| key == "rev").map(|it| it.1.into());
-                let commit = url.fragment().map(str::to_owned).or(rev);
+                let named =
+                    url.query_pairs().into_owned().find(|it| GIT_REFERENCES.contains(&&*it.0));
+                let reference = url.fragment().map(|it| ("rev".into(), it.into())).or(named);
                 url.set_query(None);
                 url.set_fragment(None);
-                Some(Self::Git { url: url.into(), commit })
+                Some(Self::Git { url: url.into(), reference })
             }
             _ => Some(Self::Registry),
         }
@@ -66,9 +123,10 @@ impl Origin {
 
     /// Parses the value of `--doudou`: a path, `URL` or `URL#COMMIT`.
     pub(crate) fn parse(text: &str) -> Result<Self> {
-        let origin = match text.contains("://") {
-            true => Self::of_source_id(&format!("git+{text}")),
-            false => Self::above(&files::absolute(text.as_ref())?),
+        let url = if text.contains("://") { Some(text.to_owned()) } else { ssh_url(text) };
+        let origin = match url {
+            Some(url) => Self::of_source_id(&format!("git+{url}")),
+            None => Self::above(&files::absolute(text.as_ref())?),
         };
         origin.ok_or_else(|| {
             failure!("`{text}` is neither a checkout of doudou nor a URL")
@@ -76,43 +134,71 @@ impl Origin {
         })
     }
 
-    /// Returns the keys that locate one of the crates in a Cargo.toml.
-    pub(crate) fn dependency(&self, name: &str) -> String {
+    /// Returns the keys that locate one of the crates in a Cargo.toml, each as `key = "value"`.
+    pub(crate) fn keys(&self, name: &str) -> Vec<String> {
+        let pair = |key: &str, value: &str| format!("{key} = {}", quoted(value));
         match self {
-            Self::Path(root) => format!("path = {}", quoted(&root.join(name).to_string_lossy())),
-            Self::Git { url, commit: None } => format!("git = {}", quoted(url)),
-            Self::Git { url, commit: Some(commit) } => {
-                format!("git = {}, rev = {}", quoted(url), quoted(commit))
+            Self::Path(root) => {
+                let folder = CRATES.iter().find(|it| it.0 == name).map_or(name, |it| it.1);
+                vec![pair("path", &root.join(folder).to_string_lossy())]
             }
-            Self::Registry => format!("version = {}", quoted(env!("CARGO_PKG_VERSION"))),
+            Self::Git { url, reference } => {
+                let reference = reference.iter().map(|(key, value)| pair(key, value));
+                [pair("git", url)].into_iter().chain(reference).collect()
+            }
+            Self::Registry => vec![pair("version", env!("CARGO_PKG_VERSION"))],
         }
     }
 
-    /// Returns the folder or URL at which the documentation can be read.
-    pub(crate) fn location(&self) -> String {
-        match self {
-            Self::Path(root) => root.display().to_string(),
-            Self::Git { url, .. } => url.clone(),
-            Self::Registry => "a checkout of doudou".to_owned(),
-        }
-    }
-
-    /// Returns the command line that installs the `doudou-ddl` that matches this command.
-    pub(crate) fn ddl_install_command() -> String {
-        let source = match Self::of_command() {
-            Ok(Self::Path(root)) => {
-                format!(
-                    "--path {} --profile tool",
-                    shell_word(&root.join("doudou-ddl").to_string_lossy())
-                )
+    /// Returns the command line that installs this command from the source.
+    pub(crate) fn install_command(&self) -> String {
+        let source = match self {
+            Self::Path(root) => {
+                let folder = root.join("doudou-build/cli");
+                format!("--path {} --profile tool", tools::shell_word(&folder.to_string_lossy()))
             }
-            Ok(Self::Git { url, commit }) => {
-                let rev = commit.map(|commit| format!(" --rev {commit}")).unwrap_or_default();
-                format!("--git {}{rev} doudou-ddl --profile tool", shell_word(&url))
+            Self::Git { url, reference } => {
+                let option =
+                    |(key, it): &(_, String)| format!(" --{key} {}", tools::shell_word(it));
+                let reference = reference.as_ref().map(option).unwrap_or_default();
+                format!("--git {}{reference} doudou --profile tool", tools::shell_word(url))
             }
             // A packed crate has none of the workspace's profiles.
-            Ok(Self::Registry) | Err(_) => "doudou-ddl --debug".to_owned(),
+            Self::Registry => "doudou --debug".to_owned(),
         };
         format!("cargo install --locked {source}")
     }
+}
+
+/// Formats a checkout or a repository as [`Origin::parse`] reads it.
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Path(root) => root.display().fmt(f),
+            Self::Git { url, reference: None } => f.write_str(url),
+            Self::Git { url, reference: Some((key, it)) } if key == "rev" => {
+                write!(f, "{url}#{it}")
+            }
+            Self::Git { url, reference: Some((key, it)) } => write!(f, "{url}?{key}={it}"),
+            Self::Registry => f.write_str("crates.io"),
+        }
+    }
+}
+
+/// Converts git's `user@host:path` to a URL, which is the only form that cargo accepts.
+fn ssh_url(text: &str) -> Option<String> {
+    let (host, path) =
+        text.split_once(':').filter(|it| it.0.contains('@') && !it.0.contains('/'))?;
+    Some(format!("ssh://{host}/{}", path.trim_start_matches('/')))
+}
+
+/// Returns the URL of a git remote without its credentials, or `None` for a folder of this machine.
+fn shared_url(remote: &str) -> Option<String> {
+    let mut url = Url::parse(&ssh_url(remote).unwrap_or_else(|| remote.to_owned())).ok()?;
+    url.set_password(None).ok()?;
+    // Over HTTP, the user name may be a token.
+    if url.scheme() != "ssh" {
+        url.set_username("").ok()?;
+    }
+    Some(url.into())
 }

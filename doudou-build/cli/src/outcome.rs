@@ -11,6 +11,8 @@ pub(crate) enum Outcome {
     Done,
     /// A check found a problem: exit code 1.
     Found,
+    /// `doudou ddl` has printed its result, and has its own exit codes.
+    Exit(ExitCode),
 }
 
 impl Outcome {
@@ -21,7 +23,11 @@ impl Outcome {
 
 impl From<Outcome> for ExitCode {
     fn from(outcome: Outcome) -> Self {
-        Self::from(outcome as u8)
+        match outcome {
+            Outcome::Done => Self::SUCCESS,
+            Outcome::Found => Self::from(1),
+            Outcome::Exit(code) => code,
+        }
     }
 }
 

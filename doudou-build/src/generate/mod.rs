@@ -52,7 +52,7 @@ impl Output {
 pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Output, Error> {
     settings.check()?;
     let paths = Paths::new(settings, path)?;
-    let script = cargo::BuildScript::current();
+    let script = cargo::BuildScript::current().filter(|_| !settings.detached);
     let manifest = Manifest::read(script.as_ref().map_or(&paths.root, |script| &script.package));
     let locator = Locator {
         manifest: &manifest,

@@ -30,6 +30,8 @@ pub(crate) struct Settings {
     pub(crate) errors: Option<bool>,
     pub(crate) cfg: Vec<(String, bool)>,
     pub(crate) compatible_with: Option<PathBuf>,
+    /// Whether the service is generated for `root`, even in another package's build script.
+    pub(crate) detached: bool,
 }
 
 impl Settings {
@@ -47,7 +49,7 @@ impl Settings {
         }
     }
 
-    pub(super) fn checked_cfg(&self) -> Result<Cfg, Error> {
+    pub(crate) fn checked_cfg(&self) -> Result<Cfg, Error> {
         let options = self.cfg.iter().map(|(option, on)| match cfg::canonical(option) {
             Some(option) => Ok((option, *on)),
             None => Err(Error::option(format!(

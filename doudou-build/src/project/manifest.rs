@@ -1,5 +1,6 @@
 //! Reads the settings in Cargo.toml that cargo doesn't pass to a build script.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::toml::{self, Entry};
@@ -124,8 +125,37 @@ impl Manifest {
 
     /// Lists the `cfg` options that the package's build script always sets.
     pub(crate) fn constant_cfgs(&self) -> Vec<String> {
-        let file = self.dir.join(self.values(&["package", "build"]).next().unwrap_or("build.rs"));
-        super::script::constant_cfgs(&std::fs::read_to_string(file).unwrap_or_default())
+        super::script::constant_cfgs(&std::fs::read_to_string(self.script()).unwrap_or_default())
+    }
+
+    /// Returns the package's build script, which may not exist.
+    pub(crate) fn script(&self) -> PathBuf {
+        self.dir.join(self.values(&["package", "build"]).next().unwrap_or("build.rs"))
+    }
+
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.values(&["package", "name"]).next()
+    }
+
+    /// Returns the name of doudou-build in the build script.
+    pub(crate) fn generator(&self) -> String {
+        let renamed = self.entries.iter().find_map(|(key, value)| match &key[..] {
+            [.., name, field] if field == "package" && value == "doudou-build" => Some(&**name),
+            _ => None,
+        });
+        renamed.unwrap_or("doudou-build").replace('-', "_")
+    }
+
+    /// Lists the features that a plain `cargo build` enables.
+    pub(crate) fn default_features(&self) -> BTreeSet<&str> {
+        let (mut enabled, mut pending) = (BTreeSet::new(), vec!["default"]);
+        while let Some(name) = pending.pop() {
+            if enabled.insert(name) {
+                let key = ["features", name];
+                pending.extend(self.values(&key).filter_map(|it| it.split('/').next()));
+            }
+        }
+        enabled
     }
 
     /// Returns the root file of the library, which may not exist.

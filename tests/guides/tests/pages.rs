@@ -12,13 +12,13 @@ use std::process::Command;
 
 const PAGES: [&str; 11] = [
     "docs/guides/accounts.md",
+    "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
     "docs/guides/errors.md",
     "docs/guides/events.md",
     "docs/guides/files.md",
     "docs/guides/metrics.md",
     "docs/guides/paging.md",
-    "docs/guides/several-services.md",
     "docs/guides/state.md",
     "docs/guides/testing.md",
     "doudou-rt/README.md",

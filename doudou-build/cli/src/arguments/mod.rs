@@ -12,7 +12,8 @@ use clap::{ArgAction, Args, Parser, Subcommand, ValueEnum};
 #[command(name = "doudou", version, disable_version_flag = true, max_term_width = 100)]
 #[command(after_help = "Examples:
   doudou new bookshop && cd bookshop && doudou run
-  doudou run --all
+  doudou new shop --workspace && cd shop && doudou new stock && doudou new orders
+  doudou link orders stock && doudou run --all
   doudou push -r registry.example.com/team && doudou deploy
 
 Exit codes: 0 done; 1 a check found something; 2 an error")]
@@ -26,8 +27,12 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Create a service that runs at once
+    /// Create a service that runs at once, or a workspace for several
     New(New),
+    /// Let a service of the workspace call another
+    Link(Link),
+    /// Show or change where the project gets the doudou crates
+    Source(Source),
     /// Build and run; reload at every change
     Run(Run),
     /// Add missing methods to the implementation; write the document or a client
@@ -40,10 +45,10 @@ pub(crate) enum Command {
     Name(Name),
     #[command(flatten)]
     Production(production::Command),
-    /// Keep tables and structs equal (runs doudou-ddl)
+    /// Keep tables and structs equal
     #[command(disable_help_flag = true)]
     Ddl {
-        /// Arguments for doudou-ddl
+        /// Arguments; see `doudou ddl --help`
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
@@ -77,6 +82,7 @@ pub(crate) struct Selection {
 #[derive(Args, Default)]
 #[command(after_help = "Examples:
   doudou new bookshop
+  doudou new shop --workspace     for several services; `doudou new NAME` inside it adds one
   doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
   doudou new crm --database postgres://user:password@localhost/crm
   doudou new blog --database sqlite://blog.db
@@ -86,6 +92,9 @@ pub(crate) struct New {
     /// Folder to create; its name is the name of the package
     #[arg(value_name = "NAME")]
     pub(crate) folder: PathBuf,
+    /// Create a workspace without a service
+    #[arg(long, conflicts_with_all = ["database", "from"])]
+    pub(crate) workspace: bool,
     /// Database whose tables the service lists, reads and changes
     #[arg(long, value_name = "URL")]
     pub(crate) database: Option<String>,
@@ -101,6 +110,30 @@ pub(crate) struct New {
     /// Whether the folder may already contain files.
     #[arg(skip)]
     pub(crate) complete: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou link orders stock     orders gets a client of stock, and a mock for its tests")]
+pub(crate) struct Link {
+    /// Package that makes the calls
+    pub(crate) caller: String,
+    /// Package that answers them
+    pub(crate) callee: String,
+    /// Service trait, if the callee has several
+    #[arg(long, value_name = "TRAIT")]
+    pub(crate) service: Option<String>,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou source
+  doudou source https://git.example.com/team/doudou#COMMIT
+  doudou source ../doudou")]
+pub(crate) struct Source {
+    /// Git repository or checkout of the doudou crates; without it, the current one is printed
+    #[arg(value_name = "URL|PATH")]
+    pub(crate) source: Option<String>,
 }
 
 #[derive(Args)]
@@ -124,7 +157,7 @@ pub(crate) struct Client {
 #[derive(Args)]
 #[command(after_help = "Examples:
   doudou run
-  doudou run --port 7070
+  doudou run --port 7070 --release --features search
   doudou run --all         all services of the workspace, as one cluster")]
 pub(crate) struct Run {
     #[command(flatten)]
@@ -138,6 +171,12 @@ pub(crate) struct Run {
     /// Port instead of `GDD_PORT`; 0 takes a free one. With --all, the first port
     #[arg(long)]
     pub(crate) port: Option<u16>,
+    /// Build with optimisations
+    #[arg(long)]
+    pub(crate) release: bool,
+    /// Cargo features to enable, separated by commas; with --all also `PACKAGE/FEATURE`
+    #[arg(short = 'F', long, value_name = "NAMES")]
+    pub(crate) features: Vec<String>,
     /// Don't watch for changes; exit when a service exits
     #[arg(long)]
     pub(crate) once: bool,
@@ -182,6 +221,7 @@ pub(crate) struct Generate {
 #[command(after_help = "Examples:
   doudou diff                     the last commit and the working tree
   doudou diff main                a branch and the working tree
+  doudou diff --all main          all services of the workspace
   doudou diff old.json new.json   two documents")]
 pub(crate) struct Diff {
     /// Git revision or OpenAPI document (JSON or YAML) that callers know
@@ -191,6 +231,9 @@ pub(crate) struct Diff {
     pub(crate) new: Option<String>,
     #[command(flatten)]
     pub(crate) selection: Selection,
+    /// Compare all services of the workspace
+    #[arg(long, conflicts_with_all = ["package", "service"])]
+    pub(crate) all: bool,
     /// Service trait, if the package has several
     #[arg(long, value_name = "TRAIT")]
     pub(crate) service: Option<String>,

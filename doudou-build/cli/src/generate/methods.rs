@@ -86,7 +86,12 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
     Ok(!report.is_empty())
 }
 
-fn implementations(crates: &mut Crates, home: Scope, service: &Service) -> Vec<(Scope, ItemImpl)> {
+/// Returns the `impl` blocks of a service's trait, which is declared in `home`.
+pub(crate) fn implementations(
+    crates: &mut Crates,
+    home: Scope,
+    service: &Service,
+) -> Vec<(Scope, ItemImpl)> {
     let mut found = Vec::new();
     for (scope, item) in crates.items() {
         let Item::Impl(block @ ItemImpl { trait_: Some((path, _)), .. }) = &*item else { continue };

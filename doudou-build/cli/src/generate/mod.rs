@@ -1,10 +1,9 @@
 //! `doudou generate`: missing methods, the OpenAPI document, and clients.
 
-mod client;
-mod methods;
-mod paths;
+pub(crate) mod client;
+pub(crate) mod methods;
 mod signature;
-mod tree;
+pub(crate) mod tree;
 pub(crate) mod typescript;
 
 use std::fs;
@@ -14,14 +13,13 @@ use crate::arguments::Generate;
 use crate::outcome::{Outcome, Result, failure};
 use crate::project::{Declared, Workspace, enter_build_environment, membership};
 use crate::{files, output};
-pub(crate) use client::strip;
 
 pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     let workspace = Workspace::load()?;
     let package = workspace.select(&arguments.selection)?;
-    enter_build_environment(package)?;
+    enter_build_environment(Some(package))?;
     arguments.notes.iter().for_each(output::note);
-    let services = Declared::read(package, package.folder(), arguments.service.as_deref())?;
+    let services = Declared::read(package.folder(), arguments.service.as_deref())?;
 
     let mut products: Vec<(PathBuf, String)> = Vec::new();
     if let Some(path) = &arguments.doc {
@@ -37,8 +35,13 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         products.extend(typescript::files(package, &services, target)?);
     } else if let Some(folder) = &arguments.client {
         let folder = files::absolute(folder)?;
-        products.extend(client::files(package, Declared::only(&services)?, &folder)?);
         joining = membership::find(&folder)?;
+        let is_member = joining.as_ref().is_some_and(|it| it.root == workspace.root);
+        products.extend(client::copy(package, Declared::only(&services)?, &folder, is_member)?);
+    }
+    if let Some(linked) = client::linked(&workspace, package) {
+        let (_, files) = client::link(&workspace, package, linked.folder())?;
+        products.extend(files);
     }
     // Git may have converted the line breaks.
     products.retain(|(path, text)| {

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 
 use doudou_build::syntax::{hold, segments_of};
+use doudou_link::tooling::paths;
 use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{FnArg, GenericArgument, Item, PatType, PathArguments, ReturnType, Signature, Type};
 
-use super::paths;
 use super::tree::{Crates, Definition, Scope};
 
 /// Maximum depth of type alias expansion. It ends cycles of aliases.

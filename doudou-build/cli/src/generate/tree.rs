@@ -5,36 +5,36 @@ use std::rc::Rc;
 use doudou_build::model::Service;
 use doudou_build::syntax::{ModuleId, Modules, Resolved, Sources, ident_text};
 use doudou_build::{Diagnostics, tooling};
+use doudou_link::tooling::paths;
 use syn::{Item, ItemTrait};
 
-use super::paths;
 use crate::outcome::{Result, failure};
 use crate::project::Package;
 use crate::{files, output};
 
-pub(super) struct Crates {
+pub(crate) struct Crates {
     /// The module tree of each crate, with the library first.
-    pub(super) trees: Vec<Modules>,
+    pub(crate) trees: Vec<Modules>,
     library: Option<String>,
 }
 
 /// A module of one of the crates.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct Scope {
-    pub(super) tree: usize,
-    pub(super) module: ModuleId,
+pub(crate) struct Scope {
+    pub(crate) tree: usize,
+    pub(crate) module: ModuleId,
 }
 
 /// The definition that a path resolves to.
 #[derive(PartialEq)]
-pub(super) enum Definition {
+pub(crate) enum Definition {
     /// An item of the package, by its index in its module.
     Item(Scope, usize),
     Extern(Vec<String>),
 }
 
 impl Crates {
-    pub(super) fn read(package: &Package) -> Result<Self> {
+    pub(crate) fn read(package: &Package) -> Result<Self> {
         let mut trees = Vec::new();
         for target in package.targets_of("lib").chain(package.targets_of("bin")) {
             let root = &target.src_path;
@@ -54,7 +54,7 @@ impl Crates {
     }
 
     /// Returns all items outside of `#[cfg(test)]`.
-    pub(super) fn items(&self) -> Vec<(Scope, Rc<Item>)> {
+    pub(crate) fn items(&self) -> Vec<(Scope, Rc<Item>)> {
         let mut all = Vec::new();
         for (tree, modules) in self.trees.iter().enumerate() {
             for module in modules.ids() {
@@ -66,7 +66,7 @@ impl Crates {
         all
     }
 
-    pub(super) fn item(&self, scope: Scope, index: usize) -> Rc<Item> {
+    pub(crate) fn item(&self, scope: Scope, index: usize) -> Rc<Item> {
         self.trees[scope.tree].item((scope.module, index))
     }
 
@@ -74,7 +74,7 @@ impl Crates {
         Some(Scope { tree, module: self.trees[tree].ids().next()? })
     }
 
-    pub(super) fn find_trait(&mut self, service: &Service) -> Result<(Scope, ItemTrait)> {
+    pub(crate) fn find_trait(&mut self, service: &Service) -> Result<(Scope, ItemTrait)> {
         for tree in 0..self.trees.len() {
             if let Some(root) = self.root(tree)
                 && let Definition::Item(scope, index) =
@@ -89,7 +89,7 @@ impl Crates {
     }
 
     /// Resolves a type path. Paths from a binary into the library are followed.
-    pub(super) fn resolve(&mut self, scope: Scope, path: &[String]) -> Definition {
+    pub(crate) fn resolve(&mut self, scope: Scope, path: &[String]) -> Definition {
         match self.trees[scope.tree].resolve(scope.module, path) {
             Some(Resolved::Item((module, index))) => {
                 Definition::Item(Scope { module, ..scope }, index)
@@ -109,7 +109,7 @@ impl Crates {
     }
 
     /// Returns a path to a definition that needs no import in `scope`.
-    pub(super) fn full_path(&mut self, definition: &Definition, scope: Scope) -> Option<String> {
+    pub(crate) fn full_path(&mut self, definition: &Definition, scope: Scope) -> Option<String> {
         match definition {
             // The name is from the prelude, and something hides it in `scope`.
             Definition::Extern(path) if path == &["Result"] => Some("std::result::Result".into()),
@@ -122,12 +122,12 @@ impl Crates {
         }
     }
 
-    pub(super) fn text(&self, scope: Scope) -> &str {
+    pub(crate) fn text(&self, scope: Scope) -> &str {
         let tree = &self.trees[scope.tree];
         tree.sources.text(tree.file(scope.module))
     }
 
-    pub(super) fn file(&self, scope: Scope) -> std::path::PathBuf {
+    pub(crate) fn file(&self, scope: Scope) -> std::path::PathBuf {
         let tree = &self.trees[scope.tree];
         tree.sources.path(tree.file(scope.module)).map(Into::into).unwrap_or_default()
     }

@@ -10,10 +10,8 @@ use super::document::{self, text};
 use super::model::Target;
 use super::report::{REPORT, report};
 use crate::arguments::Client;
-use crate::generate::strip;
-use crate::origin::Origin;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::membership;
+use crate::project::{Source, membership};
 use crate::template::{fill, template};
 use crate::{files, output};
 
@@ -37,13 +35,13 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
         return Err(failure!("{} contains another crate", files::shown(&folder))
             .help("choose another folder with --out"));
     }
-    let origin = arguments.doudou.as_deref().map_or_else(Origin::of_command, Origin::parse)?;
-    let workspace = membership::find(&folder)?;
+    let mut workspace = membership::find(&folder)?;
+    let source = Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?;
 
     let builder = doudou_build::configure().server(false).openapi(false).errors(true);
     let (api, code) = super::import(&document, &name, Target::Client, builder)?;
     let mut types = syn::parse_file(&code.types).context("can't parse the types")?;
-    types.items = types.items.iter().map(strip::for_client).collect();
+    types.items = types.items.iter().map(doudou_link::tooling::for_client).collect();
     let url = document::server_url(&document);
     let mut products: Vec<(PathBuf, String)> = vec![
         ("src/lib.rs".into(), formatted(&library(&api.name, &url, &code.product)?)),
@@ -51,7 +49,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
         (REPORT.into(), format!("<!-- {MARKER} -->\n{}", report(&api, None))),
     ];
     if !is_own("Cargo.toml") {
-        let runtime = format!("doudou-rt = {{ {} }}", origin.dependency("doudou-rt"));
+        let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
         let dependencies = super::dependencies(&code, vec![runtime]);
         let values = [("marker", MARKER), ("package", &package), ("dependencies", &dependencies)];
         products.push(("Cargo.toml".into(), fill(template!("document/client.toml.in"), &values)));
@@ -59,6 +57,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     products.iter().try_for_each(|(path, text)| files::write(&folder.join(path), text))?;
     workspace.map(|it| it.manifest.save()).transpose()?;
     print_usage(&folder, &format!("{}::{}Client", package.replace('-', "_"), api.name), &url);
+    source.warn_if_local();
     Ok(Outcome::Done)
 }
 

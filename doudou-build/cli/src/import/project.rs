@@ -9,8 +9,8 @@ use super::document::{self, text};
 use super::model::Target;
 use super::report::{REPORT, report};
 use super::write::Writer;
-use crate::origin::Origin;
 use crate::outcome::Result;
+use crate::project::Source;
 use crate::template::{fill, template};
 
 const TEMPLATES: &[(&str, &str)] = &[
@@ -31,7 +31,7 @@ pub(crate) struct Project {
 }
 
 /// Imports a document and prints a summary. `module` is the name of the library.
-pub(crate) fn project(path: &Path, module: &str, origin: &Origin) -> Result<Project> {
+pub(crate) fn project(path: &Path, module: &str, source: &Source) -> Result<Project> {
     let document = document::load(path)?;
     let is_3_1 = text(&document["openapi"]).starts_with("3.1");
     let version = if is_3_1 { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 };
@@ -54,7 +54,6 @@ pub(crate) fn project(path: &Path, module: &str, origin: &Origin) -> Result<Proj
     let values = [
         ("module", module),
         ("Service", &api.name),
-        ("doudou", &origin.location()),
         ("version", &format!("{version:?}")),
         (
             "disabled",
@@ -71,10 +70,10 @@ pub(crate) fn project(path: &Path, module: &str, origin: &Origin) -> Result<Proj
     files.extend(
         is_secured.then(|| ("src/auth.rs".into(), template!("document/auth.rs.in").into())),
     );
-    let runtime = format!("doudou-rt = {{ {} }}", origin.dependency("doudou-rt"));
+    let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
     let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
     let mut dependencies = super::dependencies(&code, vec![runtime, tokio.to_owned()]);
-    let generator = origin.dependency("doudou-build");
+    let generator = source.dependency("doudou-build");
     dependencies += &format!("\n\n[build-dependencies]\ndoudou-build = {{ {generator} }}");
     if dependencies.contains(super::REGEX) {
         dependencies += &format!("\n{} # gives garde's derive the Unicode classes", super::REGEX);

@@ -5,13 +5,21 @@ use std::path::Path;
 use std::process::Command;
 
 use super::names::Names;
-use crate::origin::Origin;
 use crate::outcome::Result;
+use crate::project::Source;
 use crate::template::{fill, template};
 use crate::{files, import, production, tools};
 
 /// File contents by relative path.
 pub(super) type Files = BTreeMap<String, String>;
+
+/// The surroundings of a new package.
+pub(super) struct Place {
+    pub(super) source: Source,
+    pub(super) is_member: bool,
+    /// The value of `GDD_PORT`.
+    pub(super) port: String,
+}
 
 /// The part of a project that depends on its tables or its document.
 pub(super) struct Application {
@@ -34,6 +42,12 @@ const PROJECT: &[(&str, &str)] = &[
     ("README.md", template!("project/README.md.in")),
     ("src/lib.rs", template!("project/lib.rs.in")),
     ("src/main.rs", template!("project/main.rs.in")),
+];
+
+const WORKSPACE: &[(&str, &str)] = &[
+    ("AGENTS.md", template!("workspace/AGENTS.md.in")),
+    ("Cargo.toml", template!("workspace/Cargo.toml.in")),
+    ("README.md", template!("workspace/README.md.in")),
 ];
 
 const BOOKS: &[(&str, &str)] = &[
@@ -65,10 +79,10 @@ pub(super) fn books(names: &Names) -> Application {
 }
 
 /// Returns the application that declares the API of an OpenAPI document.
-pub(super) fn imported(document: &Path, names: &Names, origin: &Origin) -> Result<Application> {
+pub(super) fn imported(document: &Path, names: &Names, place: &Place) -> Result<Application> {
     names.check_for_import()?;
     let import::Project { mut files, dependencies, root } =
-        import::project(document, &names.module, origin)?;
+        import::project(document, &names.module, &place.source)?;
     let settings = match &*root {
         "" => String::new(),
         root => format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n"),
@@ -76,8 +90,8 @@ pub(super) fn imported(document: &Path, names: &Names, origin: &Origin) -> Resul
     // The management pages are below the root path too.
     let linking =
         [(".env", template!("project/env")), ("README.md", template!("project/README.md.in"))];
-    for (path, text) in fill_all(&linking, &[("package", &names.package), ("settings", &settings)])
-    {
+    let values = [("package", &*names.package), ("settings", &settings), ("port", &place.port)];
+    for (path, text) in fill_all(&linking, &values) {
         files.insert(path, text.replace("/go-doudou/", &format!("{root}/go-doudou/")));
     }
     Ok(Application { files, dependencies, settings, features: Vec::new(), sync: String::new() })
@@ -92,20 +106,16 @@ fn fill_all(templates: &[(&str, &str)], values: &[(&str, &str)]) -> Files {
     templates.iter().map(|(path, text)| (fill(path, values), fill(text, values))).collect()
 }
 
-pub(super) fn project(
-    application: Application,
-    names: &Names,
-    origin: &Origin,
-    is_member: bool,
-) -> Files {
+pub(super) fn project(application: Application, names: &Names, place: &Place) -> Files {
+    let &Place { ref source, is_member, ref port } = place;
     let values = [
         ("package", &*names.package),
         ("module", &names.module),
         ("Service", &names.service),
-        ("doudou", &origin.location()),
-        ("doudou-rt", &origin.dependency("doudou-rt")),
-        ("doudou-build", &origin.dependency("doudou-build")),
-        ("doudou-ddl", &origin.dependency("doudou-ddl")),
+        ("port", port),
+        ("doudou-rt", &source.dependency("doudou-rt")),
+        ("doudou-build", &source.dependency("doudou-build")),
+        ("doudou-ddl", &source.dependency("doudou-ddl")),
         ("dependencies", &application.dependencies),
         ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),
@@ -120,18 +130,35 @@ pub(super) fn project(
     if !is_member {
         files.extend(production::project_files(
             &names.package,
-            origin,
+            &source.origin,
             !application.features.is_empty(),
         ));
     }
     formatted(&files).unwrap_or(files)
 }
 
-/// Returns the files that the members of a workspace share.
-pub(super) fn workspace(names: &Names, origin: &Origin) -> Files {
-    let mut files = production::project_files(&names.package, origin, true);
+/// Returns the files that the members of a workspace share. `binary` is that of its first service,
+/// or empty.
+pub(super) fn shared(binary: &str, source: &Source) -> Files {
+    let mut files = production::project_files(binary, &source.origin, true);
     files.insert(".gitignore".into(), template!("project/gitignore").into());
     files
+}
+
+/// Returns the files of a workspace without members.
+pub(super) fn workspace(name: &str, source: &Source) -> Files {
+    let values = [("name", name), ("dependencies", &source.declarations()), ("profile", PROFILE)];
+    let mut files = fill_all(WORKSPACE, &values);
+    files.extend(shared("", source));
+    files
+}
+
+/// Returns the workflow for the root of a repository. `reads_database` says whether the tests need
+/// `DATABASE_URL`.
+pub(super) fn workflow(reads_database: bool) -> Files {
+    let database = "        env:\n          DATABASE_URL: ${{ secrets.DATABASE_URL }} # the tests read its tables\n";
+    let values = [("database", if reads_database { database } else { "" })];
+    fill_all(&[(".github/workflows/ci.yml", template!("project/ci.yml"))], &values)
 }
 
 /// Runs rustfmt, if it is installed: the order of imports depends on the project's name.

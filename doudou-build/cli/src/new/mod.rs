@@ -1,19 +1,19 @@
-//! `doudou new`: creates a project.
+//! `doudou new`: creates a service or a workspace.
 
 mod contents;
 mod database;
 mod names;
+mod workspace;
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use crate::arguments::New;
-use crate::origin::Origin;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::membership;
+use crate::project::{Source, Workspace, membership};
 use crate::{files, output, tools};
-use contents::Files;
+use contents::{Files, Place};
 use names::Names;
 
 pub(crate) fn new(arguments: &New) -> Result<Outcome> {
@@ -24,9 +24,16 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         return Err(failure!("{shown} exists and is not an empty folder")
             .help("choose another name, or add the missing files: run `doudou new .` inside it"));
     }
+    if arguments.workspace || workspace::is_root(&folder)? {
+        return workspace::create(&folder, arguments);
+    }
     let names = Names::of(&folder)?;
-    let origin = arguments.doudou.as_deref().map_or_else(Origin::of_command, Origin::parse)?;
-    let workspace = membership::find(&folder)?;
+    let mut workspace = membership::find(&folder)?;
+    let place = Place {
+        source: Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?,
+        is_member: workspace.is_some(),
+        port: free_port(workspace.as_ref().map(|it| &*it.root)).to_string(),
+    };
 
     // Sample code would not compile beside the user's own.
     let has_code =
@@ -40,7 +47,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
             return Err(failure!("the folder already has code or settings")
                 .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
         }
-        (None, Some(document)) => contents::imported(document, &names, &origin)?,
+        (None, Some(document)) => contents::imported(document, &names, &place)?,
         (Some(_), _)
             if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
         {
@@ -50,20 +57,29 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         }
         (Some(url), _) => database::application(url, &arguments.tables, &names)?,
     };
-    let mut project = contents::project(application, &names, &origin, workspace.is_some());
+    let mut project = contents::project(application, &names, &place);
     if has_code {
         project.retain(|path, _| !path.ends_with(".rs") || folder.join(path).exists());
     }
+    let workflow = contents::workflow(arguments.database.is_some());
+    if !place.is_member && is_repository_root(&folder) {
+        project.extend(workflow.clone());
+    }
     let created = write(&folder, &project)?;
     if let Some(workspace) = workspace {
-        write(&workspace.root, &contents::workspace(&names, &origin))?;
+        let mut shared = contents::shared(&names.package, &place.source);
+        // Only with the first service: a team that removed the workflow doesn't get it back.
+        if is_repository_root(&workspace.root) && !workspace.root.join("Dockerfile").exists() {
+            shared.extend(workflow);
+        }
+        shared.retain(|path, _| !workspace.root.join(path).exists());
+        write(&workspace.root, &shared)?;
         workspace.manifest.save()?;
+    } else {
+        init_repository(&folder);
     }
-    if !folder.ancestors().any(|dir| dir.join(".git").exists())
-        && project.contains_key("Dockerfile")
-    {
-        // Git is optional.
-        let _ = tools::capture(Command::new("git").arg("init").current_dir(&folder));
+    if !has_code {
+        place.source.warn_if_local();
     }
 
     let ignored = fs::read_to_string(folder.join(".gitignore")).unwrap_or_default();
@@ -79,7 +95,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         if !folder.join("build.rs").exists() {
             output::note(format!(
                 "to make it a service, see docs/guides/existing-crate.md in {}",
-                origin.location()
+                place.source.origin
             ));
         }
         return Ok(Outcome::Done);
@@ -99,10 +115,41 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
             output::line(format_args!("  {path:0$}   {purpose}", implementation.len().max(12)));
         }
     }
-    let enter =
-        if is_current { String::new() } else { format!("cd {} && ", tools::shell_word(&shown)) };
-    output::line(format_args!("\nNext: {enter}doudou run"));
+    match place.is_member {
+        true => output::line("\nNext: doudou link CALLER CALLEE, or doudou run --all"),
+        false => print_next(&folder, "doudou run")?,
+    }
     Ok(Outcome::Done)
+}
+
+fn print_next(folder: &Path, command: &str) -> Result<()> {
+    let enter = match folder == files::current_dir()? {
+        true => String::new(),
+        false => format!("cd {} && ", tools::shell_word(&files::shown(folder))),
+    };
+    output::line(format_args!("\nNext: {enter}{command}"));
+    Ok(())
+}
+
+/// Returns the first port from the default on that no service of a workspace has in its `.env`.
+fn free_port(workspace: Option<&Path>) -> u16 {
+    let default = doudou_rt::Config::default().port;
+    let workspace = workspace.and_then(|root| Workspace::at(root).ok());
+    let services = workspace.iter().flat_map(Workspace::services);
+    let taken: Vec<u16> = services.filter_map(|it| Some(it.settings().ok()?.port)).collect();
+    (default..u16::MAX).find(|port| !taken.contains(port)).unwrap_or(default)
+}
+
+/// Whether a folder is, or will become, the root of a git repository. Workflows run only there.
+fn is_repository_root(folder: &Path) -> bool {
+    folder.ancestors().find(|dir| dir.join(".git").exists()).is_none_or(|root| root == folder)
+}
+
+fn init_repository(folder: &Path) {
+    if !folder.ancestors().any(|dir| dir.join(".git").exists()) {
+        // Git is optional.
+        let _ = tools::capture(Command::new("git").arg("init").current_dir(folder));
+    }
 }
 
 /// Writes the files that don't exist, and returns their number. A new folder is created atomically,

@@ -6,13 +6,13 @@ use doudou_build::syntax::is_identifier;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
 use crate::files::TextFile;
-use crate::outcome::{Context, Failure, Result, failure};
+use crate::outcome::{Failure, Result, failure};
 
 /// Modules and dependencies of the project, and names that cargo or rustc reserves.
 #[rustfmt::skip]
 const RESERVED: &[&str] = &[
     "api", "dao", "domain", "svc", "lib", "main", "serde", "thiserror", "tokio", "doudou_rt",
-    "doudou_build", "doudou_ddl", "alloc", "core", "std", "test", "proc_macro", "build",
+    "doudou_build", "doudou_ddl", "doudou_link", "alloc", "core", "std", "test", "proc_macro", "build",
     "deps", "examples", "incremental", "bigdecimal", "chrono", "rust_decimal", "serde_json",
     "uuid",
 ];
@@ -65,11 +65,10 @@ fn reserved(name: &str) -> Failure {
 }
 
 fn existing(manifest: &Path) -> Result<String> {
-    let document =
-        toml_edit::Document::parse(TextFile::read(manifest)?.text).context("Cargo.toml")?;
+    let document = TextFile::read(manifest)?.parse_toml()?;
     let name = document.get("package").and_then(|package| package.get("name")?.as_str());
     name.map(str::to_owned)
-        .ok_or_else(|| failure!("this folder is a workspace").help("add a member: doudou new NAME"))
+        .ok_or_else(|| failure!("Cargo.toml has no `package.name`").help("add it, then try again"))
 }
 
 /// Returns the package name for a folder name: `BookShop` becomes `book_shop`.

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use toml_edit::{Document, Item, Value};
+use toml_edit::{Item, Value};
 
 use crate::files::{self, TextFile};
-use crate::outcome::{Context, Result, failure};
+use crate::outcome::{Result, failure};
 use crate::template::quoted;
 
 /// A workspace that a package is about to join.
@@ -19,7 +19,7 @@ pub(crate) struct Membership {
 pub(crate) fn find(package: &Path) -> Result<Option<Membership>> {
     for root in package.ancestors().skip(1).filter(|dir| dir.join("Cargo.toml").is_file()) {
         let mut manifest = TextFile::read(&root.join("Cargo.toml"))?;
-        let document = Document::parse(manifest.text.clone()).context(manifest.path.display())?;
+        let document = manifest.parse_toml()?;
         let Some(workspace) = document.get("workspace") else { continue };
         let entries = |key| {
             workspace

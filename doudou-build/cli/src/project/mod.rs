@@ -1,9 +1,13 @@
 //! The user's project: its packages, and the services that their build scripts declare.
 
-mod build_script;
+pub(crate) mod manifest;
 pub(crate) mod membership;
+mod revision;
 mod service;
+mod source;
 mod workspace;
 
+pub(crate) use revision::Revision;
 pub(crate) use service::{Declared, enter_build_environment};
+pub(crate) use source::Source;
 pub(crate) use workspace::{Dependency, Package, Workspace};

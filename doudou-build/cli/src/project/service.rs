@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_build::model::Service;
+use doudou_build::tooling::OtherPackage;
 use doudou_build::{Builder, Diagnostics, Error, Output, Severity};
 
-use super::build_script;
 use super::workspace::Package;
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Result, failure};
@@ -28,19 +28,22 @@ pub(crate) struct Declared {
 }
 
 impl Declared {
-    /// Reads all services, or the one whose trait is `name`. `folder` is the folder of the package
-    /// or of another revision of it.
-    pub(crate) fn read(package: &Package, folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
-        let generator = package.doudou_crates().find(|it| it.name == "doudou-build");
-        let Some((script, generator)) = package.targets_of("custom-build").next().zip(generator)
-        else {
-            return Err(failure!("{} declares no service", package.name)
+    /// Reads all services of the package in a folder, or the one whose trait is `name`.
+    pub(crate) fn read(folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
+        let package = OtherPackage::read(folder)
+            .ok_or_else(|| failure!("there is no package in {}", files::shown(folder)))?;
+        if !package.declares_service() {
+            return Err(failure!("{} declares no service", package.name())
                 .help("a service has a build.rs that calls `doudou_build::compile`"));
-        };
-        let script = folder.join(files::relative(&script.src_path, package.folder()));
+        }
+        let (script, generator) = package.script();
+        let text = TextFile::read(&script)?.text;
+        let invocations =
+            doudou_link::tooling::read_build_script(&text, &generator, &files::shown(&script))
+                .map_err(|(problem, help)| failure!("{problem}").help(help))?;
         let mut services = Vec::new();
-        for (builder, file) in build_script::read(&script, &generator.identifier())? {
-            let mut builder = builder.root(folder).server(false).client(false);
+        for (builder, file) in invocations {
+            let mut builder = package.adopt(builder).server(false).client(false);
             let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
             let (output, document) = compile(builder.clone(), &file, "json")?;
             let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
@@ -51,7 +54,7 @@ impl Declared {
             let help = Self::choice(&services);
             services.retain(|service| service.model.name == name);
             if services.is_empty() {
-                return Err(failure!("{} has no service `{name}`", package.name).help(help));
+                return Err(failure!("{} has no service `{name}`", package.name()).help(help));
             }
         }
         Ok(services)
@@ -73,16 +76,6 @@ impl Declared {
     /// Returns the OpenAPI document as YAML.
     pub(crate) fn yaml(&self) -> Result<String> {
         Ok(compile(self.builder.clone().yaml(true), &self.file, "yaml")?.1)
-    }
-
-    /// Returns the generated Rust code of the client.
-    pub(crate) fn client(&self) -> Result<String> {
-        Ok(compile(
-            self.builder.clone().client(true).errors(true).openapi(false),
-            &self.file,
-            "rs",
-        )?
-        .1)
     }
 }
 
@@ -109,24 +102,27 @@ fn report(diagnostics: &Diagnostics) -> Failure {
 
 /// Restarts this command with the variables that cargo gives to the package's build script, unless
 /// it already has them. The generator reads them for `#[cfg]` and for the document's `info`, and
-/// changing the environment of a running process needs `unsafe`.
-pub(crate) fn enter_build_environment(package: &Package) -> Result<()> {
+/// changing the environment of a running process needs `unsafe`. Without a package, only the
+/// variables of the target are set.
+pub(crate) fn enter_build_environment(package: Option<&Package>) -> Result<()> {
     const MARKER: &str = "DOUDOU_BUILD_ENVIRONMENT";
     if env::var_os(MARKER).is_some() {
         return Ok(());
     }
     let mut command = Command::new(env::current_exe().context("can't find this program")?);
     command.args(env::args_os().skip(1)).env(MARKER, "1").env_remove("OUT_DIR");
-    command.env("CARGO_MANIFEST_DIR", package.folder());
-    for (name, value) in [
-        ("NAME", Some(&package.name)),
-        ("VERSION", Some(&package.version)),
-        ("DESCRIPTION", package.description.as_ref()),
-        ("LICENSE", package.license.as_ref()),
-        ("HOMEPAGE", package.homepage.as_ref()),
-        ("REPOSITORY", package.repository.as_ref()),
-    ] {
-        command.env(format!("CARGO_PKG_{name}"), value.map_or("", String::as_str));
+    if let Some(package) = package {
+        command.env("CARGO_MANIFEST_DIR", package.folder());
+        for (name, value) in [
+            ("NAME", Some(&package.name)),
+            ("VERSION", Some(&package.version)),
+            ("DESCRIPTION", package.description.as_ref()),
+            ("LICENSE", package.license.as_ref()),
+            ("HOMEPAGE", package.homepage.as_ref()),
+            ("REPOSITORY", package.repository.as_ref()),
+        ] {
+            command.env(format!("CARGO_PKG_{name}"), value.map_or("", String::as_str));
+        }
     }
     let printed = tools::capture(Command::new("rustc").args(["--print", "cfg"]))?;
     let mut options: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -134,7 +130,7 @@ pub(crate) fn enter_build_environment(package: &Package) -> Result<()> {
         let (name, value) = line.split_once('=').unwrap_or((line, ""));
         options.entry(name).or_default().push(value.trim_matches('"'));
     }
-    for feature in package.default_features() {
+    for feature in package.into_iter().flat_map(Package::default_features) {
         command.env(format!("CARGO_FEATURE_{}", feature.to_uppercase().replace('-', "_")), "1");
         options.entry("feature").or_default().push(feature);
     }

@@ -66,8 +66,21 @@ impl Workspace {
             return Err(failure!("there is no Cargo.toml in {} or above it", current.display())
                 .help("change to the folder of a service, or create one: doudou new NAME"));
         }
-        let arguments = ["metadata", "--no-deps", "--format-version", "1"];
-        let json = tools::capture(Command::new("cargo").args(arguments))?;
+        Self::read(None)
+    }
+
+    /// Reads the workspace whose root is a folder.
+    pub(crate) fn at(root: &Path) -> Result<Self> {
+        Self::read(Some(&root.join("Cargo.toml")))
+    }
+
+    fn read(manifest: Option<&Path>) -> Result<Self> {
+        let mut command = Command::new("cargo");
+        command.args(["metadata", "--no-deps", "--format-version", "1"]);
+        if let Some(manifest) = manifest {
+            command.arg("--manifest-path").arg(manifest);
+        }
+        let json = tools::capture(&mut command)?;
         let mut workspace: Self =
             serde_json::from_str(&json).context("invalid `cargo metadata`")?;
         workspace.packages.sort_by(|one, other| one.name.cmp(&other.name));
@@ -82,6 +95,11 @@ impl Workspace {
                 && uses("doudou-rt")
                 && (uses("doudou-build") || package.folder().join(".env").is_file())
         })
+    }
+
+    /// Returns the source of the doudou crates that the members use, if there is one.
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        self.packages.iter().flat_map(Package::doudou_crates).find_map(Dependency::origin)
     }
 
     /// Returns the named package, else the one around the current folder, else the only service.

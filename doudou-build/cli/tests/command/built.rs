@@ -71,24 +71,6 @@ fn reloading_loses_no_request() {
 }
 
 #[test]
-fn a_workspace_runs_as_one_cluster() {
-    let (folder, port) = (Folder::workspace(&["stock", "orders"]), free_ports(13_000));
-    let mut running = folder.start(&format!("doudou run --all --port {port}"));
-    assert_eq!([running.port_of("orders"), running.port_of("stock")], [port, port + 1]);
-    running.wait_for(&format!("cluster: http://localhost:{port}/go-doudou/registry"));
-    let knows = |start: u8| {
-        get(port, "/go-doudou/registry").unwrap().contains(&format!("stock-{}-{start}", port + 1))
-    };
-    wait_until(|| knows(1));
-    folder.replace("stock/src/main.rs", "let ", "println!(\"changed\"); let ");
-    running.wait_for("stock  | changed");
-    running.wait_for("reloaded stock in");
-    wait_until(|| knows(2));
-    assert_eq!(running.stop(Signal::INT), Some(0));
-    wait_until(|| is_free(port) && is_free(port + 1));
-}
-
-#[test]
 fn the_client_crate_calls_the_service() {
     let folder = Folder::workspace(&["library"]);
     folder.replace("library/src/lib.rs", "pub mod svc;", "pub mod svc;\nmod wire;");

@@ -178,6 +178,37 @@ fn revisions_are_compared() {
 }
 
 #[test]
+fn packages_are_followed_through_a_reorganisation() {
+    let folder = Folder::workspace(&["users", "orders", "stock"]);
+    let commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -m a";
+    folder.run(0, &format!("git init && doudou link orders users && {commit}"));
+    // `users` moves, a new package takes its folder, and `stock` gets another name.
+    folder.run(0, "mkdir services && git mv users services");
+    folder.replace("Cargo.toml", "\"users\"", "\"services/users\"");
+    folder.replace("Cargo.toml", "users/client", "services/users/client");
+    folder.replace("orders/Cargo.toml", "../users", "../services/users");
+    folder.run(
+        0,
+        "doudou new mail && mv mail users && sed -i.bak 's/\"mail\"/\"users\"/' Cargo.toml",
+    );
+    folder.replace("stock/Cargo.toml", "\"stock\"", "\"depot\"");
+    folder.expect(0, "doudou diff -p mail", &["mail is new"]);
+    folder.expect(0, "doudou diff --all", &["mail is new", "0 breaking changes"]);
+
+    for service in ["services/users", "stock"] {
+        folder.replace(&format!("{service}/src/svc.rs"), "/books/{id}", "/book/{id}");
+    }
+    folder.expect(1, "doudou diff -p users", &["1 breaking change,"]);
+    folder.run(0, "rm -r orders");
+    folder.replace("Cargo.toml", "\"orders\",", "");
+    let found =
+        ["services/users/src/svc.rs:", "stock/src/svc.rs:", "`orders` was removed", "3 breaking"];
+    folder.expect(1, "doudou diff --all", &found);
+    folder.expect(1, &format!("{commit} && doudou diff --all HEAD~1 HEAD"), &found);
+    folder.expect(2, "doudou diff --all a.json", &["not documents"]);
+}
+
+#[test]
 fn naming_changes_only_attributes() {
     let folder = Folder::empty();
     for marked in styles(

@@ -1,11 +1,12 @@
 //! Follows the tutorial, and the guides that edit a new project.
 
-use std::path::Path;
-use std::{env, fs};
+use std::fs;
 
 use rustix::process::Signal;
 
-use crate::support::{Folder, Running, free_ports, is_free, repository, wait_until};
+use crate::support::{
+    Folder, Running, assert_has, free_ports, get, is_free, repository, wait_until,
+};
 
 /// A reader with a terminal for `doudou run` and another for all other commands.
 struct Reader {
@@ -21,7 +22,8 @@ impl Reader {
         let page = fs::read_to_string(repository().join("docs").join(page)).unwrap();
         let capitalised = self.name[..1].to_uppercase() + &self.name[1..];
         let page = page.replace("bookshop", self.name).replace("Bookshop", &capitalised);
-        let page = page.replace("6060", &self.port.to_string());
+        let page = page.replace("6060", "{port}").replace("6061", &(self.port + 1).to_string());
+        let page = page.replace("{port}", &self.port.to_string());
         page.split("```").skip(1).step_by(2).map(str::to_owned).collect()
     }
 
@@ -64,8 +66,14 @@ impl Reader {
         } else if command == "doudou run" {
             let running = self.start();
             parts.iter().for_each(|part| _ = running.wait_for(part));
-        } else if let Some(arguments) = command.strip_prefix("doudou ddl ") {
-            self.folder.expect(0, &format!("{} {arguments}", doudou_ddl()), &parts);
+        } else if command == "doudou run --all" {
+            let line = format!("{command} --port {}", self.port);
+            let running = self.running.insert(self.folder.start(&line));
+            parts.iter().for_each(|part| _ = running.wait_for(part));
+            // The reader takes a moment to open a second terminal.
+            for (port, other) in [(self.port, "stock-"), (self.port + 1, "orders-")] {
+                wait_until(|| get(port, "/go-doudou/registry").unwrap().contains(other));
+            }
         } else {
             if command.starts_with("curl ") && self.running.is_none() {
                 self.start().wait_for("watching for changes");
@@ -78,16 +86,6 @@ impl Reader {
         wait_until(|| is_free(self.port));
         self.running.insert(self.folder.start(&format!("GDD_PORT={} doudou run", self.port)))
     }
-}
-
-/// Returns the command line of the real `doudou-ddl`. The one in the `PATH` only records calls.
-fn doudou_ddl() -> String {
-    // `tests/run` has built it already. Building it alone compiles its dependencies again.
-    if env::var_os("DOUDOU_WORKSPACE_BUILT").is_some() {
-        let program = Path::new(env!("CARGO_BIN_EXE_doudou")).with_file_name("doudou-ddl");
-        return format!("'{}'", program.display());
-    }
-    format!("cargo run -q --manifest-path '{}/doudou-ddl/Cargo.toml' --", repository().display())
 }
 
 /// Follows the first page, whose edits are made while `doudou run` runs.
@@ -147,4 +145,51 @@ fn the_guides_that_edit_a_project_work() {
     reader.follow_block(&reader.blocks("guides/paging.md")[0]);
     reader.follow("guides/running-a-guide.md");
     reader.follow("guides/changing-tables.md");
+}
+
+#[test]
+fn the_guide_on_several_services_works() {
+    let port = free_ports(13_000);
+    let mut reader = Reader { folder: Folder::empty(), name: "bookshop", port, running: None };
+    let blocks = reader.blocks("guides/several-services.md");
+    let (running, testing) =
+        blocks.split_at(blocks.iter().position(|it| it.starts_with("rust,ignore")).unwrap());
+    running.iter().for_each(|block| reader.follow_block(block));
+
+    let (folder, running) = (&reader.folder, reader.running.as_mut().unwrap());
+    assert!(!running.log.contains("warning: `"), "{}", running.log);
+    // A new node of the callee replaces the old one. Without a new client, the call would get 404.
+    folder.replace("stock/src/svc.rs", "/books/{id}", "/titles/{id}");
+    running.wait_for("reloaded orders, stock in");
+    wait_until(|| get(port, "/quote?book=1&copies=2").unwrap().ends_with("1980"));
+    folder.replace("stock/src/main.rs", "let ", "println!(\"changed\"); let ");
+    running.wait_for("stock  | changed");
+    running.wait_for("reloaded stock in");
+    let node = format!("stock-{}-3", port + 1);
+    wait_until(|| get(port, "/go-doudou/registry").unwrap().contains(&node));
+    assert_eq!(running.stop(Signal::INT), Some(0));
+    wait_until(|| is_free(port) && is_free(port + 1));
+
+    testing.iter().for_each(|block| reader.follow_block(block));
+    let folder = &reader.folder;
+    folder.replace(
+        "orders/tests/quotes.rs",
+        "new().get_book(",
+        "new(); StockClientMock::new().get_book(",
+    );
+    let missing = "calls `get_book`, but its mock has no answer";
+    folder.expect(101, "cargo test --test quotes", &[missing]);
+
+    // The client's manifest is the only part that a build can't regenerate.
+    folder.replace("stock/Cargo.toml", "[dependencies]", "[dependencies]\nserde_json = \"1\"");
+    folder.replace("stock/src/svc.rs", "title: Option<String>", "#[body] title: serde_json::Value");
+    folder.replace(
+        "stock/src/svc.rs",
+        "async fn get_books",
+        "#[post(\"/search\")] async fn get_books",
+    );
+    let build = "cargo build --bin orders";
+    assert_has(&folder.run(101, build), &["uses `serde_json`", "`doudou generate -p stock`"]);
+    folder.expect(0, "doudou generate -p stock", &["Wrote stock/client/Cargo.toml"]);
+    folder.run(0, build);
 }

@@ -7,7 +7,7 @@ fn existing_files_stay() {
     let folder = Folder::empty();
     folder.write("shop/.env", "mine");
     folder.expect(2, "doudou new shop", &["not an empty folder"]);
-    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "14 files"]);
+    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "15 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
     assert_has(&folder.read("shop/Cargo.toml"), &["wide-columns = true"]);
@@ -57,7 +57,10 @@ fn a_package_joins_its_workspace() {
         let (folder, (before, after)) = (Folder::empty(), before_and_after(&marked));
         folder.write("Cargo.toml", &before);
         folder.run(0, "doudou new apps/shop");
-        assert_eq!(folder.read("Cargo.toml"), after);
+        let manifest = folder.read("Cargo.toml");
+        let added = manifest.strip_prefix(&after).unwrap().trim();
+        assert_eq!(added.starts_with("[workspace.dependencies]"), !marked.contains("exclude"));
+        assert_eq!(manifest.contains('\r'), before.contains('\r'));
         assert_eq!(folder.has("Dockerfile"), !marked.contains("exclude"));
         assert_eq!(folder.has(".gitignore"), folder.has("Dockerfile"));
         assert_ne!(folder.has("Dockerfile"), folder.has("apps/shop/Dockerfile"));
@@ -97,4 +100,42 @@ fn the_crates_come_from_the_source_of_the_command() {
     assert_eq!(folder.calls(), ["docker build -t a --build-arg SERVICE=a ."]);
     folder.expect(1, "cd a && GDD_PORT=0 doudou doctor", &["different sources"]);
     folder.expect(2, "doudou new d --doudou nowhere", &["neither a checkout"]);
+}
+
+#[test]
+fn a_workspace_gives_its_members_one_source_and_distinct_ports() {
+    let mut folder = Folder::empty();
+    let output =
+        folder.run(0, "doudou new team --workspace --doudou 'https://example.com/d?tag=v1'");
+    assert!(!output.contains("warning"), "{output}");
+    folder.enter("team");
+    folder.run(0, "doudou new users && doudou new deep/orders && test -d .git");
+    assert_has(&folder.read("Cargo.toml"), &[r#"["users", "deep/orders"]"#, "[profile.dev]"]);
+    assert_eq!(folder.run(0, "doudou source"), "https://example.com/d?tag=v1\n");
+    assert_has(&folder.read("users/Cargo.toml"), &["doudou-rt = { workspace = true"]);
+    assert_has(&folder.read("users/.env"), &["GDD_PORT=6060"]);
+    assert_has(&folder.read("deep/orders/.env"), &["GDD_PORT=6061"]);
+    assert_has(&folder.read("deep/orders/README.md"), &["localhost:6061/"]);
+    assert!(!folder.has("users/.github") && !folder.has("users/.git"));
+
+    folder.expect(2, "doudou new inner --workspace", &["can't be nested"]);
+    folder.expect(2, "cd users && doudou new . --workspace", &["is a package"]);
+    folder.expect(0, "rm -r .github && doudou new stock && doudou new .", &["Added 1 file"]);
+    assert!(folder.has(".github/workflows/ci.yml") && !folder.has("inner"));
+}
+
+/// Runs the workflow's own script, as the runner does.
+#[test]
+fn the_workflow_fails_on_a_breaking_change() {
+    let folder = Folder::project("shop");
+    let workflow = folder.read(".github/workflows/ci.yml");
+    let workflow = doudou_build::tooling::read_value(workflow.as_bytes()).unwrap();
+    let steps = workflow["jobs"]["check"]["steps"].as_array().unwrap();
+    assert!(steps.iter().any(|step| step["run"] == "cargo test --workspace"));
+    folder.write("../step", steps.last().unwrap()["run"].as_str().unwrap());
+    folder.run(0, "git add . && git -c user.name=a -c user.email=a@example.com commit -m a");
+    folder.expect(0, "BASE=HEAD bash -e ../step", &["0 breaking changes"]);
+    folder.replace("src/svc.rs", "/books/{id}", "/book/{id}");
+    folder.expect(1, "BASE=HEAD bash -e ../step", &["1 breaking change"]);
+    folder.expect(0, &format!("BASE={} bash -e ../step", "0".repeat(40)), &["no earlier commit"]);
 }

@@ -27,15 +27,15 @@ fn every_command_has_examples_and_every_option_is_documented() {
 }
 
 #[test]
-fn ddl_delegates_to_the_doudou_ddl_binary() {
-    let folder = Folder::empty();
-    folder.run(0, "doudou ddl --pre=biz_ -r && doudou ddl --help");
-    folder.run(3, "FAIL=plan doudou ddl plan");
-    assert_eq!(
-        folder.calls(),
-        ["doudou-ddl --pre=biz_ -r", "doudou-ddl --help", "doudou-ddl plan"]
-    );
-    folder.expect(2, r#"PATH=/nowhere "$BIN/doudou" ddl"#, &["cargo install --locked --path"]);
+fn ddl_needs_no_second_program() {
+    let folder = Folder::project("shop");
+    let ddl = |arguments| format!(r#"PATH=/nowhere "$BIN/doudou" ddl {arguments}"#);
+    folder.expect(0, &ddl("--help"), &["Usage: doudou ddl ", "  doudou ddl --pre biz_ plan"]);
+    folder.expect(2, &ddl("--nonsense"), &["Usage: doudou ddl "]);
+    folder.write("shop.db", "");
+    folder.run(1, &ddl("check"));
+    folder.run(0, &ddl("sync"));
+    folder.run(0, &ddl("check"));
 }
 
 #[test]

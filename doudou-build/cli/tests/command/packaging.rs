@@ -84,6 +84,12 @@ fn cargo_resolves_every_library_from_the_git_url_of_the_repository() {
     let url = publish(&folder, repository(), "doudou-repository");
     folder.run(0, &format!("doudou new git-shop --doudou {url}"));
     folder.enter("git-shop");
+    // As the client crate of `doudou link` does.
+    folder.replace(
+        "Cargo.toml",
+        "doudou-build =",
+        &format!("doudou-link.git = '{url}'\ndoudou-build ="),
+    );
     let tree = folder.run(0, "cargo tree --prefix none");
     assert!(!tree.contains("warning:") && !tree.contains("error:"), "{tree}");
     for (name, _) in crates(&folder).iter().filter(|(name, _)| name != "doudou") {
@@ -97,7 +103,8 @@ fn the_documented_install_commands_do_not_optimise() {
     let read = |file| fs::read_to_string(repository().join(file)).unwrap();
     let manifest = toml_edit::Document::parse(read("Cargo.toml")).unwrap();
     assert_eq!(manifest["profile"]["tool"]["opt-level"].as_integer(), Some(0));
-    let advice = Folder::empty().run(2, r#"PATH=/nowhere "$BIN/doudou" ddl"#);
+    let advice = "doudou new shop --doudou https://example.com/d && cd shop && doudou doctor";
+    let advice = Folder::empty().run(1, advice);
     for text in
         [read("docs/tutorial/first-service.md"), read("docs/reference/doudou-ddl.md"), advice]
     {

@@ -20,7 +20,7 @@ pub(crate) fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// A user's folder. docker, kubectl and doudou-ddl are always recorders there.
+/// A user's folder. docker and kubectl are always recorders there.
 pub(crate) struct Folder {
     pub(crate) home: TempDir,
     pub(crate) current: PathBuf,
@@ -36,7 +36,7 @@ impl Folder {
         let recorder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/recorder");
         // The shell would skip a file that isn't executable, and find the real tool.
         assert!(Command::new("test").args(["-x", recorder]).status().unwrap().success());
-        for tool in ["docker", "kubectl", "doudou-ddl"] {
+        for tool in ["docker", "kubectl"] {
             symlink(recorder, bin.join(tool)).unwrap();
         }
         symlink(env!("CARGO_BIN_EXE_doudou"), bin.join("doudou")).unwrap();
@@ -174,10 +174,14 @@ impl Running {
         self.wait_for(&format!("{service} answers at http://localhost:")).parse().unwrap()
     }
 
-    pub(crate) fn stop(&mut self, signal: Signal) -> Option<i32> {
+    pub(crate) fn signal(&mut self, signal: Signal) {
         if self.child.try_wait().unwrap().is_none() {
             kill_process(Pid::from_child(&self.child), signal).unwrap();
         }
+    }
+
+    pub(crate) fn stop(&mut self, signal: Signal) -> Option<i32> {
+        self.signal(signal);
         self.child.wait().unwrap().code()
     }
 }

@@ -1,19 +1,15 @@
 //! Reads the generator's options from build.rs without compiling it.
 //!
-//! This keeps `generate` and `diff` independent of whether the package or an old revision builds.
+//! This keeps clients and `doudou diff` independent of whether the package or an old revision builds.
 //! An option whose value is only known at run time is an error, never a guess.
 
 use std::collections::HashMap;
-use std::path::Path;
 
 use doudou_build::syntax::hold;
 use doudou_build::{Builder, Case, ExternType, OpenApiVersion, RouteStyle};
 use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Expr, ExprLit, ExprMethodCall, Item, Lit, Pat, Stmt};
-
-use crate::files::{self, TextFile};
-use crate::outcome::{Result, failure};
 
 /// Options that change neither the API nor its document.
 const IRRELEVANT: &[&str] = &[
@@ -29,7 +25,7 @@ const IRRELEVANT: &[&str] = &[
 ];
 
 /// A call of `compile`: the options and the file.
-pub(super) type Invocation = (Builder, String);
+pub type Invocation = (Builder, String);
 
 /// The value of an expression.
 #[derive(Clone)]
@@ -54,18 +50,23 @@ struct Interpreter {
     generator: String,
 }
 
-/// Returns the calls of `compile` in a build script. `generator` is the name of doudou-build there.
-pub(super) fn read(path: &Path, generator: &str) -> Result<Vec<Invocation>> {
-    let help = "this command reads build.rs without running it: call \
+/// Returns the calls of `compile` in a build script. `generator` is the name of doudou-build there,
+/// and `name` that of the file in messages.
+///
+/// # Errors
+/// The problem and its cure, if the script can't be evaluated or generates no service.
+pub fn read(text: &str, generator: &str, name: &str) -> Result<Vec<Invocation>, (String, String)> {
+    let help = "build.rs is read without running it: call \
                 `doudou_build::configure()…compile(\"svc.rs\")` unconditionally, with literal values";
-    let mut items = TextFile::read(path)?.parse_rust()?.items;
+    let refuse = |error: syn::Error| {
+        (format!("{name}:{}: {error}", error.span().start().line), help.to_owned())
+    };
+    let mut items = syn::parse_file(text).map_err(refuse)?.items;
     items.sort_by_key(|item| matches!(item, Item::Fn(_)));
     let mut interpreter = Interpreter { generator: generator.to_owned(), ..Interpreter::default() };
-    items.iter().try_for_each(|item| interpreter.item(item)).map_err(|error| {
-        failure!("{}:{}: {error}", files::shown(path), error.span().start().line).help(help)
-    })?;
+    items.iter().try_for_each(|item| interpreter.item(item)).map_err(refuse)?;
     if interpreter.invocations.is_empty() {
-        return Err(failure!("found no service in {}", files::shown(path)).help(help));
+        return Err((format!("found no service in {name}"), help.to_owned()));
     }
     Ok(interpreter.invocations)
 }

@@ -11,9 +11,8 @@ use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
 use syn::{Attribute, ImplItem, Item, ItemImpl, Type, UseTree};
 
-use super::strip::{self, TRAITS};
-use crate::attributes;
-use crate::generate::paths;
+use crate::strip::{self, TRAITS};
+use crate::{attributes, paths};
 
 /// Keys of `#[serde(…)]` that name a type to convert from or to.
 const CONVERSIONS: &[&str] = &["from", "try_from", "into"];
@@ -74,7 +73,7 @@ struct Search {
 }
 
 /// Returns the items that `code` needs, in their modules, and the names of the crates they use.
-pub(super) fn needed_by(tree: &mut Modules, code: TokenStream) -> (TokenStream, BTreeSet<String>) {
+pub(crate) fn needed_by(tree: &mut Modules, code: TokenStream) -> (TokenStream, BTreeSet<String>) {
     let (source, mut search) = (Source::new(tree), Search::default());
     // Generated code has absolute paths, so it belongs to no module.
     search

@@ -7,7 +7,7 @@ use crate::attributes::{self, ends_with};
 
 /// The traits whose derives and implementations are copied.
 #[rustfmt::skip]
-pub(super) const TRAITS: &[&str] = &[
+pub(crate) const TRAITS: &[&str] = &[
     "Clone", "Copy", "Debug", "Default", "Deserialize", "Display", "Eq", "Error", "FromStr", "Hash",
     "Ord", "PartialEq", "PartialOrd", "Serialize", "Visitor", "Serialize_repr", "Deserialize_repr",
 ];
@@ -19,7 +19,7 @@ const ATTRIBUTES: &[&str] = &[
 ];
 
 /// Returns the client's copy of an item.
-pub(crate) fn for_client(item: &Item) -> Item {
+pub fn for_client(item: &Item) -> Item {
     let mut item = item.clone();
     match &mut item {
         Item::Struct(item) => {

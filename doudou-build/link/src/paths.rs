@@ -6,14 +6,16 @@ use doudou_build::syntax::ident_text;
 use proc_macro2::{Spacing, TokenStream, TokenTree};
 
 /// Identifiers joined by `::`.
-pub(super) struct WrittenPath {
-    pub(super) segments: Vec<String>,
+#[derive(Debug)]
+pub struct WrittenPath {
+    /// The identifiers, without `r#`.
+    pub segments: Vec<String>,
     /// The path's byte range in the source file, including a leading `::`.
-    pub(super) range: Range<usize>,
+    pub range: Range<usize>,
 }
 
 /// Returns the paths in source order. Lifetimes are skipped.
-pub(super) fn find(tokens: TokenStream) -> Vec<WrittenPath> {
+pub fn find(tokens: TokenStream) -> Vec<WrittenPath> {
     use TokenTree::{Group, Ident, Punct};
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     let mut paths: Vec<WrittenPath> = Vec::new();
@@ -45,6 +47,6 @@ pub(super) fn find(tokens: TokenStream) -> Vec<WrittenPath> {
 }
 
 /// Splits `a::r#b` into `a` and `b`.
-pub(super) fn split(path: &str) -> Vec<String> {
+pub fn split(path: &str) -> Vec<String> {
     path.split("::").filter(|it| !it.is_empty()).map(|it| ident_text(&it)).collect()
 }

@@ -1,0 +1,111 @@
+//! `doudou link`: lets one service of a workspace call another.
+
+mod tokens;
+mod wiring;
+
+use doudou_build::syntax::identifier;
+use heck::ToSnakeCase;
+
+use crate::arguments::Link;
+use crate::files::TextFile;
+use crate::generate::client;
+use crate::outcome::{Outcome, Result, failure};
+use crate::project::{Declared, Package, Workspace, enter_build_environment, manifest, membership};
+use crate::template::quoted;
+use crate::{files, output};
+use wiring::{Callee, Wiring};
+
+pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
+    let workspace = Workspace::load()?;
+    let (caller, callee) =
+        (find(&workspace, &arguments.caller)?, find(&workspace, &arguments.callee)?);
+    if caller.id == callee.id {
+        return Err(failure!("{} can't be linked to itself", caller.name)
+            .help("a service has its own client in its module `api`"));
+    }
+    enter_build_environment(Some(caller))?;
+    let services = Declared::read(callee.folder(), arguments.service.as_deref())?;
+    let service = &Declared::only(&services)?.model.name;
+
+    // All edits are prepared before the first is saved.
+    let name = client::name(callee);
+    let existing = workspace.packages.iter().find(|package| package.name == name);
+    let folder = existing.map_or_else(|| callee.folder().join("client"), |it| it.folder().into());
+    let (_, mut crate_files) = client::link(&workspace, callee, &folder)?;
+    crate_files.retain(|(path, text)| std::fs::read_to_string(path).ok().as_ref() != Some(text));
+    let root =
+        membership::find(&folder)?.filter(|it| it.root == workspace.root).ok_or_else(|| {
+            failure!("{} can't be a member of the workspace", files::shown(&folder))
+                .help("check `workspace.exclude` in the root Cargo.toml")
+        })?;
+    let mut edits = vec![root.manifest];
+    let dependency = caller.dependencies.iter().find(|it| it.name == name && it.kind.is_none());
+    if dependency.is_none() {
+        // The caller may be the workspace's root package.
+        if edits[0].path != caller.manifest_path {
+            edits.insert(0, TextFile::read(&caller.manifest_path)?);
+        }
+        let path = quoted(&files::relative(&folder, caller.folder()));
+        manifest::add_lines(
+            &mut edits[0],
+            "dependencies",
+            &format!("{name} = {{ path = {path} }}"),
+        )?;
+    }
+    let library = dependency.map_or_else(|| name.replace('-', "_"), |it| it.identifier());
+    let client = Callee {
+        client: format!("{library}::{service}Client"),
+        field: identifier(&service.to_snake_case()),
+    };
+    let mut wiring = wiring::plan(caller, &client)?;
+    if let Wiring::Edits(code) = &mut wiring {
+        edits.append(code);
+    }
+
+    for (path, text) in &crate_files {
+        files::write(path, text)?;
+        output::line(format_args!("Wrote {}", files::shown(path)));
+    }
+    for file in edits.into_iter().filter(TextFile::is_edited) {
+        let shown = files::shown(&file.path);
+        file.save()?;
+        output::line(format_args!("Changed {shown}"));
+    }
+    explain(caller, &client, &wiring);
+    Ok(Outcome::Done)
+}
+
+fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
+    // A shell completes the name of a folder with a slash.
+    let folder = files::absolute(name.as_ref())?;
+    let packages = || workspace.packages.iter();
+    let found =
+        packages().find(|it| it.name == name).or(packages().find(|it| it.folder() == folder));
+    found.ok_or_else(|| {
+        let names = output::list(workspace.services().map(|package| &package.name));
+        failure!("the workspace has no package `{name}`")
+            .help(format!("its services are: {names}. `doudou new NAME` in a workspace adds one"))
+    })
+}
+
+fn explain(caller: &Package, Callee { client, field }: &Callee, wiring: &Wiring) {
+    let (caller, mock) = (&caller.name, format!("{client}Mock::new()"));
+    output::line(match wiring {
+        Wiring::Edits(_) => format!(
+            "\n{caller} has the client in `self.{field}`, and its tests have `{mock}`.\n\
+             Next: doudou run --all"
+        ),
+        Wiring::Present(field) => format!("{caller} already has the client in `self.{field}`"),
+        Wiring::Manual(reason) => format!(
+            "\nThe code of {caller} is unchanged, because {reason}. Add the client by hand:\n\n    \
+             // In the service's state:\n    \
+             pub {field}: {client},\n\n    \
+             // In `main`. All clients share one registry:\n    \
+             let registry = doudou_rt::registry::Registry::new();\n    \
+             let {field} = {client}::discover(registry.clone())?;\n    \
+             let server = Server::new(…).registry(registry);\n\n    \
+             // In tests:\n    \
+             let {field} = {mock}.into();"
+        ),
+    });
+}

@@ -1,0 +1,260 @@
+//! Puts a client into the caller's code: a field of its state, discovery in `main`, a mock in tests.
+//!
+//! Only code in the shape that `doudou new` writes is edited: a struct that `main` creates. Any
+//! other code stays as it is, because a partial edit wouldn't compile.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{Seek, Write};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use doudou_build::syntax::segments_of;
+use doudou_link::tooling::attributes;
+use proc_macro2::{Group, TokenTree};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::{Fields, Item, ItemFn, ItemStruct, Type};
+
+use super::tokens::{self, Literal};
+use crate::files::{self, TextFile};
+use crate::generate::methods::implementations;
+use crate::generate::tree::{Crates, Definition};
+use crate::outcome::Result;
+use crate::project::{Declared, Package};
+
+/// The client that the caller gets.
+pub(super) struct Callee {
+    /// The path of its type.
+    pub(super) client: String,
+    /// The name of its field.
+    pub(super) field: String,
+}
+
+pub(super) enum Wiring {
+    /// The files with their pending edits.
+    Edits(Vec<TextFile>),
+    /// The state has the client in this field.
+    Present(String),
+    /// The code can't be edited, for this reason.
+    Manual(String),
+}
+
+/// The reason why the code can't be edited.
+type Obstacle = String;
+
+/// The package's Rust files.
+type Sources = BTreeMap<PathBuf, TextFile>;
+
+pub(super) fn plan(package: &Package, callee: &Callee) -> Result<Wiring> {
+    if !package.doudou_crates().any(|it| it.name == "doudou-build") {
+        return Ok(Wiring::Manual("it declares no service".to_owned()));
+    }
+    let mut crates = Crates::read(package)?;
+    let Some((home, state)) = state(&mut crates, &Declared::read(package.folder(), None)?)? else {
+        return Ok(Wiring::Manual(
+            "its services don't have exactly one struct as their state".into(),
+        ));
+    };
+    let client = callee.client.rsplit("::").next().unwrap_or_default();
+    let holds_client = |it: &&syn::Field| tokens::mentions(it.ty.to_token_stream(), client);
+    if let Some(field) = state.fields.iter().find(holds_client) {
+        return Ok(Wiring::Present(field.ident.to_token_stream().to_string()));
+    }
+    let is_own = |path: &PathBuf| {
+        path.ancestors().find(|it| it.join("Cargo.toml").is_file()) == Some(package.folder())
+    };
+    let mut sources = Sources::new();
+    for path in files::rust_files(package.folder()).into_iter().filter(is_own) {
+        sources.insert(path.clone(), TextFile::read(&path)?);
+    }
+    Ok(match edit(package, &crates, (&home, &state), &mut sources, callee) {
+        Ok(()) => {
+            let edited = sources.into_values().filter(TextFile::is_edited);
+            Wiring::Edits(edited.map(|file| formatted(file, &package.edition)).collect())
+        }
+        Err(obstacle) => Wiring::Manual(obstacle),
+    })
+}
+
+/// Returns the struct that implements the services and its file, if there is exactly one.
+fn state(crates: &mut Crates, services: &[Declared]) -> Result<Option<(PathBuf, ItemStruct)>> {
+    let mut found = Vec::new();
+    for service in services {
+        let Ok((home, _)) = crates.find_trait(&service.model) else { continue };
+        for (scope, block) in implementations(crates, home, &service.model) {
+            let Type::Path(ty) = &*block.self_ty else { return Ok(None) };
+            let definition = crates.resolve(scope, &segments_of(&ty.path));
+            if !found.contains(&definition) {
+                found.push(definition);
+            }
+        }
+    }
+    let [Definition::Item(scope, index)] = found[..] else { return Ok(None) };
+    let Item::Struct(state) = &*crates.item(scope, index) else { return Ok(None) };
+    Ok(Some((crates.file(scope), state.clone())))
+}
+
+fn edit(
+    package: &Package,
+    crates: &Crates,
+    (home, state): (&Path, &ItemStruct),
+    sources: &mut Sources,
+    callee: &Callee,
+) -> Result<(), Obstacle> {
+    let name = state.ident.to_string();
+    add_field(sources.get_mut(home).ok_or("its state is outside of its folder")?, state, callee)?;
+    // These items are compiled into the library or a binary. All other code is for tests.
+    let mut items = crates.items();
+    items.retain(|(_, item)| !matches!(**item, Item::Mod(_)));
+    for (_, item) in &items {
+        if let Item::Impl(block) = &**item
+            && tokens::mentions(block.self_ty.to_token_stream(), &name)
+            && !tokens::literals(block.to_token_stream(), "Self").is_empty()
+        {
+            return Err(format!("`{name}` has a constructor"));
+        }
+    }
+    let mut is_served = false;
+    for (path, file) in sources {
+        let Ok(code) = file.parse_rust().map(|it| it.to_token_stream()) else { continue };
+        let find = if matches!(state.fields, Fields::Unit) {
+            tokens::unit_literals
+        } else {
+            tokens::literals
+        };
+        for literal in find(code, &name) {
+            let around = items.iter().find(|(scope, item)| {
+                crates.file(*scope) == *path
+                    && item.span().byte_range().contains(&literal.name.start)
+            });
+            let obstacle =
+                || format!("{} creates `{name}` apart from its server", files::shown(path));
+            match around.map(|(_, item)| &**item) {
+                None if path.starts_with(package.folder().join("examples")) => {
+                    return Err(obstacle());
+                }
+                None => {
+                    let Callee { client, field } = callee;
+                    add_value(file, &literal, &format!("{field}: {client}Mock::new().into()"));
+                }
+                Some(Item::Fn(function)) => {
+                    discover(file, function, &literal, callee).ok_or_else(obstacle)?;
+                    is_served = true;
+                }
+                Some(_) => return Err(obstacle()),
+            }
+        }
+    }
+    is_served.then_some(()).ok_or_else(|| format!("`main` doesn't create `{name}` from its fields"))
+}
+
+fn add_field(file: &mut TextFile, state: &ItemStruct, callee: &Callee) -> Result<(), Obstacle> {
+    let (name, Callee { client, field }) = (&state.ident, callee);
+    let derives = attributes::arguments(&state.attrs, "derive");
+    if !derives.iter().all(|it| attributes::ends_with(it.path(), &["Clone", "Debug"])) {
+        return Err(format!("`{name}` derives a trait that a client lacks"));
+    }
+    if state.fields.iter().any(|it| it.ident.as_ref().is_some_and(|it| it == field)) {
+        return Err(format!("`{name}` has another field `{field}`"));
+    }
+    let declaration = format!("pub {field}: {client}");
+    match (&state.fields, state.fields.to_token_stream().into_iter().next()) {
+        (Fields::Named(_), Some(TokenTree::Group(braces))) => append(file, &braces, &declaration),
+        (Fields::Unit, _) => {
+            let semicolon = state.semi_token.span().byte_range();
+            file.replace(semicolon, &format!(" {{\n    {declaration},\n}}"));
+        }
+        _ => return Err(format!("the fields of `{name}` have no names")),
+    }
+    Ok(())
+}
+
+fn add_value(file: &mut TextFile, literal: &Literal, value: &str) {
+    match &literal.fields {
+        Some(braces) => append(file, braces, value),
+        None => file.insert(literal.name.end, &format!(" {{ {value} }}")),
+    }
+}
+
+/// Adds an entry to a list in braces: on a line of its own if the closing brace has one.
+fn append(file: &mut TextFile, braces: &Group, entry: &str) {
+    let Range { start, end } = braces.span().byte_range();
+    let (close, tokens) = (end - 1, Vec::from_iter(braces.stream()));
+    let last = tokens.last().map_or(start + 1, |last| last.span().byte_range().end);
+    if tokens.last().is_some_and(|last| !tokens::is(last, ",")) {
+        file.insert(last, ",");
+    }
+    let Some(outer) = file.indentation(close).map(str::to_owned) else {
+        return file.insert(last, &format!(" {entry}"));
+    };
+    let first = tokens.first().and_then(|it| file.indentation(it.span().byte_range().start));
+    let inner = first.map_or(format!("{outer}    "), str::to_owned);
+    file.insert(close - outer.len(), &format!("{inner}{entry},\n"));
+}
+
+/// Creates the client in the function that creates the state and the server. Returns `None` if the
+/// function has another shape.
+fn discover(
+    file: &mut TextFile,
+    function: &ItemFn,
+    state: &Literal,
+    callee: &Callee,
+) -> Option<()> {
+    let body = || function.block.to_token_stream();
+    let [server] = &tokens::calls(body(), &["Server", ":", ":", "new"])[..] else { return None };
+    let first = state.name.start.min(server.span().byte_range().start);
+    let statements = &function.block.stmts;
+    let index = statements.iter().position(|it| it.span().byte_range().contains(&first))?;
+
+    let mut lines = Vec::new();
+    let registry = match &tokens::calls(body(), &[".", "registry"])[..] {
+        [] if tokens::mentions(body(), "registry") => return None,
+        [] => {
+            lines.push("let registry = doudou_rt::registry::Registry::new();".to_owned());
+            file.insert(server.span().byte_range().end, ".registry(registry)");
+            "registry".to_owned()
+        }
+        [argument] => {
+            let variable = argument.stream().into_iter().next()?.to_string();
+            let declares = |it: &syn::Stmt| matches!(it, syn::Stmt::Local(it) if tokens::mentions(it.pat.to_token_stream(), &variable));
+            statements[..index].iter().any(declares).then_some(variable)?
+        }
+        _ => return None,
+    };
+    let Callee { client, field } = callee;
+    let can_fail = tokens::mentions(function.sig.output.to_token_stream(), "Result");
+    let check = if can_fail { "?" } else { ".expect(\"can't create the HTTP client\")" };
+    let value = format!("{client}::discover({registry}.clone()){check}");
+    if tokens::mentions(function.to_token_stream(), field) || *field == registry {
+        add_value(file, state, &format!("{field}: {value}"));
+    } else {
+        lines.push(format!("let {field} = {value};"));
+        add_value(file, state, field);
+    }
+    let start = statements[index].span().byte_range().start;
+    let separator = file.indentation(start).map_or(" ".to_owned(), |it| format!("\n{it}"));
+    lines.iter().for_each(|line| file.insert(start, &format!("{line}{separator}")));
+    Some(())
+}
+
+/// Formats the edited text, if rustfmt is installed and wouldn't change the original.
+fn formatted(mut file: TextFile, edition: &str) -> TextFile {
+    let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
+    // From standard input, rustfmt doesn't follow `mod` items into other files.
+    let rustfmt = |text: &str| {
+        let mut input: File = tempfile::tempfile().ok()?;
+        input.write_all(text.as_bytes()).and_then(|()| input.rewind()).ok()?;
+        let mut command = Command::new("rustfmt");
+        let output =
+            command.args(["--edition", edition]).current_dir(&folder).stdin(input).output();
+        String::from_utf8(output.ok().filter(|it| it.status.success())?.stdout).ok()
+    };
+    if rustfmt(&file.text).as_ref() == Some(&file.text)
+        && let Some(text) = rustfmt(&file.edited())
+    {
+        file.set(&text);
+    }
+    file
+}

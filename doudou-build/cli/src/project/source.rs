@@ -1,0 +1,101 @@
+//! Chooses where a new package gets the doudou crates.
+
+use toml_edit::Item;
+
+use super::membership::Membership;
+use super::{Workspace, manifest};
+use crate::origin::{GIT_REFERENCES, Origin};
+use crate::outcome::Result;
+use crate::{files, output};
+
+/// The crates that a workspace declares for its members.
+const SHARED: [&str; 4] = ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-link"];
+
+pub(crate) struct Source {
+    pub(crate) origin: Origin,
+    /// Whether the package takes the crates from `[workspace.dependencies]`.
+    is_inherited: bool,
+    /// Whether the origin is new to the project.
+    is_new: bool,
+}
+
+impl Source {
+    /// Takes the value of `--doudou`, else the workspace's source, else that of this command.
+    /// Declares the crates in the workspace's manifest, which the caller saves.
+    pub(crate) fn choose(flag: Option<&str>, workspace: Option<&mut Membership>) -> Result<Self> {
+        let named = flag.map(Origin::parse).transpose()?;
+        let Some(workspace) = workspace else {
+            let origin = named.map_or_else(Origin::for_projects, Ok)?;
+            return Ok(Self { origin, is_inherited: false, is_new: true });
+        };
+        let document = workspace.manifest.parse_toml()?;
+        let declared = |name| document.get("workspace")?.get("dependencies")?.get(name);
+        let present = SHARED.into_iter().find_map(declared);
+        let existing = match present {
+            Some(entry) => origin_of(entry, workspace),
+            None => Workspace::at(&workspace.root).ok().and_then(|it| it.origin()),
+        };
+        let origin = named.or(existing.clone()).map_or_else(Origin::for_projects, Ok)?;
+        let is_new = existing.as_ref() != Some(&origin);
+        let is_inherited = !is_new || existing.is_none() && present.is_none();
+        let missing: Vec<_> = SHARED.into_iter().filter(|it| declared(it).is_none()).collect();
+        if is_inherited && !missing.is_empty() {
+            let lines = declarations(&origin, &missing);
+            manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &lines)?;
+        }
+        Ok(Self { origin, is_inherited, is_new })
+    }
+
+    /// Returns the keys of a dependency on one of the crates.
+    pub(crate) fn dependency(&self, name: &str) -> String {
+        if self.is_inherited { "workspace = true".to_owned() } else { keys(&self.origin, name) }
+    }
+
+    /// Returns the lines of `[workspace.dependencies]`.
+    pub(crate) fn declarations(&self) -> String {
+        declarations(&self.origin, &SHARED)
+    }
+
+    /// Warns if the project now depends on a folder of this machine.
+    pub(crate) fn warn_if_local(&self) {
+        if let Some(warning) = Self::local_warning(&self.origin).filter(|_| self.is_new) {
+            output::warning(warning);
+        }
+    }
+
+    /// Explains why other machines can't build a project with this origin, if that is so.
+    pub(crate) fn local_warning(origin: &Origin) -> Option<String> {
+        let Origin::Path(root) = origin else { return None };
+        let cure = match origin.published() {
+            Some(published) => format!("Run `doudou source {published}`"),
+            None => "Push the checkout to a git server, and run `doudou source URL#COMMIT`".into(),
+        };
+        Some(format!(
+            "the project uses the checkout of doudou in {}, so colleagues and CI can't build it. \
+             {cure} in the project",
+            root.display()
+        ))
+    }
+}
+
+fn keys(origin: &Origin, name: &str) -> String {
+    let mut keys = origin.keys(name);
+    // The default feature of doudou-ddl is its program.
+    keys.extend((name == "doudou-ddl").then(|| "default-features = false".to_owned()));
+    keys.join(", ")
+}
+
+fn declarations(origin: &Origin, names: &[&str]) -> String {
+    let lines = names.iter().map(|name| format!("{name} = {{ {} }}", keys(origin, name)));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Reads the source from an entry of `[workspace.dependencies]`.
+fn origin_of(entry: &Item, workspace: &Membership) -> Option<Origin> {
+    let text = |key| entry.get(key)?.as_str();
+    if let Some(path) = text("path") {
+        return Origin::above(&files::absolute(&workspace.root.join(path)).ok()?);
+    }
+    let reference = GIT_REFERENCES.into_iter().find_map(|it| Some((it.into(), text(it)?.into())));
+    Some(text("git").map_or(Origin::Registry, |url| Origin::Git { url: url.into(), reference }))
+}

@@ -1,0 +1,155 @@
+//! The code of a client crate: the generated clients, and a copy of the types that they need.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use doudou_build::model::Service;
+use doudou_build::syntax::{Modules, Resolved};
+use doudou_build::tooling::{self, OtherPackage};
+use doudou_build::{Builder, Diagnostics, Error, Severity};
+use proc_macro2::TokenStream;
+use quote::{format_ident, quote};
+
+use crate::{build_script, extract, mock, paths};
+
+/// The kind of crate that the code is for.
+#[derive(Debug, Clone, Copy)]
+pub enum Purpose<'a> {
+    /// A copy for another repository, with the client of the trait of this name.
+    Copy(&'a str),
+    /// A crate in the same workspace, with the client and the mock of every service.
+    Link,
+}
+
+/// The code of a client crate.
+#[derive(Debug, Default)]
+pub struct Client {
+    /// The items of the crate root.
+    pub code: TokenStream,
+    /// The names of the service traits.
+    pub services: Vec<String>,
+    /// The package's dependencies that the code uses, by their names in Rust code.
+    pub dependencies: BTreeSet<String>,
+    /// The files that were read.
+    pub inputs: BTreeSet<PathBuf>,
+}
+
+/// The generated client of one service, which still refers to the types of its package.
+struct Generated {
+    service: Service,
+    builder: Builder,
+    file: syn::File,
+}
+
+impl Client {
+    /// Generates the code for a package. `scratch` is a folder for intermediate files.
+    ///
+    /// # Errors
+    /// A message for the user, if the package's API or its source has errors.
+    pub fn generate(
+        package: &OtherPackage,
+        purpose: Purpose<'_>,
+        scratch: &Path,
+    ) -> Result<Self, String> {
+        let mut client = Self::default();
+        client.read(package, purpose, scratch).map(|()| client)
+    }
+
+    /// Like [`generate`](Self::generate), but records the inputs after an error too.
+    pub(crate) fn read(
+        &mut self,
+        package: &OtherPackage,
+        purpose: Purpose<'_>,
+        scratch: &Path,
+    ) -> Result<(), String> {
+        let (script, generator) = package.script();
+        self.inputs.extend(package.manifests().iter().chain([&script]).cloned());
+        let name = script.display().to_string();
+        let text = fs::read_to_string(&script).map_err(|it| format!("can't read {name}: {it}"))?;
+        let invocations = build_script::read(&text, &generator, &name)
+            .map_err(|(problem, help)| format!("{problem}\n{help}"))?;
+
+        // Of several services that share an error type, the generator lets one implement it.
+        let is_alone = invocations.len() == 1 || matches!(purpose, Purpose::Copy(_));
+        let mut all = Vec::new();
+        for (builder, file) in invocations {
+            let builder = package.adopt(builder).server(false).openapi(false).out_dir(scratch);
+            let mut builder = if is_alone { builder.errors(true) } else { builder };
+            tooling::take_typescript_path(&mut builder);
+            all.push(self.compile(builder, &file)?);
+        }
+        all.retain(|it| !matches!(purpose, Purpose::Copy(name) if name != it.service.name));
+        let first = all.first().ok_or_else(|| format!("{} has no such service", package.name()))?;
+        let mut tree = self.tree_of(package, first)?;
+
+        let (mut modules, mut needs) = (TokenStream::new(), TokenStream::new());
+        for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
+            if matches!(purpose, Purpose::Link) {
+                mock::add(&mut file, &service, &package.runtime());
+            }
+            let number = if index == 0 { String::new() } else { format!("_{}", index + 1) };
+            let (module, items) = (format_ident!("generated_client{number}"), file.items);
+            needs.extend(quote!(#(#items)*));
+            modules.extend(quote!(pub use #module::*; mod #module { #(#items)* }));
+            self.services.push(service.name);
+        }
+        let (types, mut used) = extract::needed_by(&mut tree, needs);
+        used.insert(package.runtime());
+        self.dependencies.extend(package.dependencies().into_iter().filter(|it| used.contains(it)));
+        self.code = quote!(#types #modules);
+        Ok(())
+    }
+
+    fn compile(&mut self, builder: Builder, source: &str) -> Result<Generated, String> {
+        let output = match builder.try_compile(source) {
+            Ok(output) => output,
+            Err(Error::Service(diagnostics)) => return Err(report(&diagnostics)),
+            Err(error) => return Err(error.to_string()),
+        };
+        if output.diagnostics.has_errors() {
+            return Err(report(&output.diagnostics));
+        }
+        self.inputs.extend(output.inputs);
+        let code = output.files.iter().find(|it| it.0.extension().is_some_and(|it| it == "rs"));
+        let (service, (code, _)) =
+            output.service.zip(code).ok_or_else(|| format!("{source} declares no service"))?;
+        // If only a binary includes the code, it names the library. The copies are in `crate`.
+        if let [library, module @ .., _] = &paths::split(&service.rust)[..]
+            && library != "crate"
+        {
+            let module = [&["crate".to_owned()], module].concat().join("::");
+            return self.compile(builder.module(module), source);
+        }
+        let code = fs::read_to_string(code).map_err(|error| error.to_string())?;
+        let file = syn::parse_file(&code)
+            .map_err(|error| format!("can't parse the generated client: {error}"))?;
+        Ok(Generated { service, builder, file })
+    }
+
+    /// Reads all modules of the crate that declares a service.
+    fn tree_of(&mut self, package: &OtherPackage, client: &Generated) -> Result<Modules, String> {
+        let path = paths::split(&client.service.rust);
+        for root in package.crate_roots() {
+            let mut tree = package.tree(&root, &client.builder);
+            let (module, _) = tree
+                .load(&root, vec!["crate".to_owned()], None)
+                .map_err(|_| format!("can't read {} as UTF-8 text", root.display()))?;
+            self.inputs.extend(tree.sources.watched().map(Path::to_owned));
+            if tree.broken {
+                return Err(report(&Diagnostics::new(tree.sources, tree.diagnostics)));
+            }
+            if matches!(tree.resolve(module, &path), Some(Resolved::Item(_))) {
+                return Ok(tree);
+            }
+        }
+        Err(format!("`{}` is not in the module tree of {}", client.service.rust, package.name()))
+    }
+}
+
+/// Renders the errors among the diagnostics.
+fn report(diagnostics: &Diagnostics) -> String {
+    let errors = diagnostics.iter().filter(|it| it.severity == Severity::Error);
+    let errors: Vec<_> = errors.map(|error| diagnostics.render(error)).collect();
+    format!("the service has errors\n{}", errors.join("\n"))
+}

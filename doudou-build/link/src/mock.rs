@@ -1,0 +1,112 @@
+//! Adds a mock to a generated client: a type that answers each method with a test's closure.
+
+use doudou_build::model::Service;
+use doudou_build::syntax::ident_text;
+use proc_macro2::TokenStream;
+use quote::{format_ident, quote};
+use syn::{FnArg, ImplItem, ImplItemFn, Item, PathArguments, ReturnType, Type, parse_quote};
+
+/// Adds the type `NameClientMock`, and makes the client's methods ask it first. `runtime` is the
+/// name of doudou-rt.
+pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str) {
+    let runtime = format_ident!("{runtime}");
+    let (client, mock) =
+        (format_ident!("{}Client", service.name), format_ident!("{}ClientMock", service.name));
+    let (mut fields, mut setters) = (TokenStream::new(), TokenStream::new());
+    for method in methods(file, &client, service) {
+        let Some([output, error]) = call_arguments(&method.sig.output) else { continue };
+        let (names, types): (Vec<_>, Vec<_>) = (method.sig.inputs.iter())
+            .filter_map(|input| match input {
+                FnArg::Typed(input) => Some((input.pat.clone(), input.ty.clone())),
+                FnArg::Receiver(_) => None,
+            })
+            .unzip();
+        let name = &method.sig.ident;
+        let answer = quote! {
+            ::core::ops::Fn(#(#types),*)
+                -> ::core::result::Result<#output, ::#runtime::client::ClientError<#error>>
+                + ::core::marker::Send + ::core::marker::Sync + 'static
+        };
+        let docs = format!(" Answers the calls of [`{client}::{}`].", ident_text(name));
+        fields.extend(quote!(#name: ::core::option::Option<::std::sync::Arc<dyn #answer>>,));
+        setters.extend(quote! {
+            #[doc = #docs]
+            #[must_use]
+            pub fn #name(mut self, answer: impl #answer) -> Self {
+                self.#name = ::core::option::Option::Some(::std::sync::Arc::new(answer));
+                self
+            }
+        });
+        let missing = format!(
+            "the test calls `{name}`, but its mock has no answer: add `.{name}(|…| Ok(…))` to \
+             `{mock}::new()`"
+        );
+        // No parameter has this name: it would be `__mock` on the wire.
+        let branch = parse_quote! {
+            if let ::core::option::Option::Some(__mock) = self.client.mock::<#mock>() {
+                let __mock = __mock.#name.clone();
+                return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*));
+            }
+        };
+        method.block.stmts.insert(0, branch);
+    }
+    let (title, name) =
+        (format!(" Replaces the service behind [`{client}`] in tests."), mock.to_string());
+    let added: syn::File = parse_quote! {
+        #[doc = #title]
+        ///
+        /// Give a closure for each method that the test calls, and convert the mock with `.into()`.
+        /// A call of another method panics.
+        #[derive(Clone, Default)]
+        pub struct #mock { #fields }
+
+        impl #mock {
+            /// Creates a mock without answers.
+            pub fn new() -> Self {
+                ::core::default::Default::default()
+            }
+
+            #setters
+        }
+
+        impl ::core::convert::From<#mock> for #client {
+            fn from(mock: #mock) -> Self {
+                Self { client: ::#runtime::client::Client::of_mock(mock) }
+            }
+        }
+
+        impl ::core::fmt::Debug for #mock {
+            fn fmt(&self, f: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
+                f.debug_struct(#name).finish_non_exhaustive()
+            }
+        }
+    };
+    file.items.extend(added.items);
+}
+
+/// Returns the client's functions that call the service.
+fn methods<'a>(
+    file: &'a mut syn::File,
+    client: &'a syn::Ident,
+    service: &'a Service,
+) -> impl Iterator<Item = &'a mut ImplItemFn> {
+    let is_client = move |ty: &Type| matches!(ty, Type::Path(ty) if ty.path.is_ident(client));
+    let blocks = file.items.iter_mut().filter_map(move |item| match item {
+        Item::Impl(block) if block.trait_.is_none() && is_client(&block.self_ty) => Some(block),
+        _ => None,
+    });
+    blocks.flat_map(|block| &mut block.items).filter_map(|item| match item {
+        ImplItem::Fn(it) if service.methods.iter().any(|own| it.sig.ident == own.ident) => Some(it),
+        _ => None,
+    })
+}
+
+/// Returns `T` and `E` of `-> Call<T, E>`.
+fn call_arguments(output: &ReturnType) -> Option<[syn::GenericArgument; 2]> {
+    let ReturnType::Type(_, ty) = output else { return None };
+    let Type::Path(ty) = &**ty else { return None };
+    let PathArguments::AngleBracketed(list) = &ty.path.segments.last()?.arguments else {
+        return None;
+    };
+    list.args.iter().cloned().collect::<Vec<_>>().try_into().ok()
+}

@@ -7,13 +7,22 @@ use std::thread;
 
 use serde_json::Value;
 
+use super::inputs::Inputs;
 use super::signals::{self, POLL_INTERVAL};
+use crate::arguments::Run;
 use crate::outcome::{Context, Failure, Result, failure};
-use crate::project::Package;
+use crate::project::{Package, Workspace};
 use crate::{output, tools};
 
 /// rustc's error code for missing trait items.
 const MISSING_ITEMS: &str = "E0046";
+
+/// The result of a run of cargo.
+pub(super) struct Build {
+    /// The executables, in the order of the targets.
+    pub(super) executables: Result<Vec<PathBuf>>,
+    pub(super) inputs: Inputs,
+}
 
 #[derive(Default)]
 struct Messages {
@@ -22,18 +31,24 @@ struct Messages {
     lacks_methods: bool,
 }
 
-/// Builds one binary of each package, and returns the executables in the same order.
-pub(super) fn build(targets: &[(&Package, &str)]) -> Result<Vec<PathBuf>> {
+/// Builds one binary of each package. Fails only if cargo can't be run.
+pub(super) fn build(
+    targets: &[(&Package, &str)],
+    arguments: &Run,
+    workspace: &Workspace,
+) -> Result<Build> {
     let mut command = Command::new("cargo");
     command.args(["build", "--message-format", "json-diagnostic-rendered-ansi"]);
     for (package, binary) in targets {
         command.args(["--package", &package.id, "--bin", binary]);
     }
+    command.args(arguments.release.then_some("--release"));
+    command.args(arguments.features.iter().map(|names| format!("--features={names}")));
     // cargo stays in the terminal's process group: git may ask for a password.
     let cargo = command.stdout(Stdio::piped()).spawn();
     let mut cargo = cargo.map_err(|error| tools::not_started(&command, &error))?;
-    let stdout = cargo.stdout.take();
-    let reader = thread::spawn(move || stdout.map(read_messages));
+    let (stdout, mut inputs) = (cargo.stdout.take(), Inputs::new(&workspace.root));
+    let reader = thread::spawn(move || (stdout.map(|it| read_messages(it, &mut inputs)), inputs));
     let status = loop {
         match cargo.try_wait().context("can't wait for cargo")? {
             Some(status) => break status,
@@ -42,8 +57,22 @@ pub(super) fn build(targets: &[(&Package, &str)]) -> Result<Vec<PathBuf>> {
         }
         thread::sleep(POLL_INTERVAL);
     };
-    let messages = reader.join().ok().flatten().unwrap_or_default();
-    if !status.success() {
+    let (messages, mut inputs) =
+        reader.join().map_err(|_| failure!("can't read cargo's output"))?;
+    let messages = messages.unwrap_or_default();
+    if !status.success() && messages.errors == 0 {
+        // Cargo doesn't report the inputs of a build script that failed.
+        inputs.packages.extend(workspace.packages.iter().map(|it| it.folder().to_owned()));
+    }
+    Ok(Build { executables: executables(targets, &messages, status.success()), inputs })
+}
+
+fn executables(
+    targets: &[(&Package, &str)],
+    messages: &Messages,
+    has_succeeded: bool,
+) -> Result<Vec<PathBuf>> {
+    if !has_succeeded {
         let help =
             messages.lacks_methods.then(|| "`doudou generate` adds the missing methods".into());
         return Err(match messages.errors {
@@ -64,13 +93,14 @@ pub(super) fn build(targets: &[(&Package, &str)]) -> Result<Vec<PathBuf>> {
 }
 
 /// Prints the compiler's diagnostics as they arrive.
-fn read_messages(stdout: impl io::Read) -> Messages {
+fn read_messages(stdout: impl io::Read, inputs: &mut Inputs) -> Messages {
     let mut messages = Messages::default();
     for line in BufReader::new(stdout).lines().map_while(Result::ok) {
         let Ok(message) = line.parse::<Value>() else {
             output::line(line);
             continue;
         };
+        inputs.read(&message);
         let diagnostic = &message["message"];
         if let Some(text) = diagnostic["rendered"].as_str() {
             output::diagnostic(text.strip_suffix('\n').unwrap_or(text));

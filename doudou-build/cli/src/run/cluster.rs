@@ -5,8 +5,6 @@ use std::net::{TcpListener, UdpSocket};
 use std::ops::Range;
 use std::process::{self, Command};
 
-use doudou_rt::Config;
-
 use crate::outcome::{Result, failure};
 
 /// Gossip ports. Linux assigns higher ports to outgoing connections, which could take a port
@@ -14,8 +12,10 @@ use crate::outcome::{Result, failure};
 const PORTS: Range<u16> = 20_000..32_768;
 
 pub(super) struct Cluster {
-    /// The gossip address of each service's latest node.
+    /// The gossip address of each service's running node.
     nodes: BTreeMap<String, String>,
+    /// The same for its next node, which may start before or after those of other services.
+    next: BTreeMap<String, String>,
     ports: std::iter::Skip<std::iter::Cycle<Range<u16>>>,
 }
 
@@ -23,33 +23,41 @@ impl Cluster {
     pub(super) fn new() -> Self {
         // Concurrent sessions start far apart, so that they don't join each other by accident.
         let offset = process::id() as usize % PORTS.len() * 101 % PORTS.len();
-        Self { nodes: BTreeMap::new(), ports: PORTS.cycle().skip(offset) }
+        Self { nodes: BTreeMap::new(), next: BTreeMap::new(), ports: PORTS.cycle().skip(offset) }
     }
 
-    /// Makes a process a node, with all running nodes as seeds. Returns its gossip address.
-    pub(super) fn configure(&mut self, command: &mut Command, config: &Config) -> Result<String> {
+    /// Chooses the gossip address of a service's next node. `host` is its `GDD_HOST`.
+    pub(super) fn reserve(&mut self, service: &str, host: &str) -> Result<()> {
         let is_free = |port: &u16| {
             TcpListener::bind(("0.0.0.0", *port)).is_ok()
                 && UdpSocket::bind(("0.0.0.0", *port)).is_ok()
         };
         let port = self.ports.by_ref().take(PORTS.len()).find(is_free);
         let port = port.ok_or_else(|| failure!("no gossip port in {PORTS:?} is free"))?;
-        let host =
-            crate::port::specific_host(&config.host).unwrap_or_else(|| "127.0.0.1".to_owned());
-        let seeds: Vec<&str> = self.nodes.values().map(String::as_str).collect();
+        let host = crate::port::specific_host(host).unwrap_or_else(|| "127.0.0.1".to_owned());
+        self.next.insert(service.to_owned(), format!("{host}:{port}"));
+        Ok(())
+    }
+
+    /// Makes a process the service's next node. All other nodes are its seeds, so of two that
+    /// start together, the later one joins the earlier one at once.
+    pub(super) fn configure(&self, service: &str, command: &mut Command) {
+        let own = &self.next[service];
+        let (host, port) = own.rsplit_once(':').unwrap_or_default();
+        let all = self.nodes.values().chain(self.next.values());
+        let seeds: Vec<&str> = all.filter(|it| *it != own).map(String::as_str).collect();
         command.envs([
             ("GDD_MODE", "micro"),
             ("GDD_MANAGE_ENABLE", "on"),
             ("GDD_MEM_HOST", host.trim_matches(['[', ']'])),
-            ("GDD_MEM_PORT", &port.to_string()),
+            ("GDD_MEM_PORT", port),
             // A space is an empty list; an empty value would select the seeds of `.env`.
             ("GDD_MEM_SEED", &format!("{:1}", seeds.join(","))),
         ]);
-        Ok(format!("{host}:{port}"))
     }
 
-    /// Records a node that has started.
-    pub(super) fn add(&mut self, service: &str, address: String) {
-        self.nodes.insert(service.to_owned(), address);
+    /// Records the end of a start. After a failure, the former node is still the service's.
+    pub(super) fn finish(&mut self, service: &str, is_ready: bool) {
+        self.nodes.extend(self.next.remove_entry(service).filter(|_| is_ready));
     }
 }

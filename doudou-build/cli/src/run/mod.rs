@@ -4,6 +4,7 @@
 
 mod build;
 mod cluster;
+mod inputs;
 #[cfg_attr(unix, path = "unix.rs")]
 #[cfg_attr(not(unix), path = "windows.rs")]
 mod platform;
@@ -15,15 +16,16 @@ mod watch;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use crate::arguments::Run;
-use crate::outcome::{Outcome, Result, failure};
+use crate::outcome::{Failure, Outcome, Result, failure};
 use crate::project::Workspace;
 use crate::{files, output};
 use cluster::Cluster;
 use service::Service;
-use watch::{Watcher, is_settings};
+use signals::POLL_INTERVAL;
+use watch::Watcher;
 
 /// Pause between two scans for changed files.
 const SCAN_INTERVAL: Duration = Duration::from_millis(200);
@@ -62,12 +64,10 @@ pub(crate) fn run(arguments: &Run) -> Result<Outcome> {
     result
 }
 
-impl Session<'_> {
+impl<'a> Session<'a> {
     fn once(&mut self) -> Result<Outcome> {
         self.build()?;
-        for index in 0..self.services.len() {
-            self.start(index)?;
-        }
+        self.start_outdated(|failure, _| Err(failure))?;
         self.announce_pages();
         while !signals::stopping() {
             for service in &mut self.services {
@@ -105,7 +105,7 @@ impl Session<'_> {
     }
 
     fn react(&mut self, changed: &BTreeSet<PathBuf>) {
-        let needs_build = !changed.iter().all(|path| is_settings(path));
+        let needs_build = changed.iter().any(|path| self.watcher.is_build_input(path));
         let mut names = output::list(changed.iter().take(3).map(|path| files::shown(path)));
         if changed.len() > 3 {
             names += &format!(" and {} more", changed.len() - 3);
@@ -139,15 +139,15 @@ impl Session<'_> {
         if !self.services.iter().any(|service| service.outdated) {
             return output::status("no program changed");
         }
-        let mut reloaded = Vec::new();
-        for index in 0..self.services.len() {
-            if self.services[index].outdated && !signals::stopping() {
-                match self.start(index) {
-                    Ok(()) => reloaded.push(self.services[index].name()),
-                    Err(failure) => report(failure, self.services[index].is_running()),
-                }
-            }
-        }
+        let reloaded = self.start_outdated(|failure, still_running| {
+            report(failure, still_running);
+            Ok(())
+        });
+        let reloaded = reloaded.unwrap_or_else(|failure| {
+            report(failure, was_running);
+            Vec::new()
+        });
+        self.watcher.forget_changes_of_services();
         if !was_running {
             self.announce_pages();
         } else if !reloaded.is_empty() {
@@ -158,17 +158,52 @@ impl Session<'_> {
 
     fn build(&mut self) -> Result<()> {
         let targets: Vec<_> = self.services.iter().map(|it| (it.package, it.binary)).collect();
-        for (service, executable) in self.services.iter_mut().zip(build::build(&targets)?) {
-            self.watcher.add_inputs_of(&executable);
+        let began = SystemTime::now();
+        let build = build::build(&targets, self.arguments, self.workspace)?;
+        self.watcher.add(build.inputs, began);
+        for (service, executable) in self.services.iter_mut().zip(build.executables?) {
             service.set_executable(&executable, &self.workspace.target_directory)?;
         }
         Ok(())
     }
 
-    fn start(&mut self, index: usize) -> Result<()> {
+    /// Starts the outdated services together, because one may call another before it serves.
+    /// Returns the names of those that became ready. `failed` gets each failure, and whether an old
+    /// process still answers.
+    fn start_outdated(
+        &mut self,
+        failed: impl Fn(Failure, bool) -> Result<()>,
+    ) -> Result<Vec<&'a str>> {
+        let outdated: Vec<_> = self.services.iter_mut().filter(|it| it.outdated).collect();
+        if let Some(cluster) = &mut self.cluster {
+            outdated.iter().try_for_each(|it| cluster.reserve(it.name(), it.host()))?;
+        }
+        let start = |it: &mut Service<'_>| it.start(self.cluster.as_ref());
+        let mut starting: Vec<_> = outdated.into_iter().map(|it| (start(it), it)).collect();
         // A start that hangs must not block the edit that repairs it.
         let edited = || !self.arguments.once && self.watcher.has_changes();
-        self.services[index].start(self.cluster.as_mut(), &edited)
+        let mut ready = Vec::new();
+        while !starting.is_empty() {
+            sleep(POLL_INTERVAL);
+            for (start, service) in std::mem::take(&mut starting) {
+                let name = service.name();
+                let state = start.and_then(|mut it| Ok((it.process.is_ready(name, &edited)?, it)));
+                match state {
+                    Ok((false, start)) => {
+                        starting.push((Ok(start), service));
+                        continue;
+                    }
+                    Ok((true, start)) => {
+                        service.finish(start);
+                        ready.push(name);
+                    }
+                    Err(failure) => failed(failure, service.is_running())?,
+                }
+                self.cluster.iter_mut().for_each(|it| it.finish(name, ready.contains(&name)));
+            }
+        }
+        ready.sort_unstable();
+        Ok(ready)
     }
 
     fn announce_pages(&self) {

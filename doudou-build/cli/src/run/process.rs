@@ -20,6 +20,8 @@ pub(super) struct Process {
     grace: Duration,
     /// The thread that prefixes the output.
     logger: Option<JoinHandle<()>>,
+    began: Instant,
+    is_slow: bool,
 }
 
 impl Process {
@@ -41,25 +43,26 @@ impl Process {
                 }
             }));
         }
-        Ok(Self { group: Group::spawn(&mut command)?, readiness, grace, logger })
+        let group = Group::spawn(&mut command)?;
+        Ok(Self { group, readiness, grace, logger, began: Instant::now(), is_slow: false })
     }
 
-    pub(super) fn wait_until_ready(&mut self, name: &str, edited: &dyn Fn() -> bool) -> Result<()> {
-        let (began, mut slow) = (Instant::now(), false);
-        while !self.readiness.is_ready() {
-            if let Some(status) = self.exited() {
-                return Err(failure!("{name} ended before it was ready ({status})"));
-            }
-            if signals::stopping() || slow && edited() {
-                return Err(failure!("the start of {name} was cancelled"));
-            }
-            if !slow && began.elapsed() > SLOW_START {
-                slow = true;
-                output::status(format!("still waiting for {name} to call `Server::run`"));
-            }
-            sleep(POLL_INTERVAL);
+    /// Whether the process serves. Fails if it has ended, or if its start is cancelled.
+    pub(super) fn is_ready(&mut self, name: &str, edited: &dyn Fn() -> bool) -> Result<bool> {
+        if self.readiness.is_ready() {
+            return Ok(true);
         }
-        Ok(())
+        if let Some(status) = self.exited() {
+            return Err(failure!("{name} ended before it was ready ({status})"));
+        }
+        if signals::stopping() || self.is_slow && edited() {
+            return Err(failure!("the start of {name} was cancelled"));
+        }
+        if !self.is_slow && self.began.elapsed() > SLOW_START {
+            self.is_slow = true;
+            output::status(format!("still waiting for {name} to call `Server::run`"));
+        }
+        Ok(false)
     }
 
     /// Returns the exit status if the process has ended.

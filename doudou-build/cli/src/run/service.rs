@@ -39,6 +39,17 @@ pub(super) struct Service<'a> {
     starts: u32,
 }
 
+/// A process that is not ready yet, with everything that replaces the service's state once it is.
+pub(super) struct Start {
+    pub(super) process: Process,
+    program: Rc<Program>,
+    config: Config,
+    /// The socket at a new address.
+    moved: Option<Listener>,
+    /// The URL of the process that is replaced.
+    announced: Option<String>,
+}
+
 struct Listener {
     socket: Socket,
     port: u16,
@@ -102,6 +113,10 @@ impl<'a> Service<'a> {
         &self.package.name
     }
 
+    pub(super) fn host(&self) -> &str {
+        &self.config.host
+    }
+
     pub(super) fn is_built(&self) -> bool {
         self.program.is_some()
     }
@@ -139,12 +154,8 @@ impl<'a> Service<'a> {
         Ok(())
     }
 
-    /// Starts a new process, and stops the old one when the new one is ready.
-    pub(super) fn start(
-        &mut self,
-        mut cluster: Option<&mut Cluster>,
-        edited: &dyn Fn() -> bool,
-    ) -> Result<()> {
+    /// Starts a new process. The old one keeps answering until [`finish`](Self::finish).
+    pub(super) fn start(&mut self, cluster: Option<&Cluster>) -> Result<Start> {
         let name = self.name();
         let program = self.program.clone().ok_or_else(|| failure!("{name} is not built"))?;
         let mut config = self.package.settings()?;
@@ -162,26 +173,28 @@ impl<'a> Service<'a> {
         self.starts += 1;
         let listener = moved.as_ref().unwrap_or(&self.listener);
         let mut command = self.command(&program, listener.port, &config);
-        let node = cluster.as_mut().map(|it| it.configure(&mut command, &config)).transpose()?;
+        if let Some(cluster) = cluster {
+            cluster.configure(name, &mut command);
+        }
         let grace =
             config.grace_timeout.saturating_add(config.mem_drain).saturating_add(EXTRA_GRACE);
-        let mut process = Process::spawn(command, &listener.socket, grace, self.log_prefix.clone())
+        let process = Process::spawn(command, &listener.socket, grace, self.log_prefix.clone())
             .context(format_args!("can't start {name}"))?;
-        process.wait_until_ready(name, edited)?;
+        Ok(Start { process, program, config, moved, announced })
+    }
 
+    /// Replaces the old process with one that is ready.
+    pub(super) fn finish(&mut self, start: Start) {
+        let Start { process, program, config, moved, announced } = start;
         self.stop();
         (self.running, self.config, self.outdated) = (Some((process, program)), config, false);
         if let Some(listener) = moved {
             self.listener = listener;
         }
-        if let Some((cluster, node)) = cluster.zip(node) {
-            cluster.add(name, node);
-        }
         let url = self.url(self.listener.port);
         if announced.as_ref() != Some(&url) {
-            output::status(format!("{name} answers at {url}"));
+            output::status(format!("{} answers at {url}", self.name()));
         }
-        Ok(())
     }
 
     fn stop(&mut self) {

@@ -15,8 +15,17 @@ use tokio::signal::unix::{self, SignalKind};
 pub(super) const SHARES_SOCKET: bool = true;
 
 pub(super) fn stop_signals() -> io::Result<Vec<unix::Signal>> {
-    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-    kinds.into_iter().map(unix::signal).collect()
+    let hangup = (!ignores_hangup()).then(SignalKind::hangup);
+    let kinds = [SignalKind::interrupt(), SignalKind::terminate()].into_iter().chain(hangup);
+    kinds.map(unix::signal).collect()
+}
+
+/// Whether SIGHUP is ignored, as under `nohup`. Reading that directly needs `unsafe`, but a child
+/// inherits it: this one survives its own signal only then.
+fn ignores_hangup() -> bool {
+    let status =
+        Command::new("/bin/sh").args(["-c", "kill -s HUP $$"]).stdin(Stdio::null()).status();
+    status.is_ok_and(|status| status.success())
 }
 
 /// A child in its own process group, which is killed when this value is dropped.

@@ -7,8 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
-use std::{fs, thread};
+use std::{env, fs, thread};
 
+use super::inputs::Inputs;
 use crate::files;
 use crate::project::{Package, Workspace};
 
@@ -23,7 +24,13 @@ pub(super) struct Watcher {
     sources: BTreeSet<PathBuf>,
     /// Folders that are searched for `.env` files.
     settings: BTreeSet<PathBuf>,
-    files: BTreeSet<PathBuf>,
+    /// Files and folders that a build reads.
+    inputs: BTreeSet<PathBuf>,
+    /// Folders in which any file may be an input, but in which a service may write too.
+    packages: BTreeSet<PathBuf>,
+    /// The folders of the services.
+    homes: Vec<PathBuf>,
+    lock: PathBuf,
     target: PathBuf,
     snapshot: Snapshot,
 }
@@ -34,11 +41,54 @@ pub(super) fn stamp(path: &Path) -> Option<Stamp> {
 }
 
 /// Whether a file is a `.env` file. Backup and swap files of editors are not.
-pub(super) fn is_settings(path: &Path) -> bool {
+fn is_settings(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let is_backup =
-        name.ends_with('~') || files::has_extension(path, &["swp", "swo", "swx", "tmp", "bak"]);
-    name == ".env" || name.starts_with(".env.") && !is_backup
+    name == ".env" || name.starts_with(".env.") && !is_backup(path)
+}
+
+fn is_backup(path: &Path) -> bool {
+    path.to_string_lossy().ends_with('~')
+        || files::has_extension(path, &["swp", "swo", "swx", "tmp", "bak"])
+}
+
+/// Whether a file or folder of a package is hidden, or the data of a running program.
+fn is_no_source(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let extension = name.rsplit_once('.').map_or("", |it| it.1);
+    // SQLite adds `-wal`, `-shm` and `-journal`.
+    let kind = extension.split('-').next().unwrap_or_default();
+    name.starts_with('.')
+        || name == "node_modules"
+        || ["db", "sqlite", "sqlite3", "log", "out"].contains(&kind)
+}
+
+/// Lists the files below a folder. Build output, `.git` and the paths that `skip` names are left out.
+fn files_below(folder: &Path, skip: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if skip(&path) || is_backup(&path) {
+            continue;
+        }
+        if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            found.push(path);
+        } else if !path.ends_with(".git") && !path.join("CACHEDIR.TAG").exists() {
+            found.extend(files_below(&path, skip));
+        }
+    }
+    found
+}
+
+/// Lists the files in which cargo and rustup look for settings.
+fn tool_settings() -> Vec<PathBuf> {
+    let current = env::current_dir().unwrap_or_default();
+    let home = env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
+    let cargo = current.ancestors().map(|folder| folder.join(".cargo")).chain(home);
+    let cargo = cargo.flat_map(|folder| ["config.toml", "config"].map(|it| folder.join(it)));
+    let rustup =
+        |folder: &Path| ["rust-toolchain.toml", "rust-toolchain"].map(|it| folder.join(it));
+    cargo.chain(current.ancestors().flat_map(rustup)).collect()
 }
 
 /// Whether a file may hold settings of a package.
@@ -54,15 +104,19 @@ impl Watcher {
     /// Watches the services and the members of the workspace that they depend on.
     pub(super) fn new(workspace: &Workspace, services: &[&Package]) -> Self {
         let mut sources = BTreeSet::new();
-        let mut files = BTreeSet::from([workspace.root.join("Cargo.toml")]);
+        let lock = workspace.root.join("Cargo.lock");
+        let mut inputs = BTreeSet::from([workspace.root.join("Cargo.toml"), lock.clone()]);
+        inputs.extend(workspace.packages.iter().map(|package| package.manifest_path.clone()));
+        inputs.extend(tool_settings());
         let mut pending = services.to_vec();
         while let Some(package) = pending.pop() {
             if sources.insert(package.folder().join("src")) {
                 let roots = ["lib", "bin", "custom-build"]
                     .into_iter()
                     .flat_map(|it| package.targets_of(it));
-                files.extend(roots.map(|target| target.src_path.clone()));
-                files.insert(package.manifest_path.clone());
+                inputs.extend(roots.map(|target| target.src_path.clone()));
+                // Cargo runs a build script as soon as it exists.
+                inputs.insert(package.folder().join("build.rs"));
                 pending.extend(workspace.packages.iter().filter(|other| {
                     package.dependencies.iter().any(|it| it.path.as_deref() == Some(other.folder()))
                 }));
@@ -71,24 +125,46 @@ impl Watcher {
         let settings =
             services.iter().flat_map(|it| settings_folders(it)).map(Path::to_owned).collect();
         let target = workspace.target_directory.clone();
-        let mut watcher = Self { sources, settings, files, target, snapshot: Snapshot::new() };
+        let homes = services.iter().map(|it| it.folder().to_owned()).collect();
+        let (packages, snapshot) = Default::default();
+        let mut watcher =
+            Self { sources, settings, inputs, packages, homes, lock, target, snapshot };
         watcher.snapshot = watcher.scan();
         watcher
     }
 
-    /// Also watches the files that cargo lists as inputs, such as those of `include_str!`.
-    pub(super) fn add_inputs_of(&mut self, executable: &Path) {
-        let rule = fs::read_to_string(executable.with_extension("d")).unwrap_or_default();
-        let inputs = rule.split_once(": ").unwrap_or_default().1.replace("\\ ", "\0");
-        for input in inputs.split_ascii_whitespace() {
-            let Ok(path) = files::absolute(input.replace('\0', " ").as_ref()) else { continue };
-            if !path.starts_with(&self.target)
-                && self.files.insert(path.clone())
-                && let Some(stamp) = stamp(&path)
-            {
+    /// Also watches the inputs of a build that started at `began`.
+    pub(super) fn add(&mut self, inputs: Inputs, began: SystemTime) {
+        let known = self.scan();
+        self.packages = inputs.packages;
+        for path in inputs.paths.into_iter().filter(|path| !path.starts_with(&self.target)) {
+            let has_service = self.homes.iter().any(|home| home.starts_with(&path));
+            if has_service { &mut self.packages } else { &mut self.inputs }.insert(path);
+        }
+        let (watched, now) = (self.scan(), SystemTime::now());
+        self.snapshot.retain(|path, _| watched.contains_key(path) || !known.contains_key(path));
+        for (path, stamp) in watched {
+            // A file that changed during the build counts as changed: it may have been read before.
+            if !known.contains_key(&path) && !(began..now).contains(&stamp.0) {
                 self.snapshot.entry(path).or_insert(stamp);
             }
         }
+        self.snapshot.extend(inputs.lock.map(|stamp| (self.lock.clone(), stamp)));
+    }
+
+    /// Accepts the files that services may have written at their start. Otherwise each start would
+    /// cause the next.
+    pub(super) fn forget_changes_of_services(&mut self) {
+        let certain = self.certain_files();
+        for path in self.package_files().filter(|path| !certain.contains(path)).collect::<Vec<_>>()
+        {
+            self.snapshot.extend(stamp(&path).map(|stamp| (path, stamp)));
+        }
+    }
+
+    /// Whether a change of a watched file needs a build, and not only a restart.
+    pub(super) fn is_build_input(&self, path: &Path) -> bool {
+        !is_settings(path) || self.inputs.contains(path)
     }
 
     pub(super) fn has_changes(&self) -> bool {
@@ -109,10 +185,21 @@ impl Watcher {
     }
 
     fn scan(&self) -> Snapshot {
+        let paths = self.certain_files().into_iter().chain(self.package_files());
+        paths.filter_map(|path| stamp(&path).map(|stamp| (path, stamp))).collect()
+    }
+
+    /// Lists the files that are known to affect a build or a start.
+    fn certain_files(&self) -> BTreeSet<PathBuf> {
         let sources = self.sources.iter().flat_map(|folder| files::rust_files(folder));
         let entries = self.settings.iter().flat_map(fs::read_dir).flatten().flatten();
         let settings = entries.map(|entry| entry.path()).filter(|path| is_settings(path));
-        let paths = sources.chain(settings).chain(self.files.iter().cloned());
-        paths.filter_map(|path| stamp(&path).map(|stamp| (path, stamp))).collect()
+        let below = self.inputs.iter().flat_map(|folder| files_below(folder, &|_| false));
+        sources.chain(settings).chain(below).chain(self.inputs.iter().cloned()).collect()
+    }
+
+    fn package_files(&self) -> impl Iterator<Item = PathBuf> {
+        let skip = |path: &Path| is_no_source(path) || path == self.target;
+        self.packages.iter().flat_map(move |folder| files_below(folder, &skip))
     }
 }

@@ -1,0 +1,92 @@
+//! Learns from cargo's messages which files a build reads.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::watch::{Stamp, stamp};
+use crate::files;
+
+/// The inputs of one build, also of one that failed.
+pub(super) struct Inputs {
+    /// Files and folders. They need not exist.
+    pub(super) paths: BTreeSet<PathBuf>,
+    /// Folders of packages in which any file may be an input.
+    pub(super) packages: BTreeSet<PathBuf>,
+    /// The state of Cargo.lock after cargo has updated it, which it does before its first message.
+    pub(super) lock: Option<Stamp>,
+    /// The root of the workspace. The compiler's paths are relative to it.
+    root: PathBuf,
+    /// The folders of the packages that have a path as their source, by their ids.
+    local: BTreeMap<String, PathBuf>,
+}
+
+impl Inputs {
+    pub(super) fn new(root: &Path) -> Self {
+        let (paths, packages, local) = Default::default();
+        Self { paths, packages, lock: None, root: root.to_owned(), local }
+    }
+
+    /// Reads one of cargo's JSON messages.
+    pub(super) fn read(&mut self, message: &Value) {
+        self.lock = self.lock.or_else(|| stamp(&self.root.join("Cargo.lock")));
+        let Some(id) = message["package_id"].as_str().filter(|id| id.starts_with("path+")) else {
+            return;
+        };
+        if let Some(manifest) = message["manifest_path"].as_str().map(Path::new) {
+            self.local.extend(manifest.parent().map(|folder| (id.to_owned(), folder.to_owned())));
+            self.paths.insert(manifest.to_owned());
+        }
+        if let Some(executable) = message["executable"].as_str() {
+            self.read_rule(&Path::new(executable).with_extension("d"));
+        }
+        if let Some(out_dir) = message["out_dir"].as_str() {
+            self.read_script_output(id, &Path::new(out_dir).with_file_name("output"));
+        }
+        if message["message"]["level"] == "error" {
+            self.read_error(&message["message"]);
+        }
+    }
+
+    fn add(&mut self, path: &Path) {
+        self.paths.extend(files::absolute(&self.root.join(path)));
+    }
+
+    /// Reads the make rule in which cargo lists the inputs of an executable.
+    fn read_rule(&mut self, file: &Path) {
+        let rule = fs::read_to_string(file).unwrap_or_default();
+        let inputs = rule.split_once(": ").unwrap_or_default().1.replace("\\ ", "\0");
+        inputs.split_ascii_whitespace().for_each(|it| self.add(it.replace('\0', " ").as_ref()));
+    }
+
+    /// Reads what a build script printed. The rule has these files too, but only after a success.
+    fn read_script_output(&mut self, id: &str, file: &Path) {
+        let (Some(folder), Ok(output)) = (self.local.get(id).cloned(), fs::read(file)) else {
+            return;
+        };
+        let output = String::from_utf8_lossy(&output);
+        let instructions = output.lines().filter_map(|line| line.strip_prefix("cargo:"));
+        let mut names_inputs = false;
+        for instruction in instructions.map(|it| it.trim_start_matches(':')) {
+            names_inputs |= instruction.starts_with("rerun-if-");
+            if let Some(path) = instruction.strip_prefix("rerun-if-changed=") {
+                self.add(&folder.join(path.trim()));
+            }
+        }
+        if !names_inputs {
+            self.packages.insert(folder);
+        }
+    }
+
+    /// Adds the files that an error is in, and one that the compiler couldn't read.
+    fn read_error(&mut self, error: &Value) {
+        let spans = error["spans"].as_array().into_iter().flatten();
+        spans.filter_map(|span| span["file_name"].as_str()).for_each(|it| self.add(it.as_ref()));
+        let missing = error["message"].as_str().and_then(|it| it.strip_prefix("couldn't read `"));
+        if let Some((path, _)) = missing.and_then(|it| it.split_once("`: ")) {
+            self.add(path.as_ref());
+        }
+    }
+}

@@ -8,6 +8,7 @@ mod module;
 mod mysql;
 mod names;
 mod naming;
+mod package;
 mod render;
 mod types;
 mod update;

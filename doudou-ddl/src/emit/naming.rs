@@ -6,12 +6,14 @@ use doudou_schema::declared::{Table, TableName};
 
 use super::describe::{Enum, stripped};
 use super::names::{self, Names};
+use super::package::Derives;
 
 /// The names in use, shared while structs are generated.
 #[derive(Debug, Default)]
 pub(super) struct Naming<'a> {
     /// The table name prefix.
     pub(super) prefix: &'a str,
+    pub(super) derives: Derives,
     /// Struct name by table.
     pub(super) structs: BTreeMap<TableName, String>,
     /// The Rust enums of named types.
@@ -43,8 +45,8 @@ impl Home {
 }
 
 impl<'a> Naming<'a> {
-    pub(super) fn new(prefix: &'a str) -> Self {
-        Self { prefix, ..Self::default() }
+    pub(super) fn new(prefix: &'a str, derives: Derives) -> Self {
+        Self { prefix, derives, ..Self::default() }
     }
 
     /// Names the structs of these tables, and returns the name of a new module for each.

@@ -8,11 +8,12 @@ use unicode_width::UnicodeWidthStr;
 use super::attribute::{Item, LINE, attribute};
 use super::describe::{Enum, Field, Struct};
 use super::module;
+use super::package::Derives;
 
 /// Renders a file that contains the structs. `module` is its path from the root of the domain.
-pub(super) fn file(structs: &[Struct], module: &[String]) -> String {
+pub(super) fn file(structs: &[Struct], module: &[String], derives: Derives) -> String {
     let mut text = String::new();
-    for (from, names) in imports(structs) {
+    for (from, names) in imports(structs, derives) {
         let _ = writeln!(text, "{}", import("", from, &names));
     }
     let fields = structs.iter().flat_map(|described| &described.fields);
@@ -27,18 +28,17 @@ pub(super) fn file(structs: &[Struct], module: &[String]) -> String {
     text.extend(paths.iter().map(|path| format!("use {path};\n")));
     for described in structs {
         text.push('\n');
-        text.push_str(&of_struct(described));
+        text.push_str(&of_struct(described, derives));
         for described in described.fields.iter().filter_map(|field| field.own_enum.as_ref()) {
-            let _ = write!(text, "\n{}", of_enum(described));
+            let _ = write!(text, "\n{}", of_enum(described, derives));
         }
     }
     text
 }
 
-fn of_struct(described: &Struct) -> String {
+fn of_struct(described: &Struct, derives: Derives) -> String {
     let mut text = docs(described.doc.as_deref(), "");
-    // `FromRow` refuses a unit struct.
-    let from_row = if described.fields.is_empty() { "" } else { "FromRow, " };
+    let from_row = if derives_from_row(described, derives) { "FromRow, " } else { "" };
     let _ = writeln!(text, "#[derive(Debug, Clone, PartialEq, {from_row}Table)]");
     if !described.options.is_empty() {
         let _ = writeln!(text, "{}", attribute("dd", &described.options, 0));
@@ -54,12 +54,19 @@ fn of_struct(described: &Struct) -> String {
     text
 }
 
+/// `FromRow` refuses a unit struct.
+fn derives_from_row(described: &Struct, derives: Derives) -> bool {
+    derives == Derives::Sqlx && !described.fields.is_empty()
+}
+
 /// Returns the names that the structs must import from other crates, by module.
-fn imports(structs: &[Struct]) -> BTreeMap<&'static str, BTreeSet<&'static str>> {
+fn imports(structs: &[Struct], derives: Derives) -> BTreeMap<&'static str, BTreeSet<&'static str>> {
     let fields = structs.iter().flat_map(|described| &described.fields);
-    let of_fields = fields.flat_map(|field| field.ty.imports.iter().chain(&[("sqlx", "FromRow")]));
+    let of_fields = fields.flat_map(|field| field.ty.imports);
+    let from_row = structs.iter().any(|described| derives_from_row(described, derives));
+    let from_row = from_row.then_some(&("sqlx", "FromRow"));
     let mut imports: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for (from, name) in of_fields.chain(&[("doudou_rt", "Table")]) {
+    for (from, name) in of_fields.chain(from_row).chain(&[("doudou_rt", "Table")]) {
         imports.entry(*from).or_default().insert(*name);
     }
     imports
@@ -114,8 +121,8 @@ pub(super) fn field(field: &Field, indent: &str) -> String {
 }
 
 /// Renders an enum with its derives.
-pub(super) fn of_enum(described: &Enum) -> String {
-    let mut text = "#[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]\n".to_owned();
+pub(super) fn of_enum(described: &Enum, derives: Derives) -> String {
+    let mut text = format!("#[derive(Debug, Clone, Copy, PartialEq, Eq, {})]\n", derives.of_enum());
     if let Some(name) = &described.type_name {
         let _ = writeln!(text, "{}", attribute("sqlx", &[Item::text("type_name", name)], 0));
     }

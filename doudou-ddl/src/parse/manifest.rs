@@ -16,6 +16,11 @@ pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
     dependency_names(&package_of(domain), &["doudou-rt", "doudou-ddl", "doudou-macros"])
 }
 
+/// Whether the package of a domain, or of one of its files, depends on a crate.
+pub(crate) fn depends_on(domain: &Path, name: &str) -> bool {
+    !dependency_names(&package_of(domain), &[name]).is_empty()
+}
+
 /// Returns the database by whose rules the build checks the domain.
 pub(super) fn database(domain: &Path) -> Kind {
     let package = package_of(domain);

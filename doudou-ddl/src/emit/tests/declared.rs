@@ -323,3 +323,34 @@ pub struct User {
 "#;
     assert_eq!(files["user.rs"], user);
 }
+
+#[test]
+fn generated_code_fits_the_dependencies_of_a_service() {
+    let tables = |labels: &[&str]| {
+        let labels = labels.iter().map(|it| (*it).to_owned()).collect();
+        let columns =
+            [("mood", Type::Enum { name: name((None, "t_mood")), labels }), ("id", Type::Uuid)];
+        let columns =
+            columns.map(|(name, ty)| Column { name: name.into(), ty, ..Column::default() });
+        [Table { name: "t_user".into(), columns: columns.into(), ..Table::default() }]
+    };
+    for (others, derive) in [("", "doudou_rt::db::Value"), ("sqlx = '1'\nuuid = '1'", "sqlx::Type")]
+    {
+        let scratch = Scratch::new("dependencies");
+        let manifest = format!("[dependencies]\ndoudou-rt = '1'\n{others}");
+        std::fs::write(scratch.0.join("Cargo.toml"), manifest).unwrap();
+        let edits = update(&scratch.domain(), &tables(&["Ok"]), false);
+        let text: String = edits.iter().map(|edit| &*edit.after).collect();
+        assert!(text.contains(derive), "{text}");
+        assert_eq!(text.contains("sqlx::"), !others.is_empty(), "{text}");
+        let mut changes = edits.iter().flat_map(|edit| &edit.changes);
+        assert_eq!(changes.any(|line| line.contains("cargo add uuid")), others.is_empty());
+
+        // A handwritten enum needs the derive from its first renamed variant on.
+        let file = scratch.domain().join("mood.rs");
+        std::fs::write(&file, "pub enum Mood {\n    Ok,\n}\n").unwrap();
+        update(&scratch.domain(), &tables(&["Ok", "so so", "very bad"]), false);
+        let text = std::fs::read_to_string(&file).unwrap();
+        assert!(text.starts_with(&format!("#[derive({derive})]\npub enum Mood")), "{text}");
+    }
+}

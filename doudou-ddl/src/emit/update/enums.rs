@@ -7,13 +7,15 @@ use std::path::PathBuf;
 use doudou_build::syntax::{hold, segments_of};
 use doudou_schema::declared::{self, Column, Table, TableName};
 use syn::punctuated::Pair;
-use syn::{Item as SynItem, ItemEnum, Type};
+use syn::{Item as SynItem, ItemEnum, Type, Visibility};
 
+use super::fields::has_derive;
 use super::index::{self, Address};
 use super::source::{Source, bytes};
 use crate::emit::describe::{self, Enum};
 use crate::emit::names::Names;
 use crate::emit::naming::Home;
+use crate::emit::package::Derives;
 use crate::emit::{render, types};
 use crate::parse::enum_type_name;
 
@@ -105,6 +107,8 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
     if !source.edited_enums.insert(bytes(&item.ident).start) {
         return;
     }
+    let mut allows_renames = ["Type", "Value"].iter().any(|it| has_derive(&item.attrs, it))
+        || source.snippet(bytes(&item)).contains("sqlx");
     let pairs = std::mem::take(&mut item.variants).into_pairs();
     item.variants = pairs.filter(|pair| hold(&pair.value().attrs)).collect();
     let mut names = Names::default();
@@ -120,6 +124,9 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
     for (name, label) in describe::variants(wanted.labels) {
         if position(&label).is_none() {
             let name = names.unique(name, "");
+            if name != label && !std::mem::replace(&mut allows_renames, true) {
+                allow_renames(source, &item);
+            }
             add(source, &item, anchor, &name, &label);
             source.changes.push(format!("+ variant `{}::{name}`", item.ident));
         } else if let Some((&from, &to)) = moves.next() {
@@ -140,6 +147,16 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
             }
         }
     }
+}
+
+/// Adds the derive that `#[sqlx(rename)]` on a variant needs.
+fn allow_renames(source: &mut Source, item: &ItemEnum) {
+    let start = match item.vis {
+        Visibility::Inherited => bytes(&item.enum_token).start,
+        _ => bytes(&item.vis).start,
+    };
+    let (derive, indent) = (Derives::of(&source.path).of_enum(), source.indent(start));
+    source.insert(start, format!("#[derive({derive})]\n{indent}"));
 }
 
 /// Writes the variant at the position `from` in place of the one at `to`.
@@ -210,7 +227,7 @@ fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, label: &st
 /// Appends an enum to the current module.
 pub(super) fn append(source: &mut Source, described: &Enum) {
     source.changes.push(format!("+ enum `{}`", described.name));
-    let text = render::of_enum(described);
+    let text = render::of_enum(described, Derives::of(&source.path));
     if let Some(SynItem::Mod(module)) = index::item(&source.syntax, &source.module)
         && let Some((braces, _)) = &module.content
     {

@@ -69,7 +69,8 @@ pub(super) fn mark(source: &mut Source, field: &syn::Field, item: &ItemStruct, c
     let start = field.attrs.get(docs).map_or_else(|| of_vis(field), |next| bytes(next).start);
     let indent = source.indent(start);
     let mut text = format!("// The table has no column `{column}`.\n{indent}#[dd(skip)]\n{indent}");
-    if derives_from_row(&item.attrs) && has_default(&field.ty) {
+    // `FromRow` fails on a missing column.
+    if has_derive(&item.attrs, "FromRow") && has_default(&field.ty) {
         text.push_str(&format!("#[sqlx(default)]\n{indent}"));
     }
     source.insert(start, text);
@@ -90,11 +91,11 @@ pub(super) fn of_vis(field: &syn::Field) -> usize {
     }
 }
 
-/// Whether the struct derives `FromRow`, which fails on a missing column.
-fn derives_from_row(attributes: &[Attribute]) -> bool {
+/// Whether an item derives a trait of this name.
+pub(super) fn has_derive(attributes: &[Attribute], name: &str) -> bool {
     attributes.iter().any(|attribute| match &attribute.meta {
         Meta::List(list) if list.path.is_ident("derive") => {
-            list.tokens.clone().into_iter().any(|token| token.to_string() == "FromRow")
+            list.tokens.clone().into_iter().any(|token| token.to_string() == name)
         }
         _ => false,
     })

@@ -23,7 +23,8 @@ use structs::Task;
 
 use super::describe::{Enum, describe};
 use super::naming::Naming;
-use super::{File, emit_declared, fresh, render};
+use super::package::{Derives, note_missing_crates};
+use super::{File, fresh, render};
 use crate::parse::{Diagnostics, ParseError, Parsed, Site};
 
 /// A planned change to a file.
@@ -96,22 +97,21 @@ pub fn update_declared(
     tables: &[Table],
     fresh: Option<&[Table]>,
 ) -> Result<Vec<FileEdit>, EmitError> {
-    if parsed.files.is_empty() {
+    let naming = Naming::new(prefix, Derives::of(domain));
+    let mut edits = if parsed.files.is_empty() {
         let file = |File { name, text }: File| new_file(domain.join(name), text);
-        return Ok(emit_declared(prefix, tables).into_iter().map(file).collect());
-    }
-    let structs = parsed.declared.iter().filter_map(|table| {
-        let name = table.full_name();
-        let site = parsed.sites.get(&name.to_string())?;
-        Some((name, (table, site)))
-    });
-    let run = Run {
-        domain,
-        structs: structs.collect(),
-        naming: Naming::new(prefix),
-        sources: BTreeMap::new(),
+        fresh::files(naming, tables).into_iter().map(file).collect()
+    } else {
+        let structs = parsed.declared.iter().filter_map(|table| {
+            let name = table.full_name();
+            let site = parsed.sites.get(&name.to_string())?;
+            Some((name, (table, site)))
+        });
+        let run = Run { domain, structs: structs.collect(), naming, sources: BTreeMap::new() };
+        run.edits(&parsed.files, tables, fresh.unwrap_or_default())?
     };
-    run.edits(&parsed.files, tables, fresh.unwrap_or_default())
+    note_missing_crates(domain, &mut edits);
+    Ok(edits)
 }
 
 fn new_file(path: PathBuf, after: String) -> FileEdit {
@@ -241,10 +241,11 @@ impl<'a> Run<'a> {
             tables.iter().map(|table| describe(table, &mut self.naming)).collect();
         let before = std::fs::read_to_string(path)
             .map_err(|source| EmitError::Read { path: path.to_owned(), source })?;
-        let mut after = render::file(&structs, &root::module_path(self.domain, path));
+        let derives = self.naming.derives;
+        let mut after = render::file(&structs, &root::module_path(self.domain, path), derives);
         for (ty, it) in defined.iter().filter(|(_, it)| it.file == path) {
             after.push('\n');
-            after += &render::of_enum(&Enum::new(&it.home.name, Some(ty), &it.labels));
+            after += &render::of_enum(&Enum::new(&it.home.name, Some(ty), &it.labels), derives);
         }
         if before == after {
             return Ok(None);

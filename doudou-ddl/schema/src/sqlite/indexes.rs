@@ -43,7 +43,7 @@ pub(super) fn compare(
             let suffix = format!(".{}", index.name.to_ascii_lowercase());
             *is_new
                 && (is_own && name.to_ascii_lowercase().ends_with(&suffix)
-                    || self::content(new) == content)
+                    || meaning(new) == meaning(old))
         });
         let (mut used, computed) = split(&content.1);
         used.extend((0..computed.len()).filter_map(|at| column_at(&computed, at)));
@@ -89,6 +89,17 @@ pub(super) fn compare(
 fn content(create: &str) -> (bool, Vec<&str>) {
     let content = code(create).into_iter().skip_while(|token| *token != "(");
     (create.starts_with("CREATE UNIQUE"), content.collect())
+}
+
+/// Returns the [`content`] without the differences in quotes, case and `ASC` among tools.
+fn meaning(create: &str) -> (bool, Vec<String>) {
+    let (is_unique, content) = content(create);
+    let stated = content.iter().filter(|token| !is(Some(token), &["ASC"]));
+    // A string is the name of a column only if it is a whole part.
+    let has_expression = !split(&content).1.is_empty();
+    let is_string = |token: &str| has_expression && token.starts_with('\'');
+    let plain = |token: &&str| if is_string(token) { (*token).to_owned() } else { key(token) };
+    (is_unique, stated.map(plain).collect())
 }
 
 /// Returns the columns that are indexed as they are, and the tokens of expressions and `WHERE`.

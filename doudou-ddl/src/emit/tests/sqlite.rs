@@ -39,3 +39,24 @@ async fn generated_and_edited_structs_have_an_empty_plan() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_indexes_of_another_tool_are_not_duplicated() {
+    let connection = &mut sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap();
+    let create = "CREATE TABLE t_a (id integer PRIMARY KEY, a int, b int, c int UNIQUE, d text);
+        CREATE INDEX bare ON t_a(a); create unique index quoted on `t_a` (`A` asc, [b]);
+        CREATE INDEX IF NOT EXISTS newest ON t_a (b DESC); CREATE INDEX texts ON t_a ('d');
+        CREATE INDEX partial ON t_a (a) WHERE b = 1";
+    sqlx::raw_sql(create).execute(&mut *connection).await.unwrap();
+    let scratch = Scratch::new("foreign");
+    let described = sqlite::describe_declared(connection, &[], "t_", Mapping::Narrow);
+    let described = described.await.unwrap().tables;
+    write(&update_declared(&scratch.domain(), "t_", &Parsed::default(), &described, None).unwrap())
+        .unwrap();
+    let parsed = declare(&scratch.domain(), "t_", Kind::Sqlite).unwrap();
+    let declared = lower::schema(&parsed.declared).unwrap();
+    sqlite::apply(connection, &declared, &Options::default(), &[], None).await.unwrap();
+    let names = sqlx::query_scalar("SELECT name FROM pragma_index_list('t_a') ORDER BY name");
+    let names: Vec<String> = names.fetch_all(connection).await.unwrap();
+    assert_eq!(names, ["partial", "t_a.bare", "t_a.c", "t_a.newest", "t_a.quoted", "t_a.texts"]);
+}

@@ -119,9 +119,9 @@ fn loosely(declared: &Table, actual: &Table) -> (Table, Table) {
     let mut actual = actual.clone();
     for index in &declared.indexes {
         let plain = Index::new(&index.name, index.kind, index.columns());
-        let is_same = |it: &&mut Index| (it.kind, &it.parts) == (plain.kind, &plain.parts);
+        let is_same = |it: &&mut Index| it.kind == plain.kind && it.columns().eq(plain.columns());
         if let Some(found) = actual.indexes.iter_mut().find(is_same) {
-            found.name.clone_from(&plain.name);
+            found.clone_from(&plain);
             meant.indexes.push(plain);
         }
     }

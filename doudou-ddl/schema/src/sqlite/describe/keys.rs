@@ -17,10 +17,10 @@ pub(super) async fn table(
     name: &str,
     described: Vec<Described>,
 ) -> sqlx::Result<Table> {
-    let query = "SELECT list.name, list.\"unique\", list.origin, part.name \
-                 FROM pragma_index_list(?) list, pragma_index_info(list.name) part \
-                 WHERE NOT list.partial ORDER BY list.seq DESC, part.seqno";
-    let parts: Vec<(String, bool, String, Option<String>)> =
+    let query = "SELECT list.name, list.\"unique\", list.origin, part.name, part.\"desc\" \
+                 FROM pragma_index_list(?) list, pragma_index_xinfo(list.name) part \
+                 WHERE NOT list.partial AND part.\"key\" ORDER BY list.seq DESC, part.seqno";
+    let parts: Vec<(String, bool, String, Option<String>, bool)> =
         sqlx::query_as(query).bind(name).fetch_all(connection).await?;
     let mut table = Table { name: name.to_owned(), ..Table::default() };
     for parts in parts.chunk_by(|one, other| one.0 == other.0).filter(|it| it[0].2 != "pk") {
@@ -28,14 +28,16 @@ pub(super) async fn table(
             |name: &&str| described.iter().any(|it| it.comparable && it.column.name == *name);
         let columns: Option<Vec<&str>> =
             parts.iter().map(|it| it.3.as_deref().filter(usable)).collect();
-        let (Some(columns), (own, unique, origin, _)) = (columns, &parts[0]) else { continue };
+        let (Some(columns), (own, unique, origin, ..)) = (columns, &parts[0]) else { continue };
         // The index of a `UNIQUE` constraint has only an internal name.
         let mut own = if origin == "u" { columns.join("_") } else { own.clone() };
         if own.len() > NAME_LENGTH || table.index(&own).is_some() {
             own = format!("{own:.50}_{}", table.indexes.len());
         }
         let kind = if *unique { IndexKind::Unique } else { IndexKind::Plain };
-        table.indexes.push(Index::new(own, kind, columns));
+        let mut index = Index::new(own, kind, columns);
+        index.parts.iter_mut().zip(parts).for_each(|(part, row)| part.descending = row.4);
+        table.indexes.push(index);
     }
 
     let mut key: Vec<_> = described.iter().filter(|it| it.key_position > 0).collect();

@@ -86,8 +86,23 @@ fn a_bare_prefix_needs_its_variable() {
     let quiet = folder.run("--pre -q sync", &[]);
     assert!(quiet.error().starts_with("no database is named"), "{quiet:?}");
     let local = folder.with(".env.local", "# CR\rDB_PREFIX=l_\r").run("--pre sync", &[]);
-    assert!(local.err.starts_with("warning: .env.local:2: DB_PREFIX overrides"), "{local:?}");
-    assert!(local.err.contains("`l_`, from DB_PREFIX in .env.local"), "{local:?}");
+    let note = "note: the prefix is `l_`, from DB_PREFIX in .env.local";
+    assert!(local.err.starts_with(note), "{local:?}");
+}
+
+#[test]
+fn a_local_file_causes_a_warning_only_if_it_has_no_effect() {
+    let (url, host) = ("DATABASE_URL=sqlite::memory:\n", "# CR\rDB_HOST=localhost\r");
+    let run = |shared, local| {
+        let folder = Folder::new().with("domain/mod.rs", STRUCT);
+        folder.with(".env", shared).with(".env.local", local).run("plan", &[])
+    };
+    for shared in ["DATABASE_URL=sqlite://other.db", host] {
+        let overridden = run(shared, url);
+        assert!(!overridden.err.contains("warning"), "{overridden:?}");
+    }
+    let ignored = run(url, host);
+    assert!(ignored.err.starts_with("warning: .env.local:2: DB_HOST has no effect"), "{ignored:?}");
 }
 
 #[test]

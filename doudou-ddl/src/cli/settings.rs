@@ -30,23 +30,22 @@ impl Variables {
         let files = files.checked().map_err(|error| Failure::new(error.to_string()))?;
         output::warn(files.warnings(&dotenv::process, dotenv::is_of_database));
         let variables = Self { process: env::vars_os().collect(), files };
-        output::warn(variables.override_warnings());
+        output::warn(variables.ignored_host());
         Ok(variables)
     }
 
-    /// Returns a warning for each database setting by which one file overrides another.
-    fn override_warnings(&self) -> impl Iterator<Item = String> {
-        let host = self.files.entries.get("DB_HOST");
-        self.files.entries.iter().filter_map(move |(name, entry)| {
-            let hides_host = name == "DATABASE_URL" && host.is_some_and(|it| it.file != entry.file);
-            let applies = dotenv::is_of_database(name) && !self.in_environment(name);
-            (applies && (entry.overrides || hides_host)).then(|| {
-                format!(
-                    "{}: {name} overrides another file, as it does for the service (earlier \
-                     versions read only .env); `--env FILE` reads a single file",
-                    entry.location()
-                )
-            })
+    /// Returns a warning if a `DB_HOST` was meant to override the `DATABASE_URL` of another file.
+    fn ignored_host(&self) -> Option<String> {
+        let url = self.files.entries.get("DATABASE_URL")?;
+        let host = self.files.entries.get("DB_HOST")?;
+        let rank = |file| self.files.paths.iter().position(|path| path == file);
+        let is_exported = self.in_environment("DATABASE_URL") || self.in_environment("DB_HOST");
+        (rank(&host.file) < rank(&url.file) && !is_exported && !url.value.is_empty()).then(|| {
+            format!(
+                "{}: DB_HOST has no effect, because {} sets DATABASE_URL; set DATABASE_URL here",
+                host.location(),
+                url.location()
+            )
         })
     }
 

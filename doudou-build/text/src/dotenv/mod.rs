@@ -58,8 +58,6 @@ pub struct Entry {
     pub line: usize,
     /// Whether an unset variable expanded to nothing, other than in `NAME=${OTHER}`.
     pub is_truncated: bool,
-    /// Whether a file of lower precedence has another value.
-    pub overrides: bool,
     /// Warnings about the assignment. Each is printed after the variable's name.
     warnings: Vec<String>,
 }
@@ -180,8 +178,7 @@ impl Files {
     /// Adds files of lower precedence.
     fn append(&mut self, other: Self) {
         for (name, entry) in other.entries {
-            let winner = self.entries.entry(name);
-            winner.and_modify(|it| it.overrides |= it.value != entry.value).or_insert(entry);
+            self.entries.entry(name).or_insert(entry);
         }
         self.paths.extend(other.paths);
         self.error = self.error.take().or(other.error);

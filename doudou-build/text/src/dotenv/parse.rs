@@ -57,7 +57,7 @@ impl Files {
             ));
         }
         let file = path.to_owned();
-        let entry = Entry { value: text, file, line, is_truncated, overrides: false, warnings };
+        let entry = Entry { value: text, file, line, is_truncated, warnings };
         self.entries.insert(name.to_owned(), entry);
     }
 }

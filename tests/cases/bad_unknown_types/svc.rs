@@ -26,6 +26,7 @@ pub struct User {
     pub shape: Shape,
     pub pair: Pair,
     pub nothing: Nothing,
+    pub stored: doudou_rt::db::Json<Vec<u8>>,
 }
 
 #[derive(Debug, serde::Serialize, serde::Deserialize)]

@@ -71,6 +71,13 @@ impl Types<'_> {
                 "declare an enum for the outcomes, or return `Result<T, E>`",
             ),
             "std::num::NonZero" => ("`NonZero` needs an integer type", "write `NonZero<u32>`"),
+            "doudou_rt::db::Json" | "doudou_db::Json" if self.in_signature => {
+                ("`db::Json<T>` is the type of a column, not of an API", "write `T`")
+            }
+            "doudou_rt::db::Json" | "doudou_db::Json" => (
+                "`db::Json<T>` is the type of a column, not of an API",
+                "give the field the type `T`; in a table, put `#[sqlx(json)]` on it",
+            ),
             "str" => ("`str` has no fixed size", "write `String`"),
             _ if !name.contains("::") => return self.unknown(module, path),
             _ if name.split("::").next() == self.modules.library.as_deref() => (

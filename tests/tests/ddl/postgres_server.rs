@@ -232,11 +232,20 @@ pub(crate) struct Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        // A panic here would hide the cause of a test failure.
-        let _ = on_a_thread(async {
-            self.server.run(&format!("DROP DATABASE \"{}\" WITH (FORCE)", self.name)).await?;
-            self.server.run(&format!("DROP ROLE IF EXISTS \"{}\"", self.name)).await
-        });
+        let (server, name) = (self.server, self.name.clone());
+        let remove = move || {
+            // A panic here would hide the cause of a test failure.
+            let _ = on_a_thread(async {
+                server.run(&format!("DROP DATABASE \"{name}\" WITH (FORCE)")).await?;
+                server.run(&format!("DROP ROLE IF EXISTS \"{name}\"")).await
+            });
+        };
+        // `DROP DATABASE` waits for all logins to the server, which may need this thread. Only
+        // another server would keep a database that the end of the process interrupts.
+        let removal = std::thread::spawn(remove);
+        if server.process.is_none() {
+            let _ = removal.join();
+        }
     }
 }
 

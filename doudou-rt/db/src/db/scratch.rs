@@ -1,14 +1,23 @@
 //! Makes test databases.
 
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use tokio::runtime::Handle;
 
 use super::handle::Db;
 use crate::backend;
 use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
 
+/// The longest time for which dropping a test database blocks its thread.
+const BLOCK_LIMIT: Duration = Duration::from_secs(1);
+
 impl Db {
-    /// Returns an empty database with these tables, which is removed with the last handle.
+    /// Returns an empty database with these tables, which is removed with the last handle. If
+    /// that takes more than a second, it goes on in the background, and the runtime's end waits for it.
     ///
     /// It is SQLite in memory, unless `DB_TEST_URL` names a server. `DATABASE_URL` is never used.
     ///
@@ -27,7 +36,8 @@ impl Db {
             let mut options = Options { sync: SyncMode::Apply, ..Options::new(url)? };
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
-            let scratch = Scratch { beside: std::mem::replace(&mut options.target, created), name };
+            let beside = std::mem::replace(&mut options.target, created);
+            let scratch = Scratch { beside, name, runtime: Handle::current() };
             let db = Self::connect_with(options).await?;
             db.shared.cleanup.get_or_init(|| Box::new(scratch));
             db.sync(tables).await.map(|()| db)
@@ -43,19 +53,40 @@ struct Scratch {
     /// The database that the URL names.
     beside: Target,
     name: String,
+    /// The test's runtime.
+    runtime: Handle,
 }
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        let Self { beside, name } = &*self;
-        // The test's runtime is about to end, so the work needs its own.
-        let remove = || {
-            let runtime =
-                tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-            runtime.block_on(backend::admin(beside).ok()?.remove(name)).ok()
-        };
-        if !matches!(std::thread::scope(|scope| scope.spawn(remove).join()), Ok(Some(()))) {
-            doudou_text::log!(WARN, "cannot remove the test database `{name}` beside {beside}");
+        let (beside, name) = (self.beside.clone(), std::mem::take(&mut self.name));
+        let (running, ended) = mpsc::channel::<()>();
+        let removal = Removal(Some(thread::spawn(move || {
+            if remove(&beside, &name).is_none() {
+                doudou_text::log!(WARN, "cannot remove the test database `{name}` beside {beside}");
+            }
+            drop(running);
+        })));
+        // The server may wait for a task that this thread keeps from running: one that holds a
+        // lock, or even one that is logging in to another database. So the runtime must go on. It
+        // waits for its blocking tasks when it ends, after it has dropped all others.
+        if ended.recv_timeout(BLOCK_LIMIT) == Err(RecvTimeoutError::Timeout) {
+            self.runtime.spawn_blocking(move || drop(removal));
         }
+    }
+}
+
+/// Removes a database. The test's runtime may be about to end, so this uses its own.
+fn remove(beside: &Target, name: &str) -> Option<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+    runtime.block_on(backend::admin(beside).ok()?.remove(name)).ok()
+}
+
+/// Waits for its thread on drop, and so also if the runtime discards the task that holds it.
+struct Removal(Option<JoinHandle<()>>);
+
+impl Drop for Removal {
+    fn drop(&mut self) {
+        let _ = self.0.take().map(JoinHandle::join);
     }
 }

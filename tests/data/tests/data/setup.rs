@@ -131,10 +131,11 @@ async fn bad_settings_and_unavailable_databases_are_typed_errors() {
 async fn a_test_database_is_separate_and_removed() {
     let own = server::servers()[0].database("own").await;
     start(&own.url, &[]).await.unwrap().insert(named("kept")).await.unwrap();
-    let db = Db::test_on(&own.url, dao::TABLES).await;
-    assert!(names(&db).await.is_empty());
-    let name: String = db.query("SELECT DATABASE()", ()).await.unwrap().remove(0);
-    drop(db);
+    let name: String = server::on_a_thread(async {
+        let db = Db::test_on(&own.url, dao::TABLES).await;
+        assert!(names(&db).await.is_empty());
+        db.query("SELECT DATABASE()", ()).await.unwrap().remove(0)
+    });
     assert!(!own.column("SHOW DATABASES").await.contains(&name));
     assert_eq!(own.column("SELECT name FROM user").await, ["kept"]);
 }

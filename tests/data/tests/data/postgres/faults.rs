@@ -2,12 +2,15 @@
 
 use doudou_data_tests::dao::user::{self, ID, SCORE};
 use doudou_data_tests::domain::User;
-use doudou_db::{Db, Error, Result};
+use doudou_db::{Db, Error, Result, Tables};
 use futures_util::future::try_join_all;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 use super::until_waiting;
 use crate::postgres_server::{Database, private, servers};
 use crate::proxy::Proxy;
+use crate::server::on_a_thread;
 use crate::{named, names, start};
 
 /// Drops updates that wait for a lock, through a pool of one connection to `url`.
@@ -92,4 +95,25 @@ async fn writes_and_readiness_follow_a_failover() {
     db.ready()().await.unwrap();
     db.insert(named("second")).await.unwrap();
     assert_eq!(names(&replica).await, ["first", "second"]);
+}
+
+/// `DROP DATABASE` waits for every login to the server, until that ends or times out.
+#[tokio::test]
+async fn removing_a_test_database_lets_the_runtime_finish_a_login() {
+    let (server, observer) = (&servers()[0], servers()[0].database("observer").await);
+    let name: String = on_a_thread(async {
+        let db = Db::test_on(&server.url, Tables::new(&[])).await;
+        let name = db.query("SELECT current_database()::text", ()).await.unwrap().remove(0);
+        let mut login = TcpStream::connect(server.address()).await.unwrap();
+        login.write_all(b"\0\0\0\x15\0\x03\0\0user\0doudou\0\0").await.unwrap();
+        assert_eq!(login.read_u8().await.unwrap(), b'R');
+        let length = login.read_u32().await.unwrap();
+        login.read_exact(&mut vec![0; length as usize - 4]).await.unwrap();
+        drop(db);
+        // The server still waits for the password.
+        let login = login.into_std().unwrap();
+        assert_eq!(login.peek(&mut [0]).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+        name
+    });
+    assert!(!observer.column("SELECT datname::text FROM pg_database").await.contains(&name));
 }

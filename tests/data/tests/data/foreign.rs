@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use doudou_data_tests::dao::{self, narrow, sale, sample, team};
 use doudou_data_tests::domain::{Dept, Id, Narrow, Sale, Sample};
-use doudou_db::{Backend, Db, Error, Json, Result, count};
+use doudou_db::{Backend, Db, Error, Insert, Json, Result, count};
 use futures_util::TryStreamExt as _;
 use rust_decimal::Decimal;
 use serde_json::json;
@@ -14,6 +14,7 @@ use uuid::Uuid;
 use crate::{named, names, server, start};
 
 on_each!(
+    a_required_column_that_the_struct_lacks_is_no_fault_of_the_value,
     a_sync_adds_no_unreadable_value,
     unreadable_values_are_never_stored,
     other_spellings_find_their_rows
@@ -131,6 +132,20 @@ async fn other_spellings_find_their_rows(db: Db) {
         db.stream(sample::all().sort(sample::FLAG.desc())).try_collect().await.unwrap();
     assert_eq!(streamed[0], row);
     fails!(db.list(sample::JSON.lt(json!(1))), Error::Unsupported(_), "no order");
+}
+
+async fn a_required_column_that_the_struct_lacks_is_no_fault_of_the_value(db: Db) {
+    db.execute("DROP TABLE sale", ()).await.unwrap();
+    let columns = "id integer NOT NULL, at timestamp NULL, price integer, token text, paid bool";
+    db.execute(&format!("CREATE TABLE sale ({columns}, shop integer NOT NULL)"), ()).await.unwrap();
+    let row = || Insert::new(sale::ID.set(1));
+    fails!(db.insert(row()), Error::Schema(_), "shop");
+    fails!(db.insert_many([row()]), Error::Schema(_), "shop");
+    db.execute("ALTER TABLE team ADD COLUMN shop integer NOT NULL DEFAULT 1", ()).await.unwrap();
+    fails!(
+        db.execute("INSERT INTO team (name, shop) VALUES ('a', NULL)", ()),
+        Error::Invalid { .. }
+    );
 }
 
 async fn a_sync_adds_no_unreadable_value(db: Db) {

@@ -62,6 +62,7 @@ fn recognize(
             let name = declared_key(error, shape, builder).map(|(_, name)| name);
             Error::ForeignKey { constraint: name.or(error.constraint().map(str::to_owned)) }
         }
+        (_, "23502") if shape.is_some_and(|shape| lacks_column(shape, error)) => missing(message),
         // A bad value, a violated constraint, a size limit, or a value for an `ALWAYS` column.
         ("22" | "23" | "54", _) | (_, "428C9") => Error::invalid(message),
         // Some types report a bad value as a syntax error, which has no position in the statement.
@@ -75,6 +76,13 @@ fn recognize(
         ("08" | "57", _) | (_, "25P03" | "25P04") => lost(message),
         _ => return None,
     })
+}
+
+/// Returns whether an error is about a column that the struct of the statement doesn't have.
+fn lacks_column(shape: &Shape, error: &PgDatabaseError) -> bool {
+    let is_unknown = |name| shape.columns().iter().all(|column| clip(&column.name) != name);
+    // An error with a context comes from a trigger's statement, on any table.
+    error.r#where().is_none() && error.column().is_some_and(is_unknown)
 }
 
 /// Returns the table of a violated key, and the name by which the data layer knows the key.

@@ -38,6 +38,12 @@ pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Fai
     errors::classify(error, |error| recognize(error, shape))
 }
 
+/// Returns whether a message ends in `table.column`, for a column that the table's struct lacks.
+fn lacks_column(shape: &Shape, message: &str) -> bool {
+    let (message, table) = (message.to_lowercase(), format!("{}.", shape.name().to_lowercase()));
+    message.split_once(&table).is_some_and(|(_, column)| shape.position(column).is_none())
+}
+
 fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option<Error> {
     let (code, message): (u32, _) = (error.code()?.parse().ok()?, error.message());
     let says = |texts: &[&str]| texts.iter().any(|text| message.contains(text));
@@ -55,6 +61,7 @@ fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option
             duplicate(shape, table, declared.map_or(&columns, |index| &index.name))
         }
         (19, _) if message.starts_with("FOREIGN KEY") => Error::ForeignKey { constraint: None },
+        (_, 1299) if shape.is_some_and(|shape| lacks_column(shape, message)) => missing(message),
         // Too big, not an integer key, or against CHECK, NOT NULL or the column's type.
         (_, 18 | 20 | 275 | 1299 | 3091) => Error::invalid(message),
         (1, _) if says(&["no such column", "no such table", "has no column"]) => missing(message),

@@ -11,7 +11,8 @@ pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
 pub struct Index {
     /// The name of the table, without its prefix.
     pub table: &'static str,
-    /// The name of the index; `PRIMARY` for the primary key.
+    /// The name of the index in the struct; `PRIMARY` for the primary key. It is the same on every
+    /// database, whose catalogue may have another name.
     pub name: &'static str,
 }
 

@@ -39,6 +39,8 @@ pub(crate) struct Capabilities {
     pub(crate) binds_limit: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.
     pub(crate) has_zero_dates: bool,
+    /// Whether a fixed binary column pads its values, and a set takes a number for its members.
+    pub(crate) rewrites_strings: bool,
     /// Whether the error for a violated foreign key names it.
     pub(crate) names_foreign_keys: bool,
     /// The number of leading bytes by which values are sorted, if the others are ignored.

@@ -292,12 +292,15 @@ impl Scope<'_> {
             Change::By(step) => {
                 self.check_fit(column)?;
                 // The server would convert the sum in a way that cannot be checked beforehand.
-                if matches!(
-                    form.stored,
-                    Type::Enum(_) | Type::Set(_) | Type::Binary { is_fixed: true, .. }
-                ) || form.stored == Type::YEAR
-                    && (definition.field.check)(Cell(Content::Signed(2155))).is_err()
-                {
+                let is_converted = match form.stored {
+                    Type::Enum(_) => true,
+                    Type::Set(_) | Type::Binary { is_fixed: true, .. } => {
+                        self.builder.can.rewrites_strings
+                    }
+                    Type::YEAR => (definition.field.check)(Cell(Content::Signed(2155))).is_err(),
+                    _ => false,
+                };
+                if is_converted {
                     return Err(failed(
                         "a column of this type cannot be increased; use `set`".into(),
                     ));

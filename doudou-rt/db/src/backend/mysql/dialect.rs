@@ -41,6 +41,7 @@ impl MySqlDialect {
             joins_ranges: true,
             binds_limit: true,
             has_zero_dates: true,
+            rewrites_strings: true,
             names_foreign_keys: true,
             sorted_bytes: Some(1024),
             max_arguments: 65_535,

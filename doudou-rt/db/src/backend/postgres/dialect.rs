@@ -32,6 +32,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     joins_ranges: false,
     binds_limit: false,
     has_zero_dates: false,
+    rewrites_strings: false,
     names_foreign_keys: true,
     sorted_bytes: None,
     max_arguments: 65_535,

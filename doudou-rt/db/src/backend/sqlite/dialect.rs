@@ -36,6 +36,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     joins_ranges: false,
     binds_limit: true,
     has_zero_dates: false,
+    rewrites_strings: false,
     names_foreign_keys: false,
     sorted_bytes: None,
     max_arguments: 32_766,

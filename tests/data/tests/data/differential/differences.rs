@@ -16,13 +16,14 @@ use crate::named;
 /// The titles of the differences that were observed.
 pub(super) type Seen = BTreeSet<&'static str>;
 
-/// Returns whether a pair is one of those that show the differences in storing.
+/// Returns whether a pair is one of those that show the differences.
 pub(super) fn is_witness(pair: &Pair) -> bool {
     let field = pair.field.name.rsplit("::").next().unwrap();
     matches!(
         (field, pair.ty),
         ("u8", "year")
-            | ("u64", "bigint unsigned")
+            | ("i64", "binary(16)")
+            | ("u64", "bigint unsigned" | "text")
             | ("f64", "float")
             | ("TimeDelta", "time(0)")
             | ("NaiveDateTime", "timestamp(3)")
@@ -78,6 +79,11 @@ pub(super) fn of_adding(db: &Db, pair: &Pair, size: &BigDecimal) -> bool {
     let is_text = pair.is_on("char varchar text binary varbinary blob enum set json");
     db.backend() == Backend::Sqlite
         && (units > i64::MAX || is_text && pair.field.name.ends_with("Decimal"))
+}
+
+/// Returns whether a database refuses to increase any number in a column.
+pub(super) fn of_increasing(db: &Db, pair: &Pair) -> bool {
+    db.backend() == Backend::MySql && pair.is_on("binary set")
 }
 
 /// Returns whether the result of adding may fit the column on only some databases.
@@ -141,7 +147,6 @@ pub(super) async fn check(subjects: &[Subject], mut seen: Seen) {
             "`json`",
             "`on_update`",
             "`timestamp`",
-            "`u64`",
         ],
         "mariadb" => &[
             "`insert` without a key",

@@ -269,7 +269,9 @@ async fn increase(
                 let error = (number(&row.values[at]).unwrap() - old - added).abs();
                 assert!(error <= tolerance(pair, largest.clone()), "{case}: {row:?}");
             }
-            if result.is_ok() || !differences::of_adding(&db, pair, &largest) {
+            let may_refuse = differences::of_adding(&db, pair, &largest)
+                || differences::of_increasing(&db, pair);
+            if result.is_ok() || !may_refuse {
                 outcomes.insert(result.is_ok());
             }
             Err::<(), _>(Error::Aborted)

@@ -21,6 +21,9 @@ const MAX_BYTES: usize = 32 << 20;
 /// the generated columns of a whole row.
 pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
     let is_whole = row.0.len() == columns.len();
+    if !is_whole && !row.0.iter().any(|(at, _)| columns[*at].is_auto) {
+        return;
+    }
     row.0.retain(|(at, change)| match &columns[*at] {
         column if column.is_auto => !matches!(change, Change::To(Bound::Integer(0) | Bound::Null)),
         column => !(column.is_generated && is_whole),

@@ -5,10 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use sea_query::Value;
-use sqlx::{Arguments as _, Encode, Type};
 
-use crate::error::{BoxError, Error, Result};
+use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::{Builder, Statement};
 use crate::value::{Bound, Fetched};
@@ -153,32 +151,4 @@ pub(crate) struct Outcome {
     pub(crate) id: u64,
     /// Whether handwritten SQL selects `*`.
     pub(crate) has_star: bool,
-}
-
-/// Binds values for a driver. `unsigned` converts a `u64` for it.
-pub(crate) fn bind<D, U>(
-    values: Vec<Value>,
-    unsigned: fn(u64) -> U,
-) -> Result<D::Arguments, BoxError>
-where
-    D: sqlx::Database,
-    U: Encode<'static, D> + Type<D>,
-    Option<i64>: Encode<'static, D> + Type<D>,
-    Option<f64>: Encode<'static, D> + Type<D>,
-    Option<String>: Encode<'static, D> + Type<D>,
-    Option<Vec<u8>>: Encode<'static, D> + Type<D>,
-{
-    let mut arguments = D::Arguments::default();
-    arguments.reserve(values.len(), values.len() * 16);
-    for value in values {
-        match value {
-            Value::BigInt(number) => arguments.add(number),
-            Value::BigUnsigned(Some(number)) => arguments.add(unsigned(number)),
-            Value::Double(number) => arguments.add(number),
-            Value::String(text) => arguments.add(text),
-            Value::Bytes(bytes) => arguments.add(bytes),
-            _ => arguments.add(None::<i64>),
-        }?;
-    }
-    Ok(arguments)
 }

@@ -9,6 +9,6 @@ mod prepared;
 pub(crate) mod remote;
 
 pub(crate) use connection::Connection;
-pub(crate) use link::{Attempt, Damage, Failure, Link, Outcome, Script, Source, Step, bind};
+pub(crate) use link::{Attempt, Damage, Failure, Link, Outcome, Script, Source, Step};
 pub(crate) use pool::Pool;
 pub(crate) use prepared::{Keep, Prepared};

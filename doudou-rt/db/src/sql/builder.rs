@@ -10,6 +10,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::cache::Texts;
 use super::dialect::{Capabilities, Dialect, Form};
+use super::shortcut::Shortcut;
 use crate::error::Index;
 use crate::table::{Column, Shape};
 use crate::value::Bound;
@@ -39,6 +40,7 @@ pub(crate) struct Layout {
     shape: &'static Shape,
     pub(crate) columns: Vec<Column>,
     pub(crate) forms: Vec<Form>,
+    pub(super) shortcuts: Vec<Shortcut>,
 }
 
 impl Builder {
@@ -76,9 +78,13 @@ impl Builder {
         }
         let (table, columns) =
             (self.table(shape), shape.typed(self.dialect.columns(shape.table())));
-        let forms = columns.iter().map(|column| self.dialect.form(&table, column)).collect();
+        let forms: Vec<_> =
+            columns.iter().map(|column| self.dialect.form(&table, column)).collect();
+        let shortcuts =
+            columns.iter().zip(&forms).map(|(it, form)| Shortcut::of(it, form)).collect();
+        let layout = Layout { shape, columns, forms, shortcuts };
         let mut all = self.layouts.write().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(all.entry(key).or_insert_with(|| Arc::new(Layout { shape, columns, forms })))
+        Arc::clone(all.entry(key).or_insert_with(|| Arc::new(layout)))
     }
 
     /// Returns the first table that passes a test, among the domains that were used so far.

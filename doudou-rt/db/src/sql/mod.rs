@@ -8,6 +8,7 @@ pub(crate) mod decimal;
 mod dialect;
 mod scope;
 mod select;
+mod shortcut;
 pub(crate) mod tokens;
 pub(crate) mod tree;
 mod write;

@@ -67,9 +67,8 @@ impl Column {
 
     /// Applies [`Self::check`] to the first value of each row.
     pub(crate) fn check_all(&self, rows: &Fetched) -> Result<()> {
-        (0..rows.len()).try_for_each(|row| {
-            rows.0.cell(row, 0).map_err(Error::Other)?.map_or(Ok(()), |cell| self.check(cell))
-        })
+        let mut filled = (0..rows.len()).filter(|row| !rows.0.is_null(*row, 0));
+        filled.try_for_each(|row| self.check(rows.0.cell(row, 0).map_err(Error::Other)?))
     }
 }
 
@@ -196,6 +195,13 @@ impl Scope<'_> {
     pub(super) fn argument(&self, term: Term, value: Bound) -> Result<Expr> {
         self.check_fit(term.column)?;
         let (ty, column) = (self.compared(term), &self.layout.columns[term.column]);
+        // Most keys need no conversion.
+        if let (&Bound::Integer(number), Some(Type::Integer { min, max })) = (&value, ty)
+            && (*min..=*max).contains(&number)
+            && let Ok(number) = i64::try_from(number)
+        {
+            return Ok(Expr::Value(number.into()));
+        }
         let value = match coerce(value, ty, Purpose::Compare) {
             Ok(Bound::Float(number)) if column.field.kind == FieldKind::Single => {
                 Ok(Bound::Float((number as f32).into()))
@@ -211,29 +217,12 @@ impl Scope<'_> {
     }
 
     /// Encodes a new value of a column. Fails unless the field could read it back.
-    #[inline]
-    pub(super) fn store(&self, column: usize, value: Bound) -> Result<Value> {
-        let (definition, ty) = (&self.layout.columns[column], &self.layout.forms[column].stored);
-        // The most common values need no conversion.
-        Ok(match (value, ty) {
-            (Bound::Integer(number), Type::Integer { .. })
-                if definition.is_always_readable
-                    && let Ok(number) = i64::try_from(number) =>
-            {
-                Value::BigInt(Some(number))
-            }
-            (Bound::Text(text), Type::Text { length, is_fixed: false })
-                if definition.is_always_readable
-                    && length.is_none_or(|length| text.len() <= length as usize) =>
-            {
-                Value::String(Some(text))
-            }
-            (Bound::Null, _) => Value::String(None),
-            (value, _) => {
-                self.check_fit(column)?;
-                self.convert(definition, ty, value)?
-            }
-        })
+    pub(super) fn store(&self, column: usize, mut value: Bound) -> Result<Value> {
+        if let Some(plain) = self.layout.shortcuts[column].take(&mut value) {
+            return Ok(plain);
+        }
+        self.check_fit(column)?;
+        self.convert(&self.layout.columns[column], &self.layout.forms[column].stored, value)
     }
 
     fn convert(&self, column: &Column, ty: &Type, value: Bound) -> Result<Value> {

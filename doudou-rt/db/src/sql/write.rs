@@ -55,14 +55,19 @@ impl Builder {
         let is_reference =
             |(at, _): &(usize, _)| references().any(|it| shape.position(it) == Some(*at));
         let is_kept = |it: &(usize, _)| scope.layout.columns[it.0].is_auto || is_reference(it);
-        let is_kept: Vec<bool> = template.iter().map(is_kept).collect();
+        let columns: Vec<_> =
+            template.iter().map(|it| (is_kept(it), scope.layout.shortcuts[it.0], &it.1)).collect();
         let mut values = Vec::with_capacity(template.len() * rows.len());
         for row in rows.iter_mut() {
-            for (at, (column, change)) in row.0.iter_mut().enumerate() {
-                let change =
-                    if is_kept[at] { change.clone() } else { replace(change, Change::Now) };
-                match (change, &template[at].1) {
-                    (Change::To(value), _) => values.push(scope.store(*column, value)?),
+            for ((column, change), (is_kept, shortcut, expr)) in row.0.iter_mut().zip(&columns) {
+                match (change, expr) {
+                    (Change::To(value), _) if *is_kept => {
+                        values.push(scope.store(*column, value.clone())?);
+                    }
+                    (Change::To(value), _) => match shortcut.take(value) {
+                        Some(plain) => values.push(plain),
+                        None => values.push(scope.store(*column, replace(value, Bound::Null))?),
+                    },
                     (_, Expr::Value(now)) => values.push(now.clone()),
                     _ => {}
                 }

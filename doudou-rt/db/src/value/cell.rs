@@ -67,7 +67,15 @@ impl<'a> Cell<'a> {
     }
 
     /// Returns any value as text.
+    #[inline]
     pub(crate) fn string(self) -> Result<Cow<'a, str>, BoxError> {
+        match self.0 {
+            Content::Bytes(bytes) => Ok(str::from_utf8(bytes)?.into()),
+            _ => self.formatted(),
+        }
+    }
+
+    fn formatted(self) -> Result<Cow<'a, str>, BoxError> {
         Ok(match self.0 {
             Content::Signed(number) => number.to_string().into(),
             Content::Unsigned(number) => number.to_string().into(),

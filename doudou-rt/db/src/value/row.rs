@@ -8,12 +8,14 @@ use super::names::Placement;
 use super::traits::{Field, Value};
 use crate::error::{BoxError, Error, Result};
 
+pub(crate) const NULL: &str = "the value is NULL or a zero date, but the type is not an `Option`";
+
 /// The result rows of a statement, as a driver holds them.
 pub(crate) trait ResultRows: Send + Sync {
     fn len(&self) -> usize;
 
-    /// Returns a value, or `None` for `NULL`.
-    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError>;
+    /// Returns a value. It fails with [`NULL`] if there is none.
+    fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError>;
 
     /// Returns whether a column exists and is `NULL`.
     fn is_null(&self, row: usize, column: usize) -> bool;
@@ -97,6 +99,7 @@ impl<'a> Cells<'a> {
         self.placement.as_mut().map_or(Ok(()), |placement| placement.place(self.position, names))
     }
 
+    #[inline]
     fn column(&self, position: usize) -> Option<usize> {
         self.placement.as_ref().map_or(Some(position), |placement| placement.column(position))
     }
@@ -104,13 +107,13 @@ impl<'a> Cells<'a> {
     fn next(&mut self) -> Result<Cell<'a>, BoxError> {
         const SHIFTED: &str = "`*` gives more columns than the table's struct has, so the \
                                position of this value is unknown; list the columns";
-        const NULL: &str = "the value is NULL or a zero date, but the type is not an `Option`";
         self.position += 1;
         let column = self.column(self.position - 1).ok_or(SHIFTED)?;
-        Ok(self.rows.cell(self.row, column)?.ok_or(NULL)?)
+        self.rows.cell(self.row, column)
     }
 
     /// Skips the next `width` columns if all of them are `NULL`.
+    #[inline]
     fn skip_nulls(&mut self, width: usize) -> bool {
         let nulls = (self.position..self.position + width)
             .all(|at| self.column(at).is_some_and(|column| self.rows.is_null(self.row, column)));

@@ -11,6 +11,7 @@ mod measure;
 mod postgres_server;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
+#[allow(dead_code)]
 #[path = "../../rig/src/table.rs"]
 mod table;
 mod work;

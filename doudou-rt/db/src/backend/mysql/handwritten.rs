@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use sea_query::{Expr, Value};
-use sqlx::{AssertSqlSafe, Executor as _, Row as _, SqlSafeStr as _};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqlSafeStr as _};
 
 use super::dialect::encode;
 use super::errors;
@@ -111,7 +111,11 @@ async fn send(
             result => result?,
         }
     }
-    link.run_prepared(text, values, fetch).await
+    let is_kept = link.admit(sql, values.len()).await?;
+    if is_kept && link.inner.cached_statements_size() > 0 {
+        link.prepare(text.clone()).await?;
+    }
+    link.run_prepared((text, &values), is_kept, fetch).await
 }
 
 /// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.

@@ -8,15 +8,16 @@ use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::mysql::MySqlArguments;
 use sqlx::{
-    AssertSqlSafe, Connection as _, Either, Execute, Executor as _, MySql, MySqlConnection, SqlStr,
+    Arguments as _, AssertSqlSafe, Connection as _, Either, Execute, Executor as _, MySql,
+    MySqlConnection, SqlStr,
 };
 
 use super::server::{Identity, Server};
 use super::session::{self, Variables};
 use super::{errors, handwritten};
 use crate::driver::remote::{self, Tenure};
-use crate::driver::{Attempt, Failure, Keep, Link, Outcome, Prepared, Script, Step, bind};
-use crate::error::Error;
+use crate::driver::{Attempt, Failure, Keep, Link, Outcome, Prepared, Script, Step};
+use crate::error::{BoxError, Error};
 use crate::options::Isolation;
 use crate::sql::Statement;
 use crate::table::Shape;
@@ -68,23 +69,42 @@ impl MySqlLink {
         failure
     }
 
-    /// Runs a statement as a prepared one.
-    pub(super) async fn run_prepared(
-        &mut self,
-        text: SqlStr,
-        values: Vec<Value>,
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let keep = self.prepared.admit(text.as_str(), values.len());
+    /// Returns whether a statement is to stay prepared, and makes room for it.
+    pub(super) async fn admit(&mut self, text: &str, arguments: usize) -> sqlx::Result<bool> {
+        let keep = self.prepared.admit(text, arguments);
         if keep == Keep::Alone {
             self.inner.clear_cached_statements().await?;
         }
-        let arguments: MySqlArguments =
-            bind::<MySql, _>(values, std::convert::identity).map_err(sqlx::Error::Encode)?;
-        if keep != Keep::No && self.inner.cached_statements_size() > 0 {
-            self.prepare(text.clone()).await?;
+        Ok(keep != Keep::No)
+    }
+
+    /// Runs a statement as a prepared one.
+    pub(super) async fn run_prepared(
+        &mut self,
+        (text, values): (SqlStr, &[Value]),
+        is_kept: bool,
+        fetch: bool,
+    ) -> sqlx::Result<Outcome> {
+        let arguments = bind(values).map_err(sqlx::Error::Encode)?;
+        self.collect(sqlx::query_with(text, arguments).persistent(is_kept), fetch).await
+    }
+
+    /// Runs a statement of the builder. It can meet the limit of [`Self::prepare`] only before it
+    /// has any effect, so it is repeated then.
+    async fn run_built(&mut self, statement: &Statement, fetch: bool) -> sqlx::Result<Outcome> {
+        let Statement { text, values, .. } = statement;
+        let is_kept = self.admit(text.as_str(), values.len()).await?;
+        loop {
+            match self.run_prepared((text.clone(), values), is_kept, fetch).await {
+                Err(error)
+                    if errors::number(&error) == Some(errors::TOO_MANY_PREPARED)
+                        && self.inner.cached_statements_size() > 0 =>
+                {
+                    self.inner.clear_cached_statements().await?;
+                }
+                result => return result,
+            }
         }
-        self.collect(sqlx::query_with(text, arguments).persistent(keep != Keep::No), fetch).await
     }
 
     /// Prepares a statement unless it is kept already. The server limits the number of prepared
@@ -111,7 +131,8 @@ impl MySqlLink {
                 Either::Left(done) => {
                     (affected, id) = (affected + done.rows_affected(), done.last_insert_id());
                 }
-                Either::Right(row) => rows.extend(fetch.then_some(row)),
+                Either::Right(row) if fetch => rows.push(row),
+                Either::Right(_) => {}
             }
         }
         Ok(Outcome { rows: Fetched(Box::new(rows)), affected, id, has_star: false })
@@ -146,11 +167,27 @@ impl MySqlLink {
     }
 }
 
+fn bind(values: &[Value]) -> Result<MySqlArguments, BoxError> {
+    let mut arguments = MySqlArguments::default();
+    arguments.reserve(values.len(), values.len() * 16);
+    for value in values {
+        match value {
+            Value::BigInt(Some(number)) => arguments.add(*number),
+            Value::BigUnsigned(Some(number)) => arguments.add(*number),
+            Value::Double(Some(number)) => arguments.add(*number),
+            Value::String(text) => arguments.add(text.as_deref()),
+            Value::Bytes(bytes) => arguments.add(bytes.as_deref()),
+            _ => arguments.add(None::<i64>),
+        }?;
+    }
+    Ok(arguments)
+}
+
 impl Link for MySqlLink {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
-            let Statement { text, values, shape, conflict, .. } = statement;
-            self.run_prepared(text, values, fetch).await.map_err(|error| match conflict {
+            let Statement { shape, conflict, .. } = statement;
+            self.run_built(&statement, fetch).await.map_err(|error| match conflict {
                 Some(index) if errors::number(&error) == Some(errors::MULTIROW_SUBQUERY) => {
                     Error::Duplicate(index).into()
                 }

@@ -6,20 +6,20 @@ use sqlx::mysql::types::{MySqlTime, MySqlTimeSign};
 use sqlx::{Column as _, Decode, MySql, Row as _, Type, TypeInfo as _, ValueRef as _};
 
 use crate::error::BoxError;
-use crate::value::{Cell, Content, ResultRows};
+use crate::value::{Cell, Content, NULL, ResultRows};
 
 impl ResultRows for Vec<MySqlRow> {
     fn len(&self) -> usize {
         Self::len(self)
     }
 
-    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError> {
+    fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         let value = self[row].try_get_raw(column)?;
         if value.is_null() {
-            return Ok(None);
+            return Err(NULL.into());
         }
         let ty = value.type_info().into_owned();
-        Ok(Some(Cell(if <[u8] as Type<MySql>>::compatible(&ty) {
+        Ok(Cell(if <[u8] as Type<MySql>>::compatible(&ty) {
             Content::Bytes(Decode::<MySql>::decode(value)?)
         } else if <u64 as Type<MySql>>::compatible(&ty) {
             Content::Unsigned(Decode::<MySql>::decode(value)?)
@@ -41,7 +41,7 @@ impl ResultRows for Vec<MySqlRow> {
                 "TIME" => Content::Signed(microseconds(MySqlTime::decode(value)?)),
                 _ => Content::Bytes(Decode::<MySql>::decode(value)?),
             }
-        })))
+        }))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {

@@ -224,7 +224,8 @@ impl PostgresLink {
         while let Some(result) = results.try_next().await? {
             match result {
                 Either::Left(done) => affected += done.rows_affected(),
-                Either::Right(row) => rows.extend(fetch.then_some(row)),
+                Either::Right(row) if fetch => rows.push(row),
+                Either::Right(_) => {}
             }
         }
         Ok(Outcome { rows: Fetched(Box::new(Rows::new(rows))), affected, id: 0, has_star: false })

@@ -7,7 +7,7 @@ use sqlx::{Column as _, Row as _, TypeInfo as _, ValueRef as _};
 
 use super::wire::{Decoded, Wire, decode};
 use crate::error::BoxError;
-use crate::value::{Cell, Content, ResultRows};
+use crate::value::{Cell, Content, NULL, ResultRows};
 
 pub(super) struct Rows {
     rows: Vec<PgRow>,
@@ -26,22 +26,22 @@ impl ResultRows for Rows {
         self.rows.len()
     }
 
-    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError> {
+    fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         let (value, columns) = (self.rows[row].try_get_raw(column)?, self.rows[row].columns());
         if value.is_null() {
-            return Ok(None);
+            return Err(NULL.into());
         }
         let ty = columns[column].type_info();
         let wire = Wire::of(ty)
             .ok_or_else(|| format!("it has the type {}; cast it to `text`", ty.name()))?;
-        Ok(Some(Cell(match decode(value.as_bytes()?, wire)? {
+        Ok(Cell(match decode(value.as_bytes()?, wire)? {
             Decoded::Content(content) => content,
             Decoded::Text(text) => {
                 let all =
                     self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * columns.len()]);
                 Content::Bytes(all[row * columns.len() + column].get_or_init(|| text).as_bytes())
             }
-        })))
+        }))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {

@@ -9,15 +9,17 @@ use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::error::DatabaseError;
 use sqlx::pool::PoolConnection;
-use sqlx::sqlite::SqliteRow;
+use sqlx::sqlite::{SqliteArguments, SqliteRow};
 use sqlx::{
-    AssertSqlSafe, Connection as _, Either, Executor as _, SqlStr, Sqlite, SqliteConnection,
+    Arguments as _, AssertSqlSafe, Connection as _, Either, Executor as _, SqlStr, Sqlite,
+    SqliteConnection,
 };
 
 use super::errors::classify;
 use super::file::File;
 use super::{collations, handwritten};
-use crate::driver::{Attempt, Damage, Failure, Keep, Link, Outcome, Prepared, Script, Step, bind};
+use crate::driver::{Attempt, Damage, Failure, Keep, Link, Outcome, Prepared, Script, Step};
+use crate::error::BoxError;
 use crate::sql::Statement;
 use crate::table::Shape;
 use crate::value::Fetched;
@@ -85,14 +87,15 @@ impl SqliteLink {
                 .into_iter()
                 .try_for_each(|(name, it)| handle.create_collation(name, it))?;
         }
-        let arguments = bind::<Sqlite, _>(values, u64::cast_signed).map_err(sqlx::Error::Encode)?;
+        let arguments = bind(values).map_err(sqlx::Error::Encode)?;
         let query = sqlx::query_with(text, arguments).persistent(keep != Keep::No);
         let (mut rows, mut changed) = (Vec::new(), Vec::with_capacity(count));
         let mut results = self.inner().fetch_many(query);
         while let Some(result) = results.try_next().await? {
             match result {
                 Either::Left(done) => changed.push(done.rows_affected()),
-                Either::Right(row) => rows.extend(fetch.then_some(row)),
+                Either::Right(row) if fetch => rows.push(row),
+                Either::Right(_) => {}
             }
         }
         drop(results);
@@ -132,6 +135,22 @@ impl SqliteLink {
         }
         failure
     }
+}
+
+fn bind(values: Vec<Value>) -> Result<SqliteArguments, BoxError> {
+    let mut arguments = SqliteArguments::default();
+    arguments.reserve(values.len(), 0);
+    for value in values {
+        match value {
+            Value::BigInt(Some(number)) => arguments.add(number),
+            Value::BigUnsigned(Some(number)) => arguments.add(number.cast_signed()),
+            Value::Double(Some(number)) => arguments.add(number),
+            Value::String(Some(text)) => arguments.add(text),
+            Value::Bytes(Some(bytes)) => arguments.add(bytes),
+            _ => arguments.add(None::<i64>),
+        }?;
+    }
+    Ok(arguments)
 }
 
 impl Link for SqliteLink {

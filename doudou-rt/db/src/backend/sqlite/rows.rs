@@ -4,24 +4,24 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{Column as _, Decode, Row as _, Sqlite, TypeInfo as _, ValueRef as _};
 
 use crate::error::BoxError;
-use crate::value::{Cell, Content, ResultRows};
+use crate::value::{Cell, Content, NULL, ResultRows};
 
 impl ResultRows for Vec<SqliteRow> {
     fn len(&self) -> usize {
         Self::len(self)
     }
 
-    fn cell(&self, row: usize, column: usize) -> Result<Option<Cell<'_>>, BoxError> {
+    fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         let value = self[row].try_get_raw(column)?;
         if value.is_null() {
-            return Ok(None);
+            return Err(NULL.into());
         }
         let ty = value.type_info().into_owned();
-        Ok(Some(Cell(match ty.name() {
+        Ok(Cell(match ty.name() {
             "INTEGER" => Content::Signed(Decode::<Sqlite>::decode(value)?),
             "REAL" => Content::Float(Decode::<Sqlite>::decode(value)?),
             _ => Content::Bytes(Decode::<Sqlite>::decode(value)?),
-        })))
+        }))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {

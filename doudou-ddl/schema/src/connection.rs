@@ -1,8 +1,12 @@
 //! One connection over all databases: the place that selects one.
 
 use std::fmt;
+use std::time::{Duration, Instant};
 
-use crate::declared::{Described, Table};
+use crate::Kind;
+use crate::declared::names::is_ours;
+use crate::declared::{Described, Table, TableName};
+use crate::dialect::{Dialect, Rows};
 use crate::mysql::model::{Flavor, Mapping, Schema};
 pub use crate::plan::Waits;
 use crate::plan::{
@@ -36,6 +40,18 @@ macro_rules! each {
             Connection::Sqlite($own) => $call,
         }
     };
+}
+
+/// Keeps other runs away from a database until it is dropped.
+#[must_use]
+pub struct Guard {
+    _holder: Box<dyn Send>,
+}
+
+impl fmt::Debug for Guard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Guard").finish_non_exhaustive()
+    }
 }
 
 /// The properties of a server. It is displayed as its product and version.
@@ -100,6 +116,58 @@ impl Connection {
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => None,
         }
+    }
+
+    /// Returns the kind of database.
+    #[must_use]
+    pub fn kind(&self) -> Kind {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(_) => Kind::MySql,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(_) => Kind::Postgres,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => Kind::Sqlite,
+        }
+    }
+
+    pub(crate) fn dialect(&self) -> &'static dyn Dialect {
+        each!(self, own => own.dialect())
+    }
+
+    /// Runs statements, and returns the rows of the last. Returns `None` if another session held a
+    /// lock for too long. `doing` names the work in an error.
+    pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
+        each!(self, own => own.attempt(doing, sql).await)
+    }
+
+    /// Repeats an [`attempt`](Self::attempt) until it gets its locks.
+    pub(crate) async fn query(&mut self, doing: &str, sql: &str) -> Result<Rows, Error> {
+        const PATIENCE: Duration = Duration::from_secs(30);
+        let start = Instant::now();
+        while start.elapsed() < PATIENCE {
+            if let Some(rows) = self.attempt(doing, sql).await? {
+                return Ok(rows);
+            }
+            tokio::time::sleep(Duration::from_millis(250)).await;
+        }
+        let message =
+            "another session holds a lock; end its long transaction, and run again".into();
+        Err(Error::Server { doing: doing.to_owned(), code: None, message })
+    }
+
+    /// Whether a table or a view has this name.
+    pub(crate) async fn exists(&mut self, name: &TableName) -> Result<bool, Error> {
+        Ok(!self.query("reading the tables", &self.dialect().exists(name)).await?.is_empty())
+    }
+
+    /// Takes the lock of [`apply`](Self::apply) for a sync of several plans. On a server, a second
+    /// connection holds it.
+    ///
+    /// # Errors
+    /// Another run still holds it after `wait`, or the server has no such lock.
+    pub async fn lock(&mut self, wait: Duration) -> Result<Guard, Error> {
+        Ok(Guard { _holder: each!(self, own => own.lock(wait).await)? })
     }
 
     /// Returns the database's name as the server spells it.
@@ -189,14 +257,17 @@ impl Connection {
         prefix: &str,
         mapping: Mapping,
     ) -> Result<Described, Error> {
-        match self {
+        let mut described = match self {
             #[cfg(feature = "mysql")]
             Self::MySql(own) => own.describe(declared, prefix, mapping).await,
             #[cfg(feature = "postgres")]
             Self::Postgres(own) => own.describe(declared, prefix).await,
             #[cfg(feature = "sqlite")]
             Self::Sqlite(own) => own.describe(declared, prefix, mapping).await,
-        }
+        }?;
+        described.tables.retain(|table| !is_ours(&table.name));
+        described.approximate.retain(|table| !is_ours(table));
+        Ok(described)
     }
 
     /// Returns a script that creates the tables with the prefix, and the tables that it omits.

@@ -32,6 +32,7 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
         for (at, column) in table.columns.iter().enumerate() {
             let has_value = column.nullable
                 || column.default.is_some()
+                || column.fill.is_some()
                 || column.auto.is_some()
                 || column.generated.is_some();
             if !has_value
@@ -66,8 +67,7 @@ impl fmt::Display for Fill<'_> {
         write!(
             f,
             "the rows of `{}` would get a value for the new column `{}` that its field may not \
-             read; give it a `#[dd(default = …)]`, or add it as an `Option`, fill it, and then \
-             remove the `Option`",
+             read; give it a `#[dd(default = …)]` or a `#[dd(fill = …)]`, or make it an `Option`",
             self.table.name, self.column.name
         )
     }

@@ -2,6 +2,8 @@
 
 use crate::declared::{self, Finding, Table};
 use crate::mysql::{limits, lower};
+#[cfg(feature = "connect")]
+use crate::{capacity::Capacity, matching::Case};
 
 /// A kind of database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +50,49 @@ impl Kind {
             Self::Sqlite
         } else {
             Self::MySql
+        }
+    }
+}
+
+/// The properties that decide how two versions can share a table.
+#[cfg(feature = "connect")]
+impl Kind {
+    pub(crate) fn capacity(self, table: &Table, column: &declared::Column) -> Capacity {
+        match self {
+            Self::MySql | Self::Sqlite => crate::mysql::capacity::capacity(table, column),
+            Self::Postgres => crate::postgres::capacity::capacity(table, column),
+        }
+    }
+
+    /// Returns the rule for the names of columns.
+    pub(crate) fn case(self) -> Case {
+        match self {
+            Self::MySql => Case::Insensitive,
+            Self::Postgres => Case::Sensitive,
+            Self::Sqlite => Case::AsciiInsensitive,
+        }
+    }
+
+    /// Whether the columns of one Rust enum share a type.
+    pub(crate) fn has_named_enums(self) -> bool {
+        self == Self::Postgres
+    }
+
+    pub(crate) fn has_writable_views(self) -> bool {
+        self != Self::Sqlite
+    }
+
+    /// Whether a trigger can give a required column its value.
+    pub(crate) fn triggers_precede_checks(self) -> bool {
+        self != Self::Sqlite
+    }
+
+    /// Whether a trigger sees a column's value in a new row.
+    pub(crate) fn shows_to_triggers(self, column: &declared::Column) -> bool {
+        match self {
+            Self::MySql => column.auto.is_none() && column.generated.is_none(),
+            Self::Postgres => column.generated.is_none(),
+            Self::Sqlite => true,
         }
     }
 }

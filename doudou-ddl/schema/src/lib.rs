@@ -3,9 +3,13 @@
 //! This crate is an implementation detail of doudou-ddl and doudou-db. Use their interfaces: this
 //! one can change in any release.
 
-#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+#[cfg(feature = "connect")]
+mod capacity;
+#[cfg(feature = "connect")]
 pub mod connection;
 pub mod declared;
+#[cfg(feature = "connect")]
+mod dialect;
 mod fills;
 mod kind;
 pub mod matching;
@@ -17,12 +21,14 @@ pub mod plan;
 pub mod postgres;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod relay;
+#[cfg(feature = "connect")]
+pub mod release;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
-#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+#[cfg(feature = "connect")]
 pub mod target;
 
-#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+#[cfg(feature = "connect")]
 pub use connection::Connection;
 pub use fills::{Fill, fills};
 pub use kind::{Kind, is_required};

@@ -112,7 +112,7 @@ by_fields!(Table {
 } Table::default());
 by_fields!(TableName { namespace name });
 by_fields!(Column {
-    name renamed_from ty sql_type nullable default on_update auto sequence generated comment
+    name renamed_from ty sql_type nullable default fill on_update auto sequence generated comment
     is_comment_stated charset collation unsigned zerofill invisible srid extra
 } Column::default());
 by_fields!(Index {

@@ -120,6 +120,7 @@ impl Field {
             "collation" => column.collation = item.string(problems),
             "type" => column.sql_type = item.string(problems),
             "default" => column.default = default(item, problems),
+            "fill" => column.fill = item.string(problems),
             "on_update" => column.on_update = item.string(problems),
             "extra" => column.extra = item.string(problems),
             "generated" => {
@@ -175,6 +176,11 @@ impl Field {
             }
             (Some(_), Some(generated)) => generated.stored = true,
             (None, _) => {}
+        }
+        if let Some(place) =
+            spans.get("fill").filter(|_| column.auto.is_some() || column.generated.is_some())
+        {
+            refuse(place, "gets its values from the database", "remove `fill`");
         }
         if column.default.is_some() && !column.has_default() && !column.nullable {
             let help = "make the field an `Option`, or give another default";

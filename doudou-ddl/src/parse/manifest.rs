@@ -22,7 +22,9 @@ pub(crate) fn depends_on(domain: &Path, name: &str) -> bool {
 }
 
 /// Returns the database by whose rules the build checks the domain.
-pub(super) fn database(domain: &Path) -> Kind {
+#[doc(hidden)]
+#[must_use]
+pub fn database(domain: &Path) -> Kind {
     let package = package_of(domain);
     let mut features = dependency_features(&package, "doudou-rt");
     features.extend(dependency_features(&package, "doudou-db").iter().map(|it| format!("db-{it}")));

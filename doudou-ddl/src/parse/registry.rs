@@ -214,6 +214,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The default. A text is SQL: `\"'jack'\"` is a value, `\"uuid()\"` an expression.",
     ),
     spec(
+        "fill",
+        FIELD,
+        "fill = \"length(body)\"",
+        "SQL for the value of existing rows when the column is added or becomes required, and of the rows that older versions write meanwhile.",
+    ),
+    spec(
         "on_update",
         FIELD,
         "on_update = \"CURRENT_TIMESTAMP\"",

@@ -15,6 +15,8 @@ pub struct Column {
     pub nullable: bool,
     /// `default`.
     pub default: Option<DefaultValue>,
+    /// `fill`: the SQL for the value of existing rows, and of those that older versions write.
+    pub fill: Option<String>,
     /// `on_update`, as SQL: the column is set to the current time when its row changes.
     pub on_update: Option<String>,
     /// `auto`.
@@ -53,6 +55,33 @@ impl Column {
             }
             DefaultValue::Bool(_) | DefaultValue::Number(_) => true,
         })
+    }
+
+    /// Whether its default is the current time.
+    #[must_use]
+    pub fn defaults_to_now(&self) -> bool {
+        let Some(DefaultValue::Sql(sql)) = &self.default else { return false };
+        let name = sql.trim_end_matches(|it: char| it.is_ascii_digit() || "() ".contains(it));
+        ["current_timestamp", "now"].iter().any(|now| name.trim().eq_ignore_ascii_case(now))
+    }
+
+    /// Whether it has no default, or one that the data layer can write: a literal or the current time.
+    #[must_use]
+    pub fn has_plain_default(&self) -> bool {
+        match &self.default {
+            Some(DefaultValue::Sql(sql)) if self.has_default() => {
+                let is_text = sql.starts_with('\'') && sql.ends_with('\'');
+                is_text || sql.parse::<f64>().is_ok() || self.defaults_to_now()
+            }
+            _ => true,
+        }
+    }
+
+    /// Whether it is set to the current time when its row changes.
+    #[must_use]
+    pub fn is_touched(&self) -> bool {
+        let extra = self.extra.as_deref().unwrap_or_default();
+        self.on_update.is_some() || extra.to_lowercase().contains("on update")
     }
 }
 

@@ -7,6 +7,18 @@ use super::{Index, IndexKey, IndexKind};
 /// Maximum length of an identifier, in characters.
 pub(crate) const LONGEST: usize = 64;
 
+/// The table in which versions record themselves.
+pub const VERSIONS: &str = "doudou_versions";
+
+/// The table of finished steps and unfinished changes.
+pub const STEPS: &str = "doudou_steps";
+
+/// Whether a table holds our own records. It needs no struct, and is never pruned.
+#[must_use]
+pub fn is_ours(table: &str) -> bool {
+    [VERSIONS, STEPS].contains(&table)
+}
+
 /// Compares column, index or constraint names, ignoring case.
 #[must_use]
 pub fn same_name(one: &str, other: &str) -> bool {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{Case, Name, Pairing, Rename, cycles};
+use crate::declared::names::is_ours;
 use crate::plan::{Conflict, Kept, Options, Plan};
 
 /// The declared tables, paired with the existing ones.
@@ -63,7 +64,9 @@ impl Tables {
         conflicts: &mut Vec<Conflict>,
     ) -> Vec<usize> {
         let mut dropped = Vec::new();
-        for undeclared in self.undeclared.iter().filter(|it| is_managed(it.position)) {
+        for undeclared in
+            self.undeclared.iter().filter(|it| is_managed(it.position) && !is_ours(&it.name))
+        {
             let table = undeclared.name.clone();
             let blocked = undeclared.new_name.as_ref().map(|new| {
                 format!(

@@ -1,11 +1,15 @@
 //! MySQL and MariaDB behind [`crate::Connection`].
 
+use std::time::Duration;
+
 use sqlx::Connection as _;
 
 use super::database::{self, ConnectOptions, STRICT};
+use super::dialect::MySql;
 use super::model::{Mapping, Schema};
 use super::{lower, sql};
 use crate::declared::{Described, Table};
+use crate::dialect::{Dialect, Rows};
 use crate::plan::{
     ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Waits,
 };
@@ -32,6 +36,18 @@ impl Connection {
 
     pub(crate) fn database(&self) -> &str {
         self.0.database()
+    }
+
+    pub(crate) fn dialect(&self) -> &'static dyn Dialect {
+        &MySql
+    }
+
+    pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
+        self.0.attempt(doing, sql).await
+    }
+
+    pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
+        Ok(Box::new(self.0.lock_holder(wait).await?))
     }
 
     pub(crate) async fn plan(

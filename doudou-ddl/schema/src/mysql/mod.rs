@@ -1,10 +1,14 @@
 //! MySQL and MariaDB: their model of a table, its SQL, its comparison, and a session.
 
+#[cfg(feature = "connect")]
+pub(crate) mod capacity;
 #[cfg(feature = "mysql")]
 mod connection;
 #[cfg(feature = "mysql")]
 pub mod database;
 pub mod describe;
+#[cfg(feature = "mysql")]
+mod dialect;
 pub mod diff;
 pub(crate) mod limits;
 pub mod lower;

@@ -121,7 +121,7 @@ pub struct Refusal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Holder {
-    /// The connection id, as in `SHOW PROCESSLIST`.
+    /// The connection id, as in `SHOW PROCESSLIST`. It is 0 for a database without a server.
     pub connection: u64,
     /// The user name, if the current account may see it.
     pub user: Option<String>,
@@ -131,6 +131,9 @@ pub struct Holder {
 
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.connection == 0 {
+            return f.write_str("another process");
+        }
         write!(f, "connection {}", self.connection)?;
         if let Some(user) = &self.user {
             write!(f, " of `{user}`")?;

@@ -112,6 +112,10 @@ pub trait Progress: Send {
     fn advanced(&mut self, _number: usize, _statement: &Statement, _stage: &Stage) {}
     /// Called after a statement has succeeded.
     fn done(&mut self, _number: usize, _statement: &Statement, _took: Duration) {}
+    /// Called with the result of each plan of a sync that takes several.
+    fn applied(&mut self, _report: &Report) {}
+    /// Called with a line about other work than statements, such as filling a column.
+    fn noted(&mut self, _text: &str) {}
     /// Whether to stop before the next statement.
     fn interrupted(&self) -> bool {
         false

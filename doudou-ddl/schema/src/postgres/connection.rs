@@ -8,11 +8,13 @@ use sqlx::Connection as _;
 
 use super::catalog::Catalog;
 use super::compare::{self, Compared};
+use super::dialect::Postgres;
 use super::diff::{self, Planned};
 use super::run::{self, Run};
-use super::session::{Fault, SETTINGS, Session};
+use super::session::{Fault, Row, SETTINGS, Session};
 use super::{connect, describe, lock};
 use crate::declared::{Described, Table};
+use crate::dialect::{Dialect, Rows};
 use crate::plan::{
     ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, admit,
 };
@@ -75,6 +77,30 @@ impl Connection {
 
     pub(crate) fn database(&self) -> &str {
         &self.options.database
+    }
+
+    pub(crate) fn dialect(&self) -> &'static dyn Dialect {
+        &Postgres
+    }
+
+    /// The wait for a lock is shorter than `deadlock_timeout`, so that no request fails as a victim.
+    pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
+        self.session.begin("READ COMMITTED").await.map_err(|fault| fault.during(doing))?;
+        let sql = format!("{}; {sql}; COMMIT", run::lock_timeout(Duration::from_millis(250)));
+        match self.session.query(&sql).await {
+            Ok(rows) => Ok(Some(rows.iter().map(Row::texts).collect())),
+            Err(fault) => {
+                self.end().await;
+                if fault.is_about_locks() { Ok(None) } else { Err(fault.during(doing)) }
+            }
+        }
+    }
+
+    pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
+        let connection = connect::open(&self.options).await?.connection;
+        let mut holder = Session { connection, version: self.session.version };
+        lock::begin(&mut holder, wait).await?;
+        Ok(Box::new(holder))
     }
 
     /// Ends the session.

@@ -4,6 +4,8 @@
 //! `model`. `compare` pairs them, and lets the server decide which types and expressions are the
 //! same. `diff` chooses the statements and counts the rows at stake, and `run` executes them.
 
+#[cfg(feature = "connect")]
+pub(crate) mod capacity;
 #[cfg(feature = "postgres")]
 mod catalog;
 #[cfg(feature = "postgres")]
@@ -14,6 +16,8 @@ pub mod connect;
 mod connection;
 #[cfg(feature = "postgres")]
 mod describe;
+#[cfg(feature = "postgres")]
+mod dialect;
 #[cfg(feature = "postgres")]
 mod diff;
 #[cfg(feature = "postgres")]

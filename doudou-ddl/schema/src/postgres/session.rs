@@ -51,6 +51,11 @@ impl Row {
         self.text(column).parse().unwrap_or_default()
     }
 
+    /// Returns all columns.
+    pub(super) fn texts(&self) -> Vec<Option<String>> {
+        (0..self.0.len()).map(|at| self.0.try_get_unchecked(at).unwrap_or_default()).collect()
+    }
+
     /// Returns the first column.
     pub(super) fn value(&self) -> &str {
         self.0.try_get_unchecked(0).unwrap_or_default()

@@ -3,10 +3,13 @@
 use std::fmt;
 use std::time::Duration;
 
-use sqlx::{Connection as _, SqliteConnection};
+use sqlx::sqlite::SqliteRow;
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnection};
 
-use super::run;
+use super::dialect::Sqlite;
+use super::{lock, run};
 use crate::declared::{Described, Table};
+use crate::dialect::{Dialect, Rows};
 use crate::mysql::lower;
 use crate::mysql::model::{Mapping, Schema};
 use crate::plan::{
@@ -15,6 +18,9 @@ use crate::plan::{
 
 /// The default wait for other connections.
 const WAIT: Duration = Duration::from_secs(30);
+
+/// `SQLITE_BUSY`.
+const BUSY: u32 = 5;
 
 /// The owner of an open connection, such as the only one to a database in memory.
 pub trait Lender: Send {
@@ -79,6 +85,47 @@ impl Connection {
 
     pub(crate) fn database(&self) -> &str {
         "main"
+    }
+
+    pub(crate) fn dialect(&self) -> &'static dyn Dialect {
+        &Sqlite
+    }
+
+    pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
+        let driver = self.driver()?;
+        let result = async {
+            let begin = if sql.starts_with("SELECT") { "BEGIN" } else { "BEGIN IMMEDIATE" };
+            let mut transaction = driver.begin_with(begin).await?;
+            let rows = transaction.fetch_all(AssertSqlSafe(sql)).await?;
+            transaction.commit().await.map(|()| rows)
+        };
+        let texts = |row: &SqliteRow| {
+            (0..row.len()).map(|at| row.try_get_unchecked(at).unwrap_or_default()).collect()
+        };
+        match result.await {
+            Ok(rows) => Ok(Some(rows.iter().map(texts).collect())),
+            Err(error) => {
+                let refusal = error.as_database_error();
+                let code = refusal.and_then(|it| it.code()?.parse::<u32>().ok());
+                if code.is_some_and(|code| code & 0xff == BUSY) {
+                    return Ok(None);
+                }
+                let message =
+                    refusal.map_or_else(|| error.to_string(), |it| it.message().to_owned());
+                Err(Error::Server { doing: doing.to_owned(), code: None, message })
+            }
+        }
+    }
+
+    pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
+        let query = sqlx::query_scalar("SELECT file FROM pragma_database_list WHERE name = 'main'");
+        let file: String = query.fetch_one(self.driver()?).await.map_err(failure)?;
+        // No other process sees a database in memory.
+        if file.is_empty() {
+            Ok(Box::new(()))
+        } else {
+            Ok(Box::new(lock::lock(&file, wait).await?))
+        }
     }
 
     pub(crate) async fn foreign_tables(&mut self, tables: &[Table]) -> Result<Vec<String>, Error> {

@@ -114,6 +114,11 @@ impl Row {
         std::str::from_utf8(self.bytes(n)?).ok()?.parse().ok()
     }
 
+    /// Returns all columns as texts.
+    pub(super) fn texts(&self) -> Vec<Option<String>> {
+        (0..self.0.len()).map(|n| self.bytes(n).map(|_| self.text(n))).collect()
+    }
+
     /// Returns the last column as text.
     pub(super) fn last(&self) -> String {
         self.text(self.0.len().saturating_sub(1))

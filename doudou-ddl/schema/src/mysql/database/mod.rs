@@ -17,6 +17,7 @@ mod monitor;
 mod options;
 mod plan;
 mod preflight;
+mod queries;
 mod relay;
 mod reverse;
 mod scratch;

@@ -42,6 +42,16 @@ pub fn lenient(declared: &declared::Table) -> Table {
     table(declared, Place::table(0), &mut Vec::new())
 }
 
+/// Returns the type of one column.
+#[cfg(feature = "connect")]
+pub(crate) fn type_of(
+    table: &declared::Table,
+    column: &declared::Column,
+) -> super::model::ColumnType {
+    let mapping = if table.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
+    column::column(column, mapping, Place::table(0), &mut Vec::new()).0.ty
+}
+
 /// Returns each table with what could not be converted.
 pub(crate) fn all(declared: &[declared::Table]) -> Vec<(Table, Vec<Finding>)> {
     parallel::map(&Vec::from_iter(declared.iter().enumerate()), |(at, declared)| {

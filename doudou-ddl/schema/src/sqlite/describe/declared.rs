@@ -27,7 +27,7 @@ pub async fn describe(
         declared.iter().map(|table| (table.name.to_ascii_lowercase(), table)).collect();
     let struct_of = |name: &str| structs.get(&name.to_ascii_lowercase()).copied();
     let is_wanted = |name: &str| name.starts_with(prefix) || struct_of(name).is_some();
-    let Found { schema, mut omitted, foreign } = super::read(connection).await?;
+    let Found { schema, mut omitted, foreign } = super::read(connection, &is_wanted).await?;
     omitted.retain(|kept| is_wanted(&kept.table));
     let mut described = Described { omitted, ..Described::default() };
     let server = &server();

@@ -31,7 +31,7 @@ use crate::plan::Kept;
 /// # Errors
 /// [`Error::Database`] if the schema cannot be read.
 pub async fn describe(connection: &mut SqliteConnection) -> Result<(Schema, Vec<Kept>), Error> {
-    let found = read(connection).await?;
+    let found = read(connection, &|_| true).await?;
     Ok((found.schema, found.omitted))
 }
 
@@ -44,7 +44,11 @@ struct Found {
     foreign: BTreeSet<String>,
 }
 
-async fn read(connection: &mut SqliteConnection) -> Result<Found, Error> {
+/// Tables of other tools are scanned, so only the wanted ones are read.
+async fn read(
+    connection: &mut SqliteConnection,
+    is_wanted: &(dyn Fn(&str) -> bool + Sync),
+) -> Result<Found, Error> {
     let mut found = Found::default();
     for actual in catalog::read(connection).await?.into_values() {
         let mut omit = |reason| found.omitted.push(Kept { table: actual.name.clone(), reason });
@@ -53,6 +57,9 @@ async fn read(connection: &mut SqliteConnection) -> Result<Found, Error> {
             "virtual" => omit("it is a virtual table".to_owned()),
             "table" => {
                 let definition = Definition::of(&actual);
+                if !definition.is_own() && !is_wanted(&actual.name) {
+                    continue;
+                }
                 match table(connection, &actual, &definition).await {
                     Ok(table) => found.schema.tables.push(table),
                     Err(Error::Conflict(conflict)) => omit(conflict.message),

@@ -1,0 +1,70 @@
+//! The values that a column can hold, in terms of no database.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The values of a column's type. It is stored in the records of versions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Capacity {
+    /// Whole numbers, from the first to the second.
+    Integer(i64, u64),
+    /// Exact numbers: the digits before and after the point.
+    Decimal(u32, u32),
+    /// Texts up to this length.
+    Text(u64),
+    /// One of these texts.
+    Labels(Vec<String>),
+    /// A family of types in which a larger size holds the smaller ones: bytes, floats and times.
+    Sized(String, u64),
+    /// A type that holds only itself, as SQL.
+    Other(String),
+}
+
+impl Capacity {
+    /// Whether it has every value of `other`, in a form that the same code can read and write.
+    pub(crate) fn holds(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Integer(min, max), Self::Integer(low, high)) => min <= low && high <= max,
+            (Self::Decimal(whole, part), Self::Decimal(a, b)) => a <= whole && b <= part,
+            (Self::Text(length), Self::Text(other)) => other <= length,
+            (Self::Text(length), Self::Labels(labels)) => {
+                labels.iter().all(|label| label.len() as u64 <= *length)
+            }
+            (Self::Labels(all), Self::Labels(labels)) => labels.iter().all(|it| all.contains(it)),
+            (Self::Sized(family, size), Self::Sized(same, other)) => {
+                family == same && other <= size
+            }
+            _ => self == other,
+        }
+    }
+
+    /// Whether a field of this type can't read the values that only a wider column holds.
+    pub(crate) fn limits_reading(&self) -> bool {
+        matches!(self, Self::Integer(..) | Self::Labels(_))
+    }
+}
+
+impl fmt::Display for Capacity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Integer(min, max) => match (*min, max.trailing_ones(), max.count_ones()) {
+                (0, bits, all) if bits == all => write!(f, "u{bits}"),
+                (min, bits, all)
+                    if bits == all && min.unsigned_abs().checked_sub(1) == Some(*max) =>
+                {
+                    write!(f, "i{}", bits + 1)
+                }
+                _ => write!(f, "{min}..={max}"),
+            },
+            Self::Decimal(u32::MAX, _) => f.write_str("any decimal"),
+            Self::Decimal(whole, part) => write!(f, "decimal({},{part})", whole + part),
+            Self::Text(u64::MAX) => f.write_str("any text"),
+            Self::Text(length) => write!(f, "text({length})"),
+            Self::Labels(labels) => f.write_str(&labels.join("|")),
+            Self::Sized(family, u64::MAX) | Self::Other(family) => f.write_str(family),
+            Self::Sized(family, size) => write!(f, "{family}({size})"),
+        }
+    }
+}

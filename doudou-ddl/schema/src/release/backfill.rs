@@ -1,0 +1,91 @@
+//! Updates all rows of a table in short transactions.
+
+use std::time::{Duration, Instant};
+
+use crate::Connection;
+use crate::declared::{Column, Table, TableName};
+use crate::plan::{Error, Progress};
+
+/// The largest number of rows in one transaction.
+const BATCH: u64 = 1000;
+/// The time between two reports of the progress.
+const REPORT: Duration = Duration::from_secs(5);
+
+/// Sets `column` to `value` wherever `condition` holds. The SQL may use the table's columns.
+pub(super) struct Backfill<'a> {
+    pub(super) name: &'a TableName,
+    /// The table's declaration, with all its columns.
+    pub(super) table: &'a Table,
+    pub(super) column: &'a str,
+    pub(super) value: String,
+    pub(super) condition: String,
+}
+
+impl Backfill<'_> {
+    /// Runs it. A repeated run only reads the rows that are done. Returns `false` if it was interrupted.
+    pub(super) async fn run(
+        &self,
+        connection: &mut Connection,
+        progress: &mut dyn Progress,
+    ) -> Result<bool, Error> {
+        let (dialect, condition) = (connection.dialect(), format!("({})", self.condition));
+        let (table, doing) =
+            (dialect.table(self.name), format!("filling `{}`.`{}`", self.name, self.column));
+        let mut set = format!("{} = {}", dialect.identifier(self.column), self.value);
+        let touched =
+            self.table.columns.iter().filter(|it| it.is_touched() && it.name != self.column);
+        for column in touched.filter(|_| dialect.touches_rows()) {
+            set += &format!(", {0} = {0}", dialect.identifier(&column.name));
+        }
+        let key = self.table.primary_key.iter().flat_map(|key| key.columns());
+        let key: Vec<&Column> = key.filter_map(|name| self.table.column(name)).collect();
+        if key.is_empty() {
+            let update = dialect.batch(&table, &set, "1 = 1", &condition, true);
+            return connection.query(&doing, &update).await.map(|_| true);
+        }
+        let names: Vec<_> = key.iter().map(|column| dialect.identifier(&column.name)).collect();
+        let literals: Vec<_> = key.iter().map(|column| dialect.literal(column)).collect();
+        let (order, literals) = (names.join(", "), literals.join(", "));
+
+        let (mut after, mut size, mut done) = ("1 = 1".to_owned(), BATCH, 0);
+        let mut reported = Instant::now();
+        while !progress.interrupted() {
+            let last = format!(
+                "SELECT {order} FROM {table} WHERE {after} ORDER BY {order} LIMIT 1 OFFSET {}",
+                size - 1
+            );
+            let last = connection
+                .query(&doing, &format!("SELECT {literals} FROM ({last}) AS doudou_last"))
+                .await?;
+            let last: Option<Vec<String>> = last
+                .into_iter()
+                .next()
+                .map(|row| row.into_iter().map(Option::unwrap_or_default).collect());
+            let range = match &last {
+                Some(last) => format!("{after} AND {}", dialect.bound(&names, last, false)),
+                None => after.clone(),
+            };
+            let (batch, start) =
+                (dialect.batch(&table, &set, &range, &condition, size == 1), Instant::now());
+            if size == 1 {
+                connection.query(&doing, &batch).await?;
+            } else if connection.attempt(&doing, &batch).await?.is_none() {
+                // A request holds one of the rows.
+                size /= 2;
+                continue;
+            }
+            let Some(last) = last else { return Ok(true) };
+            (after, done) = (dialect.bound(&names, &last, true), done + size);
+            size = BATCH.min(size * 2);
+            if reported.elapsed() >= REPORT {
+                progress.noted(&format!("{doing}: {done} rows are done"));
+                reported = Instant::now();
+            }
+            if dialect.has_one_writer() {
+                // Waiting writers poll for the lock, so they need a gap.
+                tokio::time::sleep(start.elapsed()).await;
+            }
+        }
+        Ok(false)
+    }
+}

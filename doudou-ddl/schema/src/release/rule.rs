@@ -1,0 +1,137 @@
+//! Indexes and constraints, as far as versions must agree on them.
+
+use crate::declared::names::same_name;
+use crate::declared::{Check, Exclusion, ForeignKey, Index, IndexKey, IndexKind, Table};
+
+/// An index or a constraint.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Rule<'a> {
+    Index(&'a Index),
+    Foreign(&'a ForeignKey),
+    Check(&'a Check),
+    Exclusion(&'a Exclusion),
+}
+
+impl<'a> Rule<'a> {
+    pub(super) fn all(table: &'a Table) -> impl Iterator<Item = Self> {
+        (table.keys().map(Self::Index))
+            .chain(table.foreign_keys.iter().map(Self::Foreign))
+            .chain(table.checks.iter().map(Self::Check))
+            .chain(table.exclusions.iter().map(Self::Exclusion))
+    }
+
+    /// Returns a description that leaves out the name and the tuning. Records store it, so it must
+    /// never change.
+    pub(super) fn text(self) -> String {
+        self.text_with(&|column| column.to_owned(), &|table| table.to_owned())
+    }
+
+    /// Returns the [text](Self::text) with other names for the own columns and for parent tables.
+    pub(super) fn text_with(
+        self,
+        column: &dyn Fn(&str) -> String,
+        table: &dyn Fn(&str) -> String,
+    ) -> String {
+        match self {
+            Self::Index(index) => {
+                let kind = match index.kind {
+                    IndexKind::Primary => "primary key",
+                    IndexKind::Unique => "unique index",
+                    IndexKind::Plain => "index",
+                    IndexKind::Fulltext => "full-text index",
+                    IndexKind::Spatial => "spatial index",
+                };
+                let parts = index.parts.iter().map(|part| match &part.key {
+                    IndexKey::Column(name) => column(name),
+                    IndexKey::Expression(sql) => sql.clone(),
+                });
+                let condition = index.condition.iter().map(|sql| format!(" where {sql}"));
+                format!(
+                    "{kind} ({}){}",
+                    Vec::from_iter(parts).join(", "),
+                    String::from_iter(condition)
+                )
+            }
+            Self::Foreign(key) => {
+                let columns: Vec<_> = key.columns.iter().map(|name| column(name)).collect();
+                format!(
+                    "foreign key ({}) to {}",
+                    columns.join(", "),
+                    table(&key.parent.to_string())
+                )
+            }
+            Self::Check(check) => format!("check ({})", check.expression),
+            Self::Exclusion(exclusion) => format!("exclusion ({})", exclusion.definition),
+        }
+    }
+
+    /// Whether it can reject a write.
+    pub(super) fn restricts(self) -> bool {
+        !matches!(self, Self::Index(index) if index.kind > IndexKind::Unique)
+    }
+
+    /// Whether it accepts every row that has `NULL` in one of its columns.
+    pub(super) fn accepts_null(self) -> bool {
+        match self {
+            Self::Index(index) => {
+                !index.nulls_not_distinct && index.columns().count() == index.parts.len()
+            }
+            Self::Foreign(key) => !key.match_full,
+            Self::Check(check) => {
+                let words = ["null", "coalesce", "ifnull", "and", "case"];
+                !words.iter().any(|word| mentions(&check.expression, word))
+            }
+            Self::Exclusion(_) => false,
+        }
+    }
+
+    pub(super) fn uses(self, column: &str) -> bool {
+        match self {
+            Self::Index(index) => {
+                let mut parts = index.parts.iter().map(|part| &part.key);
+                parts.any(|key| match key {
+                    IndexKey::Column(name) => name == column,
+                    IndexKey::Expression(sql) => mentions(sql, column),
+                }) || index.condition.iter().any(|sql| mentions(sql, column))
+            }
+            Self::Foreign(key) => key.columns.iter().any(|name| name == column),
+            Self::Check(check) => mentions(&check.expression, column),
+            Self::Exclusion(exclusion) => mentions(&exclusion.definition, column),
+        }
+    }
+
+    /// Removes it from a copy of its table.
+    pub(super) fn remove_from(self, table: &mut Table) {
+        match self {
+            Self::Index(index) => table.indexes.retain(|it| it != index),
+            Self::Foreign(key) => table.foreign_keys.retain(|it| it != key),
+            Self::Check(check) => table.checks.retain(|it| it != check),
+            Self::Exclusion(exclusion) => table.exclusions.retain(|it| it != exclusion),
+        }
+    }
+}
+
+/// Whether SQL has a name outside its string literals, with or without quotes.
+pub(super) fn mentions(sql: &str, name: &str) -> bool {
+    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+    sql.split('\'').step_by(2).any(|code| match name.chars().all(is_letter) {
+        true => code.split(|letter| !is_letter(letter)).any(|word| same_name(word, name)),
+        false => code.contains(name),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_found_outside_literals() {
+        for sql in ["length(Body)", "t.\"body\" || 'it''s'", "`body`+1"] {
+            assert!(mentions(sql, "body"), "{sql}");
+        }
+        for sql in ["'body'", "somebody", "body_text", "'a''body'"] {
+            assert!(!mentions(sql, "body"), "{sql}");
+        }
+        assert!(mentions("\"full name\" || ''", "full name"));
+    }
+}

@@ -1,0 +1,209 @@
+//! The two tables in which a database remembers versions, links and finished steps.
+
+use std::time::Duration;
+
+use super::link::Link;
+use super::usage::TableUse;
+use super::version::Version;
+use crate::Connection;
+use crate::declared::TableName;
+use crate::declared::names::{STEPS, VERSIONS};
+use crate::dialect::Dialect;
+use crate::plan::Error;
+
+/// The number of versions of a service that are remembered after they are gone.
+const REMEMBERED: usize = 50;
+
+/// The longest time between two heartbeats.
+const BEAT: Duration = Duration::from_mins(1);
+
+/// The `kind` of a link in [`STEPS`].
+const LINK: &str = "link";
+
+/// Returns the time between the heartbeats of a version with this rollback window.
+#[must_use]
+pub fn heartbeat_interval(window: Duration) -> Duration {
+    BEAT.min(window / 3)
+}
+
+/// All that a database remembers.
+#[derive(Debug, Default)]
+pub(super) struct Records {
+    /// Whether versions are recorded.
+    pub(super) has_versions: bool,
+    /// In the order of their first appearance.
+    pub(super) versions: Vec<Version>,
+    /// The running versions whose records are in a later format.
+    pub(super) unreadable: Vec<Version>,
+    pub(super) links: Vec<Link>,
+    /// The names of the finished steps.
+    pub(super) steps: Vec<String>,
+}
+
+async fn exists(connection: &mut Connection, name: &str) -> Result<bool, Error> {
+    connection.exists(&TableName { namespace: None, name: name.to_owned() }).await
+}
+
+pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> {
+    let mut records = Records::default();
+    if exists(connection, VERSIONS).await? {
+        records.has_versions = true;
+        let now = connection.dialect().now();
+        let query = format!(
+            "SELECT id, number, service, name, has_started, {now} - seen_at, needed_until - {now}, \
+             definition FROM {VERSIONS} ORDER BY number"
+        );
+        for row in connection.query("reading the recorded versions", &query).await? {
+            let text = |at: usize| row[at].clone().unwrap_or_default();
+            let number = |at: usize| text(at).parse::<u64>().ok();
+            let tables = serde_json::from_str::<Vec<TableUse>>(&text(7));
+            let list = if tables.is_ok() { &mut records.versions } else { &mut records.unreadable };
+            list.push(Version {
+                id: text(0),
+                position: number(1).unwrap_or_default(),
+                service: text(2),
+                name: text(3),
+                has_started: number(4) == Some(1),
+                absent_for: Duration::from_millis(number(5).unwrap_or_default()),
+                needed_for: number(6).map(Duration::from_millis),
+                tables: tables.into_iter().flatten().map(|it| (it.name.clone(), it)).collect(),
+            });
+        }
+        records.unreadable.retain(|version| version.needed_for.is_some());
+    }
+    if exists(connection, STEPS).await? {
+        let query = format!("SELECT kind, name, state FROM {STEPS} ORDER BY name");
+        for row in connection.query("reading the recorded steps", &query).await? {
+            let [kind, name, state] = [0, 1, 2].map(|at| row[at].as_deref().unwrap_or_default());
+            match kind {
+                LINK => records.links.push(serde_json::from_str(state).map_err(|error| {
+                    Error::Unsupported(format!(
+                        "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
+                         update doudou, or let that version finish it"
+                    ))
+                })?),
+                "done" => records.steps.push(name.to_owned()),
+                _ => {}
+            }
+        }
+    }
+    Ok(records)
+}
+
+/// Creates the table of links and steps, and if `with_versions` is set that of the versions. Fails
+/// unless the account can write to them.
+pub(super) async fn prepare(connection: &mut Connection, with_versions: bool) -> Result<(), Error> {
+    let (text, options) = connection.dialect().storage();
+    let steps = format!(
+        "name varchar(190) NOT NULL PRIMARY KEY, kind varchar(16) NOT NULL, state {text} NOT NULL"
+    );
+    let versions = format!(
+        "id varchar(16) NOT NULL PRIMARY KEY, number bigint NOT NULL, service {text} NOT NULL, \
+         name {text} NOT NULL, has_started integer NOT NULL, seen_at bigint NOT NULL, \
+         needed_until bigint NOT NULL, definition {text} NOT NULL"
+    );
+    for (table, columns) in
+        with_versions.then_some((VERSIONS, versions)).into_iter().chain([(STEPS, steps)])
+    {
+        if !exists(connection, table).await? {
+            let create = format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}");
+            connection.query(&format!("creating the table `{table}`"), &create).await?;
+        }
+        let probe = format!(
+            "UPDATE {table} SET name = name WHERE 1 = 0; DELETE FROM {table} WHERE 1 = 0; \
+             INSERT INTO {table} SELECT * FROM {table} WHERE 1 = 0"
+        );
+        connection.query(&format!("writing to the table `{table}`"), &probe).await?;
+    }
+    Ok(())
+}
+
+async fn write(connection: &mut Connection, sql: String) -> Result<(), Error> {
+    connection.query("recording the progress", &sql).await.map(drop)
+}
+
+/// Records a version as the latest one. With a `window`, it is running already.
+pub(super) async fn add_version(
+    connection: &mut Connection,
+    version: &Version,
+    window: Option<Duration>,
+) -> Result<(), Error> {
+    let dialect = connection.dialect();
+    let texts = [&version.id, &version.service, &version.name, &version.json()];
+    let ([id, service, name, tables], now) = (texts.map(|it| dialect.string(it)), dialect.now());
+    let mut sql = format!(
+        "DELETE FROM {VERSIONS} WHERE id = {id}; \
+         INSERT INTO {VERSIONS} (id, number, service, name, has_started, seen_at, needed_until, definition) \
+         SELECT {id}, coalesce(max(number), 0) + 1, {service}, {name}, 0, {now}, 0, {tables} FROM {VERSIONS}"
+    );
+    sql.extend(window.map(|window| format!("; {}", heartbeat(dialect, &version.id, window))));
+    write(connection, sql).await
+}
+
+/// Returns the statement which records that a version is running.
+pub(super) fn heartbeat(dialect: &dyn Dialect, id: &str, window: Duration) -> String {
+    // A process may end just before its next heartbeat.
+    let (now, time) = (dialect.now(), (window + heartbeat_interval(window)).as_millis());
+    let until = if window.is_zero() { "0".to_owned() } else { format!("{now} + {time}") };
+    format!(
+        "UPDATE {VERSIONS} SET has_started = 1, seen_at = {now}, needed_until = {until} WHERE id = {}",
+        dialect.string(id)
+    )
+}
+
+pub(super) async fn mark_running(
+    connection: &mut Connection,
+    id: &str,
+    window: Duration,
+) -> Result<(), Error> {
+    write(connection, heartbeat(connection.dialect(), id, window)).await
+}
+
+/// Ends the wait for a version, until it is seen again.
+pub(super) async fn mark_gone(connection: &mut Connection, version: &Version) -> Result<(), Error> {
+    let id = connection.dialect().string(&version.id);
+    write(connection, format!("UPDATE {VERSIONS} SET needed_until = 0 WHERE id = {id}")).await
+}
+
+/// Removes the oldest versions of a service that are gone.
+pub(super) async fn forget_oldest(
+    connection: &mut Connection,
+    records: &Records,
+    service: &str,
+) -> Result<(), Error> {
+    let gone =
+        records.versions.iter().rev().filter(|it| it.service == service && it.needed_for.is_none());
+    for version in Vec::from_iter(gone.skip(REMEMBERED)) {
+        let id = connection.dialect().string(&version.id);
+        write(connection, format!("DELETE FROM {VERSIONS} WHERE id = {id}")).await?;
+    }
+    Ok(())
+}
+
+/// Stores a link that has no number yet, under the next free one.
+pub(super) async fn add_link(
+    connection: &mut Connection,
+    link: &mut Link,
+    number: u32,
+) -> Result<(), Error> {
+    link.number = number;
+    let (name, state) = (link.name(), state(connection, link));
+    write(
+        connection,
+        format!("INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{LINK}', {state})"),
+    )
+    .await
+}
+
+pub(super) async fn update_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {
+    let (name, state) = (link.name(), state(connection, link));
+    write(connection, format!("UPDATE {STEPS} SET state = {state} WHERE name = '{name}'")).await
+}
+
+pub(super) async fn remove_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {
+    write(connection, format!("DELETE FROM {STEPS} WHERE name = '{}'", link.name())).await
+}
+
+fn state(connection: &Connection, link: &Link) -> String {
+    connection.dialect().string(&serde_json::to_string(link).unwrap_or_default())
+}

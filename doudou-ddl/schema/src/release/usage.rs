@@ -1,0 +1,121 @@
+//! The tables and columns that a version uses, as its record stores them.
+//!
+//! Every release reads the records of the others, so fields may only be added, with a default. A
+//! record holds no SQL that is ever run.
+
+use serde::{Deserialize, Serialize};
+
+use super::rule::Rule;
+use crate::capacity::Capacity;
+use crate::declared::names::same_name;
+use crate::declared::{Column, DefaultValue, Table, TableName, Type};
+use crate::{Kind, is_required};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct TableUse {
+    /// The name, with its namespace.
+    pub(super) name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) renamed_from: Option<String>,
+    pub(super) columns: Vec<ColumnUse>,
+    /// The [texts](Rule::text) of its indexes and constraints.
+    pub(super) rules: Vec<String>,
+    /// A hash of the defaults and comments, which no other version must know in detail.
+    pub(super) details: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ColumnUse {
+    pub(super) name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) renamed_from: Option<String>,
+    pub(super) holds: Capacity,
+    pub(super) inserts: Inserts,
+    pub(super) is_nullable: bool,
+    /// Whether the field can read the column's [`zero`].
+    pub(super) reads_zero: bool,
+}
+
+/// The part that a column has in a version's inserts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Inserts {
+    /// They set it, or leave it `NULL`.
+    Set,
+    /// They may leave it to its default or its counter.
+    MayOmit,
+    /// The database computes it.
+    Never,
+}
+
+impl Inserts {
+    pub(super) fn of(column: &Column) -> Self {
+        if column.generated.is_some() {
+            Self::Never
+        } else if is_required(&Column { nullable: false, ..column.clone() }) {
+            Self::Set
+        } else {
+            Self::MayOmit
+        }
+    }
+}
+
+impl TableUse {
+    pub(super) fn of(kind: Kind, table: &Table) -> Self {
+        let column = |column: &Column| {
+            let holds = kind.capacity(table, column);
+            ColumnUse {
+                name: column.name.clone(),
+                renamed_from: column.renamed_from.clone(),
+                reads_zero: zero(column, &holds).is_some(),
+                holds,
+                inserts: Inserts::of(column),
+                is_nullable: column.nullable,
+            }
+        };
+        let details = table.columns.iter().flat_map(|column| {
+            let default = match &column.default {
+                Some(DefaultValue::Sql(text) | DefaultValue::Number(text)) => text,
+                Some(DefaultValue::Bool(true)) => "true",
+                Some(DefaultValue::Bool(false)) | None => "",
+            };
+            let generated = column.generated.as_ref().map(|it| &*it.expression);
+            let texts = [generated, column.on_update.as_deref(), column.collation.as_deref()];
+            texts.map(Option::unwrap_or_default).into_iter().chain([default, &column.comment])
+        });
+        Self {
+            name: table.full_name().to_string(),
+            renamed_from: former_name(table).map(|name| name.to_string()),
+            columns: table.columns.iter().map(column).collect(),
+            rules: Rule::all(table).map(|rule| rule.text()).collect(),
+            details: crate::declared::names::hash(details.chain([&*table.comment])),
+        }
+    }
+
+    pub(super) fn column(&self, name: &str) -> Option<&ColumnUse> {
+        let columns = || self.columns.iter();
+        columns()
+            .find(|it| it.name == name)
+            .or_else(|| columns().find(|it| same_name(&it.name, name)))
+    }
+}
+
+/// Returns the name that `rename_from` gives a table.
+pub(super) fn former_name(table: &Table) -> Option<TableName> {
+    Some(TableName { namespace: table.namespace.clone(), name: table.renamed_from.clone()? })
+}
+
+/// Returns the default that stands in for a value which a version doesn't write, if the type has one.
+pub(super) fn zero(column: &Column, holds: &Capacity) -> Option<DefaultValue> {
+    use Type::{BigDecimal, Bool, Bytes, Decimal, Double, Enum, Float, Int, Text};
+    Some(match (&column.ty, holds) {
+        (Bool, _) => DefaultValue::Bool(false),
+        (Int { .. } | Float | Double | Decimal | BigDecimal, _) => DefaultValue::Number("0".into()),
+        (Text | Enum { .. }, Capacity::Labels(labels)) => {
+            let first = labels.first().filter(|label| !label.contains('\\'))?;
+            DefaultValue::Sql(format!("'{}'", first.replace('\'', "''")))
+        }
+        (Text, Capacity::Text(_)) | (Bytes, Capacity::Sized(..)) => DefaultValue::Sql("''".into()),
+        _ => return None,
+    })
+}

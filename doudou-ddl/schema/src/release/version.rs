@@ -1,0 +1,100 @@
+//! A version of a program, as the database remembers it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::usage::{TableUse, former_name};
+use crate::Kind;
+use crate::declared::Table;
+
+/// Ends the name of a version that runs in development.
+pub const DEVELOPMENT: &str = " in development";
+
+/// A version of a program, with the tables that it uses.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Version {
+    /// The name of the program. It is empty for a run of the command.
+    pub service: String,
+    /// The name of the version.
+    pub name: String,
+    /// A hash of the names and the tables. Versions with one name and other tables differ in it.
+    pub id: String,
+    /// The time since it was last seen.
+    pub absent_for: Duration,
+    /// The time for which the tables are still kept fit for it, unless it is seen again.
+    pub needed_for: Option<Duration>,
+    /// Whether it has ever completed its start.
+    pub(super) has_started: bool,
+    /// Counts up in the order in which versions first appeared.
+    pub(super) position: u64,
+    pub(super) tables: BTreeMap<String, TableUse>,
+}
+
+impl Version {
+    /// Creates a version that is running.
+    #[must_use]
+    pub fn new(service: &str, name: &str, kind: Kind, tables: &[Table], window: Duration) -> Self {
+        let tables = tables.iter().map(|table| TableUse::of(kind, table));
+        let mut version = Self {
+            service: service.to_owned(),
+            name: name.to_owned(),
+            id: String::new(),
+            absent_for: Duration::ZERO,
+            needed_for: Some(window),
+            has_started: true,
+            position: u64::MAX,
+            tables: tables.map(|table| (table.name.clone(), table)).collect(),
+        };
+        version.id = fingerprint(&[service, name, &version.json()]);
+        version
+    }
+
+    /// Returns the name by which messages know it: `shop 1.2.0 (3f2a9c)`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        match &*self.service {
+            "" => self.name.clone(),
+            service => format!("{service} {} ({:.6})", self.name, self.id),
+        }
+    }
+
+    /// Whether it ran in development, where no version is waited for.
+    pub(super) fn is_development(&self) -> bool {
+        self.name.ends_with(DEVELOPMENT)
+    }
+
+    pub(super) fn json(&self) -> String {
+        serde_json::to_string(&Vec::from_iter(self.tables.values())).unwrap_or_default()
+    }
+
+    /// Returns its use of a table, under the present, the former or a later name.
+    pub(super) fn table(&self, table: &Table) -> Option<&TableUse> {
+        let name = table.full_name().to_string();
+        (self.tables.get(&name))
+            .or_else(|| self.tables.get(&former_name(table)?.to_string()))
+            .or_else(|| self.tables.values().find(|it| it.renamed_from.as_ref() == Some(&name)))
+    }
+
+    /// Whether it is a later release than `other`: by their numbers if these differ, and otherwise
+    /// by their first appearance.
+    pub(super) fn follows(&self, other: &Self) -> bool {
+        let numbers = |name: &str| -> Option<Vec<u64>> {
+            let name = name.trim_start_matches('v');
+            name.contains('.').then(|| name.split('.').map(|it| it.parse().ok()).collect())?
+        };
+        match numbers(&self.name).zip(numbers(&other.name)) {
+            Some((own, others)) if own != others => own > others,
+            _ => self.position > other.position,
+        }
+    }
+}
+
+/// Returns the 64-bit FNV-1a hash of the parts, in hexadecimal digits.
+pub(super) fn fingerprint(parts: &[&str]) -> String {
+    let bytes = parts.iter().flat_map(|part| part.bytes().chain([0]));
+    let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    });
+    format!("{hash:016x}")
+}

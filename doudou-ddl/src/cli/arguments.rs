@@ -221,7 +221,7 @@ pub(crate) struct Sync {
         long,
         conflicts_with_all = [
             "yes", "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
-            "wait", "lock_wait_timeout",
+            "wait", "lock_wait_timeout", "ignore_versions",
         ],
     )]
     pub(crate) reverse: bool,
@@ -260,6 +260,9 @@ pub(crate) struct Compare {
     /// Leave the order of columns as it is.
     #[arg(long)]
     pub(crate) ignore_order: bool,
+    /// Don't wait for the versions that are recorded in the database. They may fail afterwards.
+    #[arg(long)]
+    pub(crate) ignore_versions: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::time::Duration;
 
 use doudou_ddl::Parsed;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::fills;
-use doudou_schema::plan::{Allow, Error, Options, Plan};
+use doudou_schema::plan::{Allow, Error, Options};
+use doudou_schema::release::{Pass, Release, Role, Version};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{document, domain, output, script, text};
+use super::{document, domain, output, pending, script, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
@@ -20,8 +22,8 @@ pub(crate) struct Compared<'a> {
     /// The database's address for display, without the password.
     pub(crate) database: String,
     pub(crate) connection: &'a mut Connection,
-    pub(crate) options: Options,
-    pub(crate) plan: Plan,
+    pub(crate) release: Release,
+    pub(crate) pass: Pass,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -33,9 +35,23 @@ impl Compared<'_> {
     }
 
     /// Formats the plan under its heading, without the summary.
-    pub(crate) fn text(&self, allowed: &[Allow]) -> String {
-        let plan = text::plan(&self.plan, allowed, &|statement| self.connection.cost(statement));
-        format!("{}\n\n{plan}", self.heading())
+    pub(crate) fn text(&self) -> String {
+        let Pass { plan, allow, survey, .. } = &self.pass;
+        let plan = text::plan(plan, allow, &|statement| self.connection.cost(statement));
+        format!("{}\n\n{plan}{}", self.heading(), pending::text(survey))
+    }
+
+    /// Returns the report for a sync that has nothing to run, or `None` if it has.
+    pub(crate) fn nothing_to_do(&self) -> Option<String> {
+        let (kept, pending) =
+            (text::kept(&self.pass.plan.kept), pending::remaining(&self.pass.survey));
+        let summary = match self.declared.declared.len() {
+            _ if !pending.is_empty() => "nothing to do now".to_owned(),
+            1 => "nothing to do: the table matches its struct".to_owned(),
+            tables => format!("nothing to do: {tables} tables match their structs"),
+        };
+        (self.pass.is_empty() && !self.pass.is_refused())
+            .then(|| format!("{kept}{pending}{summary}\n"))
     }
 }
 
@@ -43,7 +59,7 @@ impl Compared<'_> {
 pub(crate) async fn compare(
     session: &Session<'_>,
     compare: &Compare,
-    waits: Waits,
+    (waits, allowed): (Waits, &[Allow]),
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
     // The structs come first, so that invalid ones create no database file.
@@ -53,17 +69,21 @@ pub(crate) async fn compare(
     options.prefix.clone_from(&session.prefix);
     options.ignore_order = compare.ignore_order;
     options.prune = compare.prune;
+    let version =
+        Version::new("", "doudou-ddl sync", target.kind(), &declared.declared, Duration::ZERO);
+    let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
+    release.ignores_versions = compare.ignore_versions;
     let work = async |connection: &mut Connection| {
-        let planned = connection.plan(&declared.declared, &options).await;
+        let planned = release.plan(connection, allowed).await;
         let warnings = connection.take_warnings();
         output::warn(warnings.clone());
-        let plan = planned.map_err(|error| failure(&error, &declared.places))?;
-        let fills = fills(&plan, &declared.declared).into_iter();
+        let pass = planned.map_err(|error| failure(&error, &declared.places))?;
+        let fills = fills(&pass.plan, &declared.declared).into_iter();
         output::warn(
             fills.filter(|it| it.may_be_unreadable(target.kind())).map(|it| it.to_string()),
         );
         let database = target.to_string();
-        then(Compared { declared, database, connection, options, plan, warnings }).await
+        then(Compared { declared, database, connection, release, pass, warnings }).await
     };
     session.connected(waits, work).await
 }
@@ -102,7 +122,7 @@ pub(crate) async fn show(
     arguments: &arguments::Plan,
 ) -> Result<Outcome, Failure> {
     let write = async |compared: Compared<'_>| write_plan(session, arguments, &compared);
-    compare(session, &arguments.compare, Waits::default(), write).await
+    compare(session, &arguments.compare, (Waits::default(), &[]), write).await
 }
 
 /// Writes the plan to `--out`, or else to standard output.
@@ -111,17 +131,19 @@ fn write_plan(
     arguments: &arguments::Plan,
     compared: &Compared<'_>,
 ) -> Result<Outcome, Failure> {
-    let Compared { connection, database, plan, .. } = compared;
+    let Compared { connection, database, pass, .. } = compared;
+    let plan = &pass.plan;
     let shown = match arguments.format {
-        PlanFormat::Text => format!("{}{}\n", compared.text(&[]), text::summary(plan)),
+        PlanFormat::Text => format!("{}{}\n", compared.text(), text::summary(plan)),
         PlanFormat::Sql => {
             let statements =
                 connection.script(plan, &|it| script::statement(it, connection.cost(it)));
-            format!("-- {}\n{}{statements}", compared.heading(), script::head(plan))
+            let body = script::body(&pass.survey, statements);
+            format!("-- {}\n{}{body}", compared.heading(), script::head(plan))
         }
         PlanFormat::Json => {
             let costs = plan.statements.iter().filter_map(|it| connection.cost(it)).collect();
-            document::plan(plan, costs, database, connection.server()).map_err(|error| {
+            document::plan(pass, costs, database, connection.server()).map_err(|error| {
                 Failure::new(format!("the plan can't be serialised as JSON: {error}"))
             })?
         }
@@ -145,28 +167,20 @@ fn write_plan(
 
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
     let report = async |compared: Compared<'_>| report_drift(session, &compared);
-    compare(session, side, Waits::default(), report).await
+    compare(session, side, (Waits::default(), &[]), report).await
 }
 
 fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {
-    let Compared { declared, plan, .. } = compared;
-    if plan.is_empty() {
+    let plan = &compared.pass.plan;
+    if let Some(text) = compared.nothing_to_do() {
         if !session.common.quiet {
-            output::print(&format!("{}{}\n", text::kept(&plan.kept), nothing_to_do(declared)))?;
+            output::print(&text)?;
         }
         return Ok(Outcome::Done);
     }
     if !session.common.quiet {
-        output::print(&compared.text(&[]))?;
+        output::print(&compared.text())?;
         output::print(&format!("drift: {}\n", text::summary(plan)))?;
     }
     Ok(Outcome::Drift)
-}
-
-/// Returns the message for an empty plan.
-pub(crate) fn nothing_to_do(declared: &Parsed) -> String {
-    match declared.declared.len() {
-        1 => "nothing to do: the table matches its struct".to_owned(),
-        tables => format!("nothing to do: {tables} tables match their structs"),
-    }
 }

@@ -1,9 +1,12 @@
 //! JSON output of plans and schemas.
 
-use doudou_ddl::{Kept, Plan, Schema};
+use doudou_ddl::{Kept, Schema};
 use doudou_schema::connection::Server;
 use doudou_schema::plan::Cost;
+use doudou_schema::release::Pass;
 use serde::Serialize;
+
+use super::pending::{self, Pending};
 
 /// The format version. Incremented on incompatible changes.
 const VERSION: u32 = 1;
@@ -21,13 +24,18 @@ struct Document<'a, T> {
     /// One for each statement of a plan, if the database reports them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     costs: Vec<Cost>,
+    /// The work that follows the statements of a plan.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    work: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<Pending<'a>>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     inexpressible: &'a [Kept],
 }
 
 /// Serialises the plan for `database`.
 pub(crate) fn plan(
-    plan: &Plan,
+    Pass { plan, survey, .. }: &Pass,
     costs: Vec<Cost>,
     database: &str,
     server: Option<Server>,
@@ -38,6 +46,8 @@ pub(crate) fn plan(
         server,
         content: plan,
         costs,
+        work: survey.work(),
+        pending: pending::list(survey),
         inexpressible: &[],
     })
 }
@@ -54,6 +64,8 @@ pub(crate) fn schema(
         server,
         content: schema,
         costs: Vec::new(),
+        work: Vec::new(),
+        pending: Vec::new(),
         inexpressible,
     })
 }

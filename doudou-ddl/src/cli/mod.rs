@@ -10,6 +10,7 @@ mod inspect;
 mod manual;
 mod outcome;
 mod output;
+mod pending;
 mod progress;
 mod reverse;
 mod script;

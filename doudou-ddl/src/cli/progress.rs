@@ -131,6 +131,13 @@ impl Progress for Watch {
         tell(&format!("{} {DIM}{:.2} s{DIM:#}", self.line(number, statement), took.as_secs_f64()));
     }
 
+    fn noted(&mut self, text: &str) {
+        self.interrupt.running.store(true, Ordering::Relaxed);
+        if !self.quiet {
+            tell(&tame(text));
+        }
+    }
+
     fn interrupted(&self) -> bool {
         self.interrupt.asked.load(Ordering::Relaxed)
     }

@@ -3,8 +3,9 @@
 use std::fmt::Write as _;
 
 use doudou_schema::plan::{Cost, Plan, Statement};
+use doudou_schema::release::Survey;
 
-use super::text;
+use super::{pending, text};
 
 /// Formats the summary and the kept differences as comments.
 pub(crate) fn head(plan: &Plan) -> String {
@@ -12,6 +13,25 @@ pub(crate) fn head(plan: &Plan) -> String {
     for kept in &plan.kept {
         comment(&mut script, &format!("kept: {}: {}", kept.table, kept.reason));
     }
+    script
+}
+
+/// Puts the work and the changes that a script lacks before its statements.
+pub(crate) fn body(survey: &Survey, statements: String) -> String {
+    let mut script = String::new();
+    pending::text(survey)
+        .lines()
+        .filter(|it| !it.is_empty())
+        .for_each(|it| comment(&mut script, it));
+    if survey.has_only_statements() {
+        return script + &statements;
+    }
+    // Without that work, a renamed column would stay empty and count as done.
+    comment(
+        &mut script,
+        "For review only: the statements need the work above. Run `doudou-ddl sync`.",
+    );
+    statements.lines().for_each(|line| comment(&mut script, line));
     script
 }
 

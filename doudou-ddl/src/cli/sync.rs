@@ -4,22 +4,23 @@ use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use doudou_schema::connection::Waits;
+use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::plan::{ApplyOptions, Error, Plan, RefusedChange, Report, Statement};
+use doudou_schema::release::{Pass, Release, Verdict};
 
 use super::arguments::Sync;
-use super::compare::{Compared, compare, failure, nothing_to_do};
+use super::compare::{Compared, compare, failure};
 use super::outcome::{Failure, Outcome};
 use super::output::{self, RED, tell};
 use super::progress::{Interrupt, Watch};
 use super::session::Session;
-use super::text;
 use super::wrap::wrap;
+use super::{pending, text};
 
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let seconds = |seconds: Option<u32>| seconds.map(|it| Duration::from_secs(it.into()));
     let waits = Waits { run: seconds(arguments.wait), table: seconds(arguments.lock_wait_timeout) };
-    let run = async |compared: Compared<'_>| {
+    let work = async |compared: Compared<'_>| {
         let confirmed = match review(session, arguments, &compared)? {
             Continue(confirmed) => confirmed,
             Break(outcome) => return Ok(outcome),
@@ -33,7 +34,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         };
         apply(compared, &options, !arguments.no_advisory_lock, session.common.quiet).await
     };
-    compare(session, &arguments.compare, waits, run).await
+    compare(session, &arguments.compare, (waits, &arguments.allowed()), work).await
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
@@ -42,22 +43,20 @@ fn review(
     arguments: &Sync,
     compared: &Compared<'_>,
 ) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
-    let (allow, quiet) = (arguments.allowed(), session.common.quiet);
-    if compared.plan.is_empty() {
+    let (pass, quiet) = (&compared.pass, session.common.quiet);
+    if let Some(text) = compared.nothing_to_do() {
         if !quiet {
-            let kept = text::kept(&compared.plan.kept);
-            output::print(&format!("{kept}{}\n", nothing_to_do(&compared.declared)))?;
+            output::print(&text)?;
         }
         return Ok(Break(Outcome::Done));
     }
     let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
-    let shown = format!("{}{}\n", compared.text(&allow), text::summary(&compared.plan));
+    let shown = format!("{}{}\n", compared.text(), text::summary(&pass.plan));
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }
-    let refusals = text::refusals(&compared.plan, &allow);
-    if !refusals.is_empty() {
-        return Ok(Break(refused(&refusals)));
+    if pass.is_refused() {
+        return Ok(Break(refused(&refusals(pass))));
     }
     if arguments.dry_run {
         return Ok(Break(Outcome::Done));
@@ -71,7 +70,11 @@ fn review(
         tell("nothing was changed");
         return Ok(Break(Outcome::Refused));
     }
-    Ok(Continue(asks.then(|| compared.plan.clone())))
+    Ok(Continue(asks.then(|| pass.plan.clone())))
+}
+
+fn refusals(pass: &Pass) -> Vec<String> {
+    [pending::refusals(&pass.survey), text::refusals(&pass.plan, &pass.allow)].concat()
 }
 
 fn refused(refusals: &[String]) -> Outcome {
@@ -79,38 +82,71 @@ fn refused(refusals: &[String]) -> Outcome {
     Outcome::Refused
 }
 
+/// Runs the sync. Returns its report, and the pass that remains.
+async fn run(
+    connection: &mut Connection,
+    (release, mut pass): (&mut Release, Pass),
+    options: &ApplyOptions,
+    lock: bool,
+    watch: &mut Watch,
+) -> Result<(Report, Pass), Error> {
+    let mut guard = None;
+    if lock && (pass.survey.has_records() || !pass.survey.has_only_statements()) {
+        // Versions may have started since the plan was shown.
+        guard = Some(connection.lock(options.wait).await?);
+        pass = release.plan(connection, &options.allow).await?;
+    }
+    if !pass.is_refused() {
+        release.record(connection, &pass.survey).await?;
+    }
+    release.run(connection, pass, options, lock && guard.is_none(), watch).await
+}
+
 async fn apply(
-    mut compared: Compared<'_>,
+    compared: Compared<'_>,
     options: &ApplyOptions,
     lock: bool,
     quiet: bool,
 ) -> Result<Outcome, Failure> {
     let mut watch = Watch::new(Interrupt::listen(), quiet);
-    let Compared { connection, declared, options: diff, .. } = &mut compared;
-    let applied = match lock {
-        true => connection.apply(&declared.declared, diff, options, &mut watch).await,
-        false => connection.apply_without_lock(&declared.declared, diff, options, &mut watch).await,
-    };
+    let Compared { connection, declared, mut release, pass, warnings: shown, .. } = compared;
+    let has_work = !pass.survey.has_only_statements();
+    let applied = run(connection, (&mut release, pass), options, lock, &mut watch).await;
     drop(watch);
-    let warnings = compared.connection.take_warnings().into_iter();
-    output::warn(warnings.filter(|warning| !compared.warnings.contains(warning)));
+    let warnings = connection.take_warnings().into_iter();
+    output::warn(warnings.filter(|warning| !shown.contains(warning)));
     match applied {
-        Ok(report) => Ok(print_report(&report, quiet)),
+        Ok((report, rest)) => {
+            let outcome = print_report(&report, quiet || has_work && report.done.is_empty());
+            Ok(if outcome == Outcome::Done { print_rest(&rest) } else { outcome })
+        }
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
         Err(Error::Graver(changes)) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
             Ok(refused(&lines(&changes)))
         }
-        Err(error @ Error::Conflicts(_)) => {
-            let failure = failure(&error, &compared.declared.places);
+        Err(error @ Error::Conflicts(_)) if !has_work => {
+            let failure = failure(&error, &declared.places);
             Err(Failure::new(format!("{failure}\nnothing was changed")))
         }
-        Err(error) => Err(failure(&error, &compared.declared.places)),
+        Err(error) => Err(failure(&error, &declared.places)),
     }
 }
 
 fn lines(changes: &[RefusedChange]) -> Vec<String> {
     changes.iter().map(text::refusal).collect()
+}
+
+/// Prints the changes that turned out to need a person after the first pass.
+fn print_rest(rest: &Pass) -> Outcome {
+    let left = rest.survey.differences().iter().filter(|it| matches!(it.verdict, Verdict::Left(_)));
+    let lines: Vec<_> =
+        left.map(|it| output::tame(&it.to_string())).chain(refusals(rest)).collect();
+    if lines.is_empty() {
+        return Outcome::Done;
+    }
+    tell(&format!("{RED}not done{RED:#}:\n  {}", lines.join("\n  ")));
+    Outcome::Refused
 }
 
 /// Prints the result of a run.

@@ -4,4 +4,6 @@ fn main() {
     doudou_ddl::compile("domain");
     doudou_ddl::compile("native");
     doudou_ddl::compile("notes");
+    doudou_ddl::compile("releases/before");
+    doudou_ddl::compile("releases/after");
 }

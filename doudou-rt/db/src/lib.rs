@@ -19,7 +19,7 @@ mod table;
 mod value;
 
 pub use backend::Backend;
-pub use db::{Db, Page, Slice, Transaction};
+pub use db::{Db, Page, Release, Slice, Transaction};
 pub use doudou_macros::Value;
 pub use error::{BoxError, Error, Index, Result};
 #[doc(hidden)]
@@ -64,8 +64,9 @@ macro_rules! include_tables {
 /// Lets generated code name this crate, whether it is a direct dependency or not.
 #[doc(hidden)]
 pub mod __private {
-    pub use doudou_schema::declared;
+    pub use doudou_schema::{declared, release};
 
+    pub use crate::db::surveys;
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
 }

@@ -2,13 +2,18 @@
 
 use std::fmt;
 use std::num::NonZeroU32;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
 pub(crate) use doudou_schema::target::Target;
 use doudou_schema::target::Variable;
+use doudou_text::parse_duration;
 
 use crate::error::{Error, Result};
+
+/// The limits of [`Options::rollback_window`].
+const WINDOWS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24 * 365);
 
 /// The action of `Db::sync` when the tables differ from the structs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,7 +21,7 @@ use crate::error::{Error, Result};
 pub enum SyncMode {
     /// Changes the tables, unless that could lose data.
     Apply,
-    /// Fails, and names the command that changes them.
+    /// Changes nothing. Fails if the structs cannot work with the tables, and names the command to run.
     Check,
     /// Does not compare the tables with the structs.
     Off,
@@ -65,6 +70,13 @@ pub struct Options {
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
     pub sync: SyncMode,
+    /// `DB_ROLLBACK_WINDOW`: the time for which the tables stay fit for this version after it was
+    /// last seen, if it was started by [`Db::release`](crate::Db::release). Default: 24 hours. It is
+    /// kept between 1 second and 365 days.
+    pub rollback_window: Duration,
+    /// Whether the tables follow the structs at once, as the checked-out branch has them. Default: in
+    /// development.
+    pub is_development: bool,
     /// Whether to warn of filters that no index serves. Default: in development.
     pub warn_unindexed: bool,
 }
@@ -87,6 +99,8 @@ impl Options {
             timeout: None,
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
+            rollback_window: Duration::from_hours(24),
+            is_development: development,
             warn_unindexed: development,
         }
     }
@@ -135,8 +149,20 @@ impl Options {
                     )));
                 }
             },
+            rollback_window: get("DB_ROLLBACK_WINDOW").map_or(Ok(base.rollback_window), |text| {
+                parse_duration(text.trim()).filter(|time| WINDOWS.contains(time)).ok_or_else(|| {
+                    Error::Config(format!(
+                        "DB_ROLLBACK_WINDOW is `{text}`; expected a time from 1s to 8760h, such as 30m or 72h"
+                    ))
+                })
+            })?,
             ..base
         })
+    }
+
+    /// Returns the rollback window, within its limits.
+    pub(crate) fn window(&self) -> Duration {
+        self.rollback_window.clamp(*WINDOWS.start(), *WINDOWS.end())
     }
 }
 

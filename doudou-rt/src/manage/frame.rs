@@ -9,12 +9,14 @@ use super::with_headers;
 use crate::{Description, Response};
 
 /// Relative path and title of each navigation entry.
-const PAGES: [(&str, &str); 5] = [
+const PAGES: &[(&str, &str)] = &[
     ("./", "Overview"),
     ("doc", "Documentation"),
     ("routes", "Routes"),
     ("config", "Configuration"),
     ("registry", "Registry"),
+    #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+    ("tables", "Tables"),
 ];
 
 const STYLE: &str = include_str!("style.css");
@@ -60,7 +62,7 @@ impl Frame {
         let name = Html::text(&self.name);
         let title = title(path);
         let mut links = String::new();
-        for (place, title) in PAGES {
+        for &(place, title) in PAGES {
             let current = if place == path { " aria-current=\"page\"" } else { "" };
             let _ = write!(links, "<a href=\"{place}\"{current}>{title}</a>");
         }

@@ -16,6 +16,8 @@ mod overview;
 mod routes;
 mod settings;
 mod swagger;
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+mod tables;
 mod times;
 
 use std::net::{IpAddr, SocketAddr};
@@ -59,6 +61,8 @@ const ROUTES: &[Route] = &[
     Route::new("GetRoutes", "GET", "/go-doudou/routes"),
     Route::new("GetConfig", "GET", "/go-doudou/config"),
     Route::new("GetRegistry", "GET", "/go-doudou/registry"),
+    #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+    Route::new("GetTables", "GET", "/go-doudou/tables"),
     Route::new("Prometheus", "GET", "/go-doudou/prometheus"),
     Route::new("GetLive", "GET", "/go-doudou/health/live"),
     Route::new("GetReady", "GET", "/go-doudou/health/ready"),
@@ -212,9 +216,6 @@ impl Manage {
     /// Serves a page as HTML or JSON, depending on `Accept` or a `.json` suffix.
     async fn html_or_json(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
         let name = place.strip_suffix(".json").unwrap_or(place);
-        if !matches!(name, "routes" | "config" | "registry") {
-            return None;
-        }
         let as_json = name != place || accept::prefers_json(headers);
         let mut response = match (name, as_json) {
             ("routes", true) => json_response(&routes::json(&self.services, &self.root)),
@@ -223,7 +224,13 @@ impl Manage {
             }
             ("config", true) => json_response(&settings::json(&self.settings)),
             ("config", false) => self.page(name, CONFIG_INTRO, &settings::html(&self.settings)),
-            (_, as_json) => match &self.cluster {
+            #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+            ("tables", true) => json_response(&tables::Tables::read().await.json()),
+            #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+            ("tables", false) => {
+                self.page(name, tables::INTRO, &tables::Tables::read().await.html())
+            }
+            ("registry", as_json) => match &self.cluster {
                 Some(cluster) if as_json => cluster.json(),
                 Some(cluster) => cluster.page(&self.frame),
                 None => {
@@ -235,6 +242,7 @@ impl Manage {
                     }
                 }
             },
+            _ => return None,
         };
         if name == place {
             response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));

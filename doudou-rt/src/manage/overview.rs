@@ -21,6 +21,12 @@ pub(super) fn html(
         row(&["routes", "routes.json"], "Routes", "methods, paths, security and roles"),
         row(&["config", "config.json"], "Configuration", "each variable's value and source"),
         row(&["registry", "registry.json"], "Registry", registry),
+        #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+        row(
+            &["tables", "tables.json"],
+            "Tables",
+            "the versions that use the database, and pending changes",
+        ),
     ];
     let description = "the document as JSON or YAML";
     match documents {

@@ -20,15 +20,15 @@ pub(super) fn html(settings: &[Setting]) -> Html {
             },
             Html::badge(class, setting.origin.name()),
             Html::code(variable.default),
-            meaning(variable.doc),
+            with_code(variable.doc),
         ]
     });
     let script = Html::fixed("<script src=\"config/filter.js\"></script>\n");
     Html::words([Html::fixed(filter::FIELD), Html::table(columns, rows), script])
 }
 
-/// Renders a description, turning backquoted parts into `<code>`.
-fn meaning(doc: &str) -> Html {
+/// Renders a text, turning backquoted parts into `<code>`.
+pub(super) fn with_code(doc: &str) -> Html {
     let mut html = Html::default();
     for (index, part) in doc.split('`').enumerate() {
         html.push(&if index % 2 == 0 { Html::text(part) } else { Html::code(part) });

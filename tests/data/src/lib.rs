@@ -29,6 +29,8 @@ pub mod domain;
 #[allow(missing_docs)]
 pub mod native;
 pub mod notes;
+#[allow(missing_docs)]
+pub mod releases;
 
 doudou_db::include_tables!(pub mod dao, "domain");
 doudou_db::include_tables!(pub mod native_dao, "native");

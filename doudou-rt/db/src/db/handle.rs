@@ -2,10 +2,11 @@
 
 use std::fmt;
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use super::lease::{Lease, Slot};
+use super::running::Started;
 use super::session::Session;
 use crate::backend::{self, Backend};
 use crate::driver::Pool;
@@ -34,6 +35,8 @@ pub(super) struct Shared {
     pub(super) pool: Arc<Pool>,
     pub(super) options: Options,
     pub(super) uses_returning: bool,
+    /// The versions that stay recorded until the pool is closed.
+    pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
     pub(super) cleanup: OnceLock<Box<dyn Send + Sync>>,
 }
@@ -59,7 +62,8 @@ impl Db {
 
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
-        let shared = Shared { pool, options, uses_returning: true, cleanup: OnceLock::new() };
+        let (started, cleanup) = Default::default();
+        let shared = Shared { pool, options, uses_returning: true, started, cleanup };
         Self { pinned: None, shared: Arc::new(shared) }
     }
 
@@ -115,6 +119,7 @@ impl Db {
 
     /// Closes the pool, after waiting for the connections that are in use.
     pub async fn close(&self) {
+        self.shared.started.lock().unwrap_or_else(PoisonError::into_inner).clear();
         self.shared.pool.close().await;
     }
 

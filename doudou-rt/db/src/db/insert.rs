@@ -30,6 +30,18 @@ pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
     });
 }
 
+/// Sets the columns of a new row whose defaults the database may lack.
+fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Column]) {
+    for &at in shape.lost_defaults() {
+        match &columns[at].default {
+            _ if row.get(at).is_some() => {}
+            Some(Initial::Literal(text)) => row.set(at, Change::To(Bound::Text(text.clone()))),
+            _ if shape.columns()[at].defaults_to_now() => row.set(at, Change::Now),
+            _ => {}
+        }
+    }
+}
+
 impl Db {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     pub async fn insert<I: IntoInsert>(&self, row: I) -> Result<I::Table> {
@@ -55,6 +67,9 @@ impl Db {
         let layout = session.builder.layout(shape);
         for row in &mut rows {
             omit_computed(row, &layout.columns);
+        }
+        if !shape.lost_defaults().is_empty() {
+            rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
         }
         let batches = batches(&mut rows, &session.builder.can);
         let inserted = session.insert_batches(shape, batches).await;
@@ -147,6 +162,7 @@ impl Session<'_> {
         let (table, layout) = (shape.name(), self.builder.layout(shape));
         let Layout { columns, forms, .. } = &*layout;
         omit_computed(&mut row, columns);
+        add_lost_defaults(&mut row, shape, columns);
         let returning = self.builder.can.insert_returns && self.shared.uses_returning;
         let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
         if !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known)) {

@@ -105,7 +105,7 @@ impl Db {
         Box::pin(batches.try_flatten())
     }
 
-    async fn slice<T: Keyed>(
+    pub(super) async fn slice<T: Keyed>(
         &self,
         operation: &'static str,
         select: Select,

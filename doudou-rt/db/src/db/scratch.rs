@@ -33,7 +33,8 @@ impl Db {
     /// The database or file that the URL names is not touched.
     pub async fn test_on(url: &str, tables: Tables) -> Self {
         let create = async {
-            let mut options = Options { sync: SyncMode::Apply, ..Options::new(url)? };
+            let mut options =
+                Options { sync: SyncMode::Apply, is_development: true, ..Options::new(url)? };
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+use doudou_schema::declared::names::index_name;
+use doudou_schema::declared::{self, IndexKind};
 use sqlx::error::DatabaseError;
 
 use super::link::{Damage, Failure};
@@ -35,13 +37,21 @@ pub(crate) fn lost(cause: impl std::fmt::Display) -> Error {
 
 pub(crate) fn missing(message: &str) -> Error {
     Error::Schema(format!(
-        "{message}; `doudou-ddl plan` shows how the tables differ from the structs"
+        "{message}; `doudou ddl plan` shows how the tables differ from the structs"
     ))
 }
 
 /// Returns the error for the index `name`. `table` is used only if the shape is unknown.
 pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) -> Error {
-    let declared = shape.and_then(|shape| shape.index(name));
+    let declared = shape.and_then(|shape| {
+        // While a column has two names, the index on the old one may fire.
+        let was_named = |index: &&declared::Index| {
+            let former = || shape.former_columns(index);
+            index.kind == IndexKind::Unique
+                && (index_name(former()) == name || former().eq(name.split(',')))
+        };
+        shape.index(name).or_else(|| shape.indexes().find(was_named))
+    });
     Error::Duplicate(Index {
         table: shape.map_or_else(|| intern(table), Shape::name),
         name: declared.map_or_else(|| intern(name), |index| &index.name),

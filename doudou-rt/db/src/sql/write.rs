@@ -13,6 +13,11 @@ use crate::error::{Error, Index, Result};
 use crate::table::Shape;
 use crate::value::Bound;
 
+tokio::task_local! {
+    /// Is set while updates leave the `on_update` columns as they are.
+    pub(crate) static KEEPS_TIMES: ();
+}
+
 /// The clauses of an `INSERT` after its values.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct InsertMode {
@@ -111,14 +116,22 @@ impl Builder {
         let scope = self.scope(rows.shape, None);
         let (mut values, mut given) =
             (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());
+        let mut keeps_times = false;
         for (at, column) in scope.layout.columns.iter().enumerate() {
-            let touched = (column.is_touched && !self.can.touches_rows).then_some(&Change::Now);
-            if let Some(change) = given.next_if(|it| it.0 == at).map(|it| &it.1).or(touched) {
+            if let Some((_, change)) = given.next_if(|it| it.0 == at) {
                 values.push((at, scope.change(at, change.clone())?));
+            } else if column.is_touched {
+                keeps_times = KEEPS_TIMES.try_get().is_ok();
+                match (keeps_times, self.can.touches_rows) {
+                    (false, false) => values.push((at, scope.change(at, Change::Now)?)),
+                    (true, true) => values.push((at, Expr::col(column.name.clone()))),
+                    _ => {}
+                }
             }
         }
         let is_stepped = changes.0.iter().any(|(_, change)| matches!(change, Change::By(_)));
-        let outline = Outline::update(&scope, rows, &values, returning).filter(|_| !is_stepped);
+        let outline = Outline::update(&scope, rows, &values, returning)
+            .filter(|_| !is_stepped && !keeps_times);
         self.cached(outline, || {
             let mut query = Query::update();
             query.table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);

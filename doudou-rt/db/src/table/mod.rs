@@ -69,6 +69,7 @@ struct Details {
     table: declared::Table,
     takes_prefix: bool,
     key: Vec<usize>,
+    lost_defaults: Vec<usize>,
 }
 
 impl Shape {
@@ -87,7 +88,17 @@ impl Shape {
             table.primary_key.iter_mut().for_each(|key| PRIMARY.clone_into(&mut key.name));
             let key = table.primary_key.iter().flat_map(Index::columns);
             let key = key.filter_map(|name| position(&table, name)).collect();
-            Details { takes_prefix: (self.define)("_").name != table.name, table, key }
+            let may_lose = |it: &declared::Column| {
+                it.has_default() && (it.fill.is_some() || it.renamed_from.is_some())
+            };
+            let lost_defaults =
+                (0..table.columns.len()).filter(|at| may_lose(&table.columns[*at])).collect();
+            Details {
+                takes_prefix: (self.define)("_").name != table.name,
+                table,
+                key,
+                lost_defaults,
+            }
         })
     }
 
@@ -119,6 +130,19 @@ impl Shape {
     /// Returns the positions of the primary key's columns.
     pub(crate) fn key(&self) -> &[usize] {
         &self.details().key
+    }
+
+    /// Returns the positions of the columns that have no default in the database while a fill or a
+    /// rename waits for an older version.
+    pub(crate) fn lost_defaults(&self) -> &[usize] {
+        &self.details().lost_defaults
+    }
+
+    /// Returns the columns of an index under the names that they had before their renames.
+    pub(crate) fn former_columns<'a>(&'a self, index: &'a Index) -> impl Iterator<Item = &'a str> {
+        index.columns().map(|name| {
+            self.table().column(name).and_then(|it| it.renamed_from.as_deref()).unwrap_or(name)
+        })
     }
 
     pub(crate) fn position(&self, column: &str) -> Option<usize> {

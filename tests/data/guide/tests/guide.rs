@@ -29,7 +29,7 @@ async fn it_runs_on_each_database() {
     let schema = server::servers()[0].database("guide").await;
     let database = postgres_server::servers()[0].database("guide").await;
     for (variable, error) in [
-        (Some(("GDD_ENV", "prod")), "run `doudou-ddl sync`"),
+        (Some(("GDD_ENV", "prod")), "run `doudou ddl sync`"),
         (Some(("GDD_ENV", "other")), "DB_SYNC is `never`"),
         (Some(("DB_SCHEMA", "other")), "two databases"),
         (None, ""),

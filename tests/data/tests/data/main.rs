@@ -55,6 +55,7 @@ mod postgres;
 mod postgres_server;
 mod proxy;
 mod rebuild;
+mod releases;
 mod running;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;

@@ -34,12 +34,11 @@ async fn sync_adds_in_development_checks_in_production_and_never_drops() {
         start(url, &[prefix, production]).await.unwrap();
         db.execute("ALTER TABLE biz_user DROP COLUMN score", ()).await.unwrap();
         fails!(db.get::<User>(1), Error::Schema(_), "score");
-        fails!(start(url, &[prefix, production]), Error::Schema(_), "`doudou-ddl --pre=biz_ sync`");
+        fails!(start(url, &[prefix, production]), Error::Schema(_), "`doudou ddl --pre=biz_ sync`");
         db.sync(dao::TABLES).await.unwrap();
         assert_eq!(db.get::<User>(1).await.unwrap(), ada);
         db.execute("ALTER TABLE biz_user ADD COLUMN extra INT DEFAULT 7", ()).await.unwrap();
-        fails!(db.sync(dao::TABLES), Error::Schema(_), "extra");
-        let db = start(url, &[prefix, ("DB_SYNC", "off")]).await.unwrap();
+        db.sync(dao::TABLES).await.unwrap();
         assert_eq!(db.query::<u8>("SELECT extra FROM biz_user", ()).await.unwrap(), [7]);
     }
 }

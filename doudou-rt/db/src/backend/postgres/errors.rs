@@ -110,7 +110,10 @@ fn declared_key(
         _ if error.code() == "23505" => {
             let columns = error.detail()?.split_once(")=(")?.0.split_once('(')?.1.replace('"', "");
             let mut unique = shape.indexes().filter(|index| index.kind <= IndexKind::Unique);
-            &unique.find(|index| index.columns().eq(columns.split(", ")))?.name
+            let columns = || columns.split(", ");
+            &unique
+                .find(|it| it.columns().eq(columns()) || shape.former_columns(it).eq(columns()))?
+                .name
         }
         _ => return None,
     };

@@ -18,7 +18,7 @@ async fn a_table_of_another_tool_is_converted_only_on_request() {
         other.execute(AssertSqlSafe(create)).await.unwrap();
         let before = sqlite::definitions(&mut other, "").await.unwrap();
         for mode in ["apply", "check"] {
-            for part in ["`Log`", "DB_SYNC=off", "`doudou-ddl sync`"] {
+            for part in ["`Log`", "DB_SYNC=off", "`doudou ddl sync`"] {
                 fails!(start(&url, &[("DB_SYNC", mode)]), Error::Schema(_), part);
             }
         }

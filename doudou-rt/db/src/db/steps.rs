@@ -1,0 +1,142 @@
+//! Runs the steps of a program's own exactly once per database.
+
+use std::time::{Duration, Instant};
+
+use doudou_schema::declared::names::STEPS;
+use futures_util::future::BoxFuture;
+
+use super::handle::Db;
+use super::page::Slice;
+use super::transaction::Transaction;
+use crate::error::{BoxError, Error, Result};
+use crate::sql::KEEPS_TIMES;
+use crate::sql::tree::Select;
+use crate::table::Keyed;
+
+/// The rows in one transaction.
+const BATCH: u32 = 500;
+/// The time between two log lines about the progress.
+const REPORT: Duration = Duration::from_secs(5);
+/// The longest key, in characters.
+const LONGEST: usize = 190;
+
+type Work = Box<dyn FnOnce(Db, String) -> BoxFuture<'static, Result<(), BoxError>> + Send>;
+
+pub(super) struct Step {
+    pub(super) name: String,
+    /// The name of its record.
+    pub(super) key: String,
+    /// Takes the pool and the key.
+    work: Work,
+}
+
+impl Step {
+    fn new(db: &Db, name: &str, work: Work) -> Self {
+        Self { name: name.to_owned(), key: format!("{}:{name}", db.shared.options.prefix), work }
+    }
+
+    pub(super) fn whole<F>(db: &Db, name: &str, step: impl FnOnce(Db) -> F + Send + 'static) -> Self
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        let work = |db: Db, key: String| -> BoxFuture<'static, _> {
+            let record = async move |db: Db| {
+                let (was, is) = (position(&db, &key).await?, None);
+                advance(&db, &key, &was, is).await?;
+                step(db).await
+            };
+            Box::pin(async move { db.transaction(record).await })
+        };
+        Self::new(db, name, Box::new(work))
+    }
+
+    pub(super) fn batched<T: Keyed, F>(
+        db: &Db,
+        name: &str,
+        select: Select,
+        step: impl Fn(Db, Vec<T>) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        let select = Select { for_update: true, ..select };
+        let label = name.to_owned();
+        let work = |db: Db, key: String| -> BoxFuture<'static, _> {
+            Box::pin(async move {
+                let (key, select, step) = (&key, &select, &step);
+                let batch = move |db: Db| async move {
+                    let cursor = position(&db, key).await?;
+                    let Slice { items, next } =
+                        db.slice("once", select.clone(), Some(&cursor), BATCH).await?;
+                    advance(&db, key, &cursor, next.as_deref()).await?;
+                    if !items.is_empty() {
+                        step(db, items).await?;
+                    }
+                    Ok::<_, BoxError>(next.is_some())
+                };
+                let (mut done, mut reported, mut start) = (0_u64, Instant::now(), Instant::now());
+                while db.transaction_with(Transaction::new().retries(10), batch).await? {
+                    done += u64::from(BATCH);
+                    if reported.elapsed() >= REPORT {
+                        doudou_text::log!(INFO, "the step `{label}`: {done} rows are done");
+                        reported = Instant::now();
+                    }
+                    if !db.shared.pool.source.builder().can.locks_rows {
+                        // Other writers poll for the database's one lock, so they need a gap.
+                        tokio::time::sleep(start.elapsed()).await;
+                        start = Instant::now();
+                    }
+                }
+                Ok(())
+            })
+        };
+        Self::new(db, name, Box::new(work))
+    }
+
+    pub(super) fn check_names(steps: &[Self]) -> Result<()> {
+        for (at, Self { name, key, .. }) in steps.iter().enumerate() {
+            let problem = if steps[..at].iter().any(|step| step.name == *name) {
+                "is used twice"
+            } else if key.chars().count() > LONGEST {
+                "is too long: with the table prefix it may have 189 characters"
+            } else {
+                continue;
+            };
+            return Err(Error::Config(format!("the name of the step `{name}` {problem}")));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn run(self, db: &Db) -> Result<()> {
+        let Self { name, key, work } = self;
+        doudou_text::log!(INFO, "running the step `{name}`");
+        KEEPS_TIMES.scope((), work(db.clone(), key)).await.map_err(|error| {
+            Error::Schema(format!(
+                "the step `{name}` failed, and runs again at the next start: {error}"
+            ))
+        })
+    }
+}
+
+/// Returns the cursor of a step that isn't done. The first call records the step with an empty one.
+async fn position(db: &Db, key: &str) -> Result<String> {
+    let query = format!("SELECT state FROM {STEPS} WHERE name = ?");
+    if let Some(cursor) = db.query(&query, (key,)).await?.pop() {
+        return Ok(cursor);
+    }
+    let insert = format!("INSERT INTO {STEPS} (name, kind, state) VALUES (?, 'begun', '')");
+    db.execute(&insert, (key,)).await.map(|_| String::new())
+}
+
+/// Moves a step's cursor, or marks the step as done. Fails if another process has done either, which
+/// takes a lost lock.
+async fn advance(db: &Db, key: &str, from: &str, to: Option<&str>) -> Result<()> {
+    let update = format!(
+        "UPDATE {STEPS} SET kind = ?, state = ? WHERE name = ? AND kind = 'begun' AND state = ?"
+    );
+    let kind = if to.is_some() { "begun" } else { "done" };
+    match db.execute(&update, (kind, to.unwrap_or_default(), key, from)).await? {
+        0 => Err(Error::Schema("another process is running it".into())),
+        _ => Ok(()),
+    }
+}

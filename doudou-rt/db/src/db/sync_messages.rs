@@ -1,0 +1,164 @@
+//! The log lines and the refusals of a sync.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use doudou_schema::declared::Table;
+use doudou_schema::plan::{self, Change, Effect, Kept, Object, Progress, Report, Sign, Statement};
+use doudou_schema::release::{Difference, Pass, Survey, Verdict};
+
+use crate::error::{Error, Result};
+use crate::options::{Options, SyncMode};
+
+/// Logs the statements, and the work on triggers, views and rows.
+pub(super) struct Log;
+
+impl Progress for Log {
+    fn applied(&mut self, report: &Report) {
+        let statements = || report.done.iter().map(|done| &done.statement);
+        let creates = |statement: &&Statement| Effect::of(statement) == Effect::Create;
+        // The types, indexes and comments of a new table are part of creating it.
+        let created: BTreeSet<_> = statements().filter(creates).map(|it| &it.table).collect();
+        statements().filter(|it| creates(it) || !created.contains(&it.table)).for_each(log);
+    }
+
+    fn noted(&mut self, text: &str) {
+        doudou_text::log!(INFO, "{text}");
+    }
+}
+
+/// Logs a statement that has run.
+fn log(statement: &Statement) {
+    let verb = match Effect::of(statement) {
+        Effect::Create => "created",
+        Effect::Rebuild => "rebuilt",
+        Effect::Rename | Effect::Alter => "altered",
+        Effect::Drop => "dropped",
+    };
+    let describe = |change: &Change| {
+        let Change { sign, object, reason, .. } = change;
+        Some(match (Object::of(change), sign) {
+            (Object::Rows, _) => return None,
+            (Object::Table, _) => reason.clone(),
+            (_, Sign::Add) => format!("added {object}: {reason}"),
+            (_, Sign::Change) => format!("changed {object}: {reason}"),
+            (_, Sign::Remove) => format!("removed {object}: {reason}"),
+        })
+    };
+    let Statement { table, changes, .. } = statement;
+    let changes: Vec<String> = changes.iter().filter_map(describe).collect();
+    doudou_text::log!(INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
+}
+
+pub(super) fn log_pending(survey: &Survey) {
+    for difference @ Difference { table, verdict, .. } in survey.differences() {
+        match verdict {
+            Verdict::Waits { .. } => doudou_text::log!(INFO, table, "postponed: {difference}"),
+            Verdict::Left(_) => doudou_text::log!(WARN, table, "left as it is: {difference}"),
+            _ => {}
+        }
+    }
+}
+
+pub(super) fn warn_unrecorded(error: &plan::Error) {
+    doudou_text::log!(
+        WARN,
+        "this version is not recorded, so it changes nothing that an older one may need, and newer \
+         ones do not wait for it: {error}; create the tables `doudou_versions` and `doudou_steps` \
+         as the manual's page on releases shows, and let the account write to them"
+    );
+}
+
+fn command(options: &Options) -> String {
+    match &*options.prefix {
+        "" => "`doudou ddl sync`".to_owned(),
+        prefix => format!("`doudou ddl --pre={prefix} sync`"),
+    }
+}
+
+pub(super) fn refuse_foreign(tables: &[String], options: &Options) -> Result<()> {
+    if tables.is_empty() {
+        return Ok(());
+    }
+    Err(Error::Schema(format!(
+        "another tool made these tables: `{}`; set DB_SYNC=off to use them as they are, \
+         or run {} to convert them, after which that tool may fail to write them",
+        tables.join("`, `"),
+        command(options)
+    )))
+}
+
+/// Lists the changes of a pass that meet a test, each on a line.
+fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
+    let mut lines = String::new();
+    for Statement { table, changes, .. } in &pass.plan.statements {
+        for Change { sign, object, reason, at_stake, .. } in
+            changes.iter().filter(|it| is_listed(it))
+        {
+            let verb = match sign {
+                Sign::Add => "add",
+                Sign::Change => "change",
+                Sign::Remove => "drop",
+            };
+            let rows =
+                at_stake.as_ref().and_then(|it| Some(format!(" ({}: {})", it.what, it.rows?)));
+            let _ =
+                writeln!(lines, "  {table}: {verb} {object}: {reason}{}", rows.unwrap_or_default());
+        }
+    }
+    lines
+}
+
+/// Fails if a pass would break a version, or put data at risk.
+pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
+    let refusals: Vec<_> = pass.survey.refusals().iter().map(|it| format!("\n  {it}")).collect();
+    if !refusals.is_empty() {
+        return Err(Error::Schema(format!(
+            "this version cannot start on these tables:{}",
+            refusals.concat()
+        )));
+    }
+    let lines = lines(pass, |change| change.is_refused(&pass.allow));
+    if lines.is_empty() {
+        return Ok(());
+    }
+    Err(Error::Schema(format!(
+        "the tables differ from the structs:\n{lines}run {}, which shows how to allow changes that \
+         put data at risk",
+        command(options)
+    )))
+}
+
+/// Fails unless the version can start after a pass, or without it if it may change nothing. Logs
+/// what a person should know about the pass.
+pub(super) fn review(pass: &Pass, declared: &[Table], options: &Options) -> Result<()> {
+    let differences = pass.survey.differences();
+    if options.sync == SyncMode::Apply || !pass.survey.refusals().is_empty() {
+        refuse(pass, options)?;
+        for difference in
+            differences.iter().filter(|it| it.verdict == Verdict::Now && it.caution.is_some())
+        {
+            doudou_text::log!(WARN, "{difference}");
+        }
+    } else if !pass.is_empty() {
+        let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
+        let text = format!(
+            "the tables differ from the structs:\n{}{}run {}, or set DB_SYNC=apply",
+            lines(pass, |_| true),
+            String::from_iter(work),
+            command(options)
+        );
+        if differences.iter().any(|it| it.is_needed) {
+            return Err(Error::Schema(text));
+        }
+        doudou_text::log!(WARN, "{text}");
+    }
+    for Kept { table, reason } in &pass.plan.kept {
+        // The indexes of a postponed change are logged with that.
+        let is_pending = differences.iter().any(|it| it.table == *table && it.is_pending());
+        if !is_pending && declared.iter().any(|declared| declared.name == *table) {
+            doudou_text::log!(WARN, table, "{reason}");
+        }
+    }
+    Ok(())
+}

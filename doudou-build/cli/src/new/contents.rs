@@ -30,7 +30,7 @@ pub(super) struct Application {
     pub(super) features: Vec<&'static str>,
     /// Additional lines for `.env`.
     pub(super) settings: String,
-    /// The line of `main` that syncs the tables.
+    /// The lines of `main` that sync the tables.
     pub(super) sync: String,
 }
 
@@ -98,7 +98,8 @@ pub(super) fn imported(document: &Path, names: &Names, place: &Place) -> Result<
 }
 
 pub(super) fn sync_statement(names: &Names) -> String {
-    format!("db.sync({}::dao::TABLES).await?;", names.module)
+    let version = r#"let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));"#;
+    format!("{version}\n    db.release({}::dao::TABLES, name, version).await?;", names.module)
 }
 
 /// Replaces the placeholders in the path and in the contents of each template.

@@ -75,7 +75,7 @@ fn a_database_becomes_a_service() {
     assert!(folder.has("part/src/domain/customer.rs") && !folder.has("part/src/svc/customer.rs"));
     assert_has(
         &folder.run(0, "cat part/.env part/src/main.rs"),
-        &["DB_SYNC=check", "DB_TIMEOUT_MS=30000", "db.sync("],
+        &["DB_SYNC=check", "DB_TIMEOUT_MS=30000", "db.release("],
     );
     folder.expect(2, &format!("cd part && {new} ."), &["already has code"]);
 

@@ -17,4 +17,5 @@ mod packaging;
 mod run;
 mod source;
 mod support;
+mod tables;
 mod web;

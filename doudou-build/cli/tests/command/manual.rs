@@ -15,6 +15,8 @@ struct Reader {
     name: &'static str,
     port: u16,
     running: Option<Running>,
+    /// The commands that were started with `&`.
+    jobs: Vec<Running>,
 }
 
 impl Reader {
@@ -24,6 +26,9 @@ impl Reader {
         let page = page.replace("bookshop", self.name).replace("Bookshop", &capitalised);
         let page = page.replace("6060", "{port}").replace("6061", &(self.port + 1).to_string());
         let page = page.replace("{port}", &self.port.to_string());
+        let page = page.replace("cp target/", "cp \"$CARGO_TARGET_DIR\"/");
+        let page =
+            page.replace("git commit", "git -c user.name=a -c user.email=a@example.com commit");
         page.split("```").skip(1).step_by(2).map(str::to_owned).collect()
     }
 
@@ -37,7 +42,7 @@ impl Reader {
         let (first_line, rest) = text.split_once('\n').unwrap();
         match language {
             "console" => format!("\n{text}").split("\n$ ").skip(1).for_each(|it| self.run(it)),
-            "rust,ignore" => {
+            "rust,ignore" if first_line.starts_with("// ") => {
                 self.running = None;
                 self.folder.write(first_line.strip_prefix("// ").unwrap(), rest);
             }
@@ -63,6 +68,10 @@ impl Reader {
         let parts: Vec<&str> = shown.split(['\n', '…']).filter(|it| !it.is_empty()).collect();
         if let Some(project) = command.strip_prefix("cd ") {
             self.folder.enter(project);
+        } else if let Some(job) = command.strip_suffix(" &") {
+            self.jobs.push_mut(self.folder.start(job)).wait_for("listening on");
+        } else if command == "kill %1" {
+            assert_eq!(self.jobs[0].stop(Signal::TERM), Some(0));
         } else if command == "doudou run" {
             let running = self.start();
             parts.iter().for_each(|part| _ = running.wait_for(part));
@@ -75,7 +84,7 @@ impl Reader {
                 wait_until(|| get(port, "/go-doudou/registry").unwrap().contains(other));
             }
         } else {
-            if command.starts_with("curl ") && self.running.is_none() {
+            if command.starts_with("curl ") && self.running.is_none() && self.jobs.is_empty() {
                 self.start().wait_for("watching for changes");
             }
             self.folder.expect(0, command, &parts);
@@ -117,7 +126,8 @@ fn follow_first_page(reader: &mut Reader) {
 #[test]
 fn the_tutorial_works() {
     let port = free_ports(11_000);
-    let mut reader = Reader { folder: Folder::empty(), name: "bookshop", port, running: None };
+    let mut reader =
+        Reader { folder: Folder::empty(), name: "bookshop", port, running: None, jobs: Vec::new() };
     follow_first_page(&mut reader);
     let running = reader.running.as_mut().unwrap();
     assert!(!running.log.contains("warning: `bookshop`") && !running.log.contains('\x1b'));
@@ -141,7 +151,8 @@ fn the_tutorial_works() {
 #[test]
 fn the_guides_that_edit_a_project_work() {
     let (name, port) = ("guideshop", free_ports(11_500));
-    let mut reader = Reader { folder: Folder::project(name), name, port, running: None };
+    let mut reader =
+        Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
     reader.follow_block(&reader.blocks("guides/paging.md")[0]);
     reader.follow("guides/running-a-guide.md");
     reader.follow("guides/changing-tables.md");
@@ -150,7 +161,8 @@ fn the_guides_that_edit_a_project_work() {
 #[test]
 fn the_guide_on_several_services_works() {
     let port = free_ports(13_000);
-    let mut reader = Reader { folder: Folder::empty(), name: "bookshop", port, running: None };
+    let mut reader =
+        Reader { folder: Folder::empty(), name: "bookshop", port, running: None, jobs: Vec::new() };
     let blocks = reader.blocks("guides/several-services.md");
     let (running, testing) =
         blocks.split_at(blocks.iter().position(|it| it.starts_with("rust,ignore")).unwrap());
@@ -192,4 +204,27 @@ fn the_guide_on_several_services_works() {
     assert_has(&folder.run(101, build), &["uses `serde_json`", "`doudou generate -p stock`"]);
     folder.expect(0, "doudou generate -p stock", &["Wrote stock/client/Cargo.toml"]);
     folder.run(0, build);
+}
+
+#[test]
+fn the_guide_on_releases_works() {
+    let (name, port) = ("releaseshop", free_ports(14_500));
+    let mut reader =
+        Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
+    let blocks = reader.blocks("guides/releases.md");
+    let (both, end) = blocks.split_at(blocks.len() - 1);
+    both.iter().for_each(|block| reader.follow_block(block));
+    let page = get(port + 1, "/go-doudou/tables").unwrap();
+    assert_has(
+        &page,
+        &["rename <code>price</code> to <code>cents</code>", "this one", "kept working for"],
+    );
+    // The script lacks the copy of the values, so none of it may run.
+    let script = reader.folder.run(0, "doudou ddl plan --ignore-versions --format sql");
+    assert!(script.lines().all(|line| line.starts_with("--")), "{script}");
+
+    reader.follow_block(&end[0]);
+    reader.run(&format!("curl localhost:{}/books\n990\n1290", port + 1));
+    let refusal = "would undo a change for the later version";
+    reader.folder.expect(1, "GDD_ENV=prod GDD_PORT=0 ./v1", &[refusal]);
 }

@@ -107,7 +107,7 @@ pub(super) fn application(
         settings: [template!("tables/env"), difference.map_or(CHECK_TABLES, |_| "")].concat(),
         sync: difference.map_or_else(
             || sync_statement(names),
-            |difference| format!("// No `db.sync`: the structs {difference}."),
+            |difference| format!("// No `db.release`: the structs {difference}."),
         ),
     }
 }

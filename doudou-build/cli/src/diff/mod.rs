@@ -1,4 +1,6 @@
-//! `doudou diff`: compares two versions of an API.
+//! `doudou diff`: compares two versions of an API and its tables.
+
+mod tables;
 
 use std::path::{Path, PathBuf};
 
@@ -64,6 +66,9 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         }
         let folders = [&old, &new].map(|side| side.folder(package, &workspace));
         tally.compare_package(package, [&old, &new], &folders, arguments.service.as_deref())?;
+        if let [Some(old), Some(new)] = &folders {
+            tally.breaking += tables::report(old, new);
+        }
         compared.extend(folders.into_iter().flatten());
     }
     if let (true, Side::Revision(old)) = (arguments.all, &old) {

@@ -1,0 +1,87 @@
+//! Compares the tables of two versions of a package, without a database.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use doudou_build::tooling::OtherPackage;
+use doudou_ddl::parse::{ParseError, database, declare};
+use doudou_schema::Kind;
+use doudou_schema::declared::Table;
+use doudou_schema::release::{Verdict, compare};
+use regex::Regex;
+
+use crate::outcome::{Result, failure};
+use crate::output;
+
+/// Lists the changes between two source folders, and returns the number of breaking ones.
+///
+/// Only `Db::release` postpones and refuses changes, so a package without it only gets a warning.
+pub(super) fn report(old: &Path, new: &Path) -> usize {
+    let kind = database(&new.join("src"));
+    let differences = match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
+        Ok((old, new)) => compare(kind, &old, "the old version", &new),
+        Err(failure) => {
+            output::warning(format_args!("the tables aren't compared: {}", failure.message));
+            return 0;
+        }
+    };
+    let [mut safe, mut postponed, mut breaking] = [0; 3];
+    for it in &differences {
+        let caution = it.caution.as_ref().map_or(String::new(), |caution| format!("; {caution}"));
+        let (word, number, details) = match &it.verdict {
+            Verdict::Refused(steps) => ("breaking", &mut breaking, format!(": {steps}")),
+            Verdict::Waits { .. } | Verdict::Left(_) => ("postponed", &mut postponed, caution),
+            _ => ("safe", &mut safe, caution),
+        };
+        *number += 1;
+        output::line(format_args!("{word:9}  {}: {}{details}", it.table, it.change));
+    }
+    if !differences.is_empty() {
+        output::bold(format_args!(
+            "tables: {safe} safe, {postponed} postponed, {breaking} breaking"
+        ));
+    }
+    if postponed + breaking > 0 && !calls_release(&new.join("src")) {
+        output::warning(
+            "`db.sync` doesn't wait for the old version, so these changes may break it; call \
+             `db.release` instead",
+        );
+        return 0;
+    }
+    breaking
+}
+
+/// Returns the tables of all domains that a package's build script compiles.
+fn read(package: &Path, kind: Kind) -> Result<Vec<Table>> {
+    let mut tables = Vec::new();
+    for domain in domains(package) {
+        let parsed = match declare(&package.join("src").join(&domain), "", kind) {
+            Err(ParseError::NotFound { .. }) => declare(&package.join(&domain), "", kind),
+            found => found,
+        };
+        let mut parsed = parsed.map_err(|error| failure!("{error}"))?;
+        if parsed.diagnostics.has_errors() {
+            return Err(failure!("the structs in `{}` have errors", domain.display()));
+        }
+        tables.append(&mut parsed.declared);
+    }
+    Ok(tables)
+}
+
+/// Returns the arguments of `doudou_ddl::compile` in a package's build script.
+fn domains(package: &Path) -> Vec<PathBuf> {
+    let script = OtherPackage::read(package).and_then(|it| fs::read_to_string(it.script().0).ok());
+    let script = script.unwrap_or_default();
+    // As tokens, the script has no comments.
+    let code = script.parse::<proc_macro2::TokenStream>().unwrap_or_default().to_string();
+    let call =
+        Regex::new(r#"doudou_ddl\s*::\s*compile\s*\(\s*"([^"]*)""#).expect("the pattern is valid");
+    call.captures_iter(&code).map(|found| found[1].into()).collect()
+}
+
+fn calls_release(path: &Path) -> bool {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| calls_release(&entry.path())),
+        Err(_) => fs::read_to_string(path).is_ok_and(|text| text.contains(".release(")),
+    }
+}

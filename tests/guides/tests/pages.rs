@@ -58,7 +58,9 @@ fn the_code_of_the_pages_is_that_of_this_package() {
 
 #[test]
 fn the_commands_of_the_pages_print_what_they_show() {
-    for page in PAGES.into_iter().filter(|page| !page.ends_with("testing.md")) {
+    // `tests/run deploy` runs the commands of deploying.md.
+    let is_local = |page: &&str| !page.ends_with("testing.md") && !page.ends_with("deploying.md");
+    for page in PAGES.into_iter().filter(is_local) {
         // The service calls itself, so its port is chosen first, on an address of its own.
         let ip = program::new_ip();
         let address = TcpListener::bind((&*ip, 0)).unwrap().local_addr().unwrap();

@@ -10,10 +10,14 @@ use super::Selection;
 pub(crate) enum Command {
     /// Build and push an image; write Kubernetes manifests
     Push(Push),
-    /// Apply a manifest and wait until its pods are ready
+    /// Apply a manifest with its settings, and wait until its pods are ready
     Deploy(Deploy),
+    /// Return to the release before the last deployment
+    Rollback(Rollback),
     /// Delete the resources of a manifest
     Shutdown(Shutdown),
+    /// Write a Compose file with all services and their databases
+    Compose(Compose),
 }
 
 /// The same commands below `svc`, as go-doudou has them.
@@ -44,12 +48,25 @@ impl From<Svc> for Command {
 }
 
 #[derive(Args)]
+pub(crate) struct Scope {
+    #[command(flatten)]
+    pub(crate) selection: Selection,
+    /// All services of the workspace
+    #[arg(long, conflicts_with = "package")]
+    pub(crate) all: bool,
+    /// Profile: the settings are in .env.PROFILE and .env.PROFILE.local [default: prod]
+    #[arg(long = "env", value_name = "PROFILE")]
+    pub(crate) profile: Option<String>,
+}
+
+#[derive(Args)]
 #[command(after_help = "Examples:
   doudou push -r registry.example.com/team
+  doudou push --all -r registry.example.com/team --platform linux/arm64
   doudou push -r registry.example.com/team --pre shop- --ver 1.4.0")]
 pub(crate) struct Push {
     #[command(flatten)]
-    pub(crate) selection: Selection,
+    pub(crate) scope: Scope,
     /// Registry and namespace; without it the image is only built
     #[arg(short, long)]
     pub(crate) repo: Option<String>,
@@ -59,15 +76,18 @@ pub(crate) struct Push {
     /// Tag of the image [default: v and the time in UTC]
     #[arg(long, value_name = "TAG", requires = "repo")]
     pub(crate) ver: Option<String>,
+    /// Platform of the image, such as linux/amd64 [default: that of the cluster's nodes]
+    #[arg(long)]
+    pub(crate) platform: Option<String>,
 }
 
 #[derive(Args)]
 pub(crate) struct ManifestChoice {
     #[command(flatten)]
-    pub(crate) selection: Selection,
-    /// Manifest, or a folder of them [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` with
-    /// `GDD_MODE=micro` or `svc`]
-    #[arg(short, long, value_name = "FILE", conflicts_with = "package")]
+    pub(crate) scope: Scope,
+    /// Manifest, or a folder of them [default: `NAME_deployment.yaml`; `NAME_statefulset.yaml` for
+    /// the nodes of a cluster]
+    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["package", "all"])]
     pub(crate) k8sfile: Option<PathBuf>,
     /// Whether the default is the stateful set in every mode.
     #[arg(skip)]
@@ -75,25 +95,53 @@ pub(crate) struct ManifestChoice {
 }
 
 #[derive(Args)]
-#[command(after_help = "Examples:
-  doudou deploy
-  doudou deploy -k staging.yaml --timeout 10m")]
-pub(crate) struct Deploy {
-    #[command(flatten)]
-    pub(crate) manifest: ManifestChoice,
-    /// Maximum wait for each rollout
-    #[arg(long, value_name = "DURATION", default_value = "2m")]
+pub(crate) struct Wait {
+    /// Maximum wait for the pods; a crash or a missing secret ends it at once
+    #[arg(long, value_name = "DURATION", default_value = "10m")]
     pub(crate) timeout: String,
 }
 
 #[derive(Args)]
 #[command(after_help = "Examples:
+  doudou deploy
+  doudou deploy --all --env staging
+  doudou deploy -k own.yaml --timeout 30m")]
+pub(crate) struct Deploy {
+    #[command(flatten)]
+    pub(crate) manifest: ManifestChoice,
+    #[command(flatten)]
+    pub(crate) wait: Wait,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou rollback
+  doudou rollback --all    the services that the last deployment changed")]
+pub(crate) struct Rollback {
+    #[command(flatten)]
+    pub(crate) scope: Scope,
+    #[command(flatten)]
+    pub(crate) wait: Wait,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
   doudou shutdown
-  doudou shutdown -k staging.yaml -y")]
+  doudou shutdown --all --env staging -y")]
 pub(crate) struct Shutdown {
     #[command(flatten)]
     pub(crate) manifest: ManifestChoice,
     /// Don't ask for confirmation on a terminal
     #[arg(short, long)]
     pub(crate) yes: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou compose && doudou push --all && docker compose up
+  doudou compose --env prod")]
+pub(crate) struct Compose {
+    /// Profile: the settings are in .env.PROFILE and .env.PROFILE.local [default: compose]
+    #[arg(long = "env", value_name = "PROFILE")]
+    pub(crate) profile: Option<String>,
 }

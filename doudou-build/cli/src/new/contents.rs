@@ -129,19 +129,15 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
     }
     files.extend(application.files);
     if !is_member {
-        files.extend(production::project_files(
-            &names.package,
-            &source.origin,
-            !application.features.is_empty(),
-        ));
+        files.extend(production::project_files(&names.package, !application.features.is_empty()));
     }
     formatted(&files).unwrap_or(files)
 }
 
 /// Returns the files that the members of a workspace share. `binary` is that of its first service,
 /// or empty.
-pub(super) fn shared(binary: &str, source: &Source) -> Files {
-    let mut files = production::project_files(binary, &source.origin, true);
+pub(super) fn shared(binary: &str) -> Files {
+    let mut files = production::project_files(binary, true);
     files.insert(".gitignore".into(), template!("project/gitignore").into());
     files
 }
@@ -150,7 +146,7 @@ pub(super) fn shared(binary: &str, source: &Source) -> Files {
 pub(super) fn workspace(name: &str, source: &Source) -> Files {
     let values = [("name", name), ("dependencies", &source.declarations()), ("profile", PROFILE)];
     let mut files = fill_all(WORKSPACE, &values);
-    files.extend(shared("", source));
+    files.extend(shared(""));
     files
 }
 

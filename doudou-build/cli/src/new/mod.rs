@@ -67,7 +67,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     }
     let created = write(&folder, &project)?;
     if let Some(workspace) = workspace {
-        let mut shared = contents::shared(&names.package, &place.source);
+        let mut shared = contents::shared(&names.package);
         // Only with the first service: a team that removed the workflow doesn't get it back.
         if is_repository_root(&workspace.root) && !workspace.root.join("Dockerfile").exists() {
             shared.extend(workflow);

@@ -1,12 +1,16 @@
-//! The way to production: `doudou push`, `deploy` and `shutdown`.
+//! The way to production: images, Kubernetes and Compose.
+//!
+//! `settings` reads the files of a profile, and `service` derives what each service gets from them.
 
-mod deploy;
-mod dockerfile;
-mod image_edit;
-mod manifest;
+mod compose;
+mod image;
+mod kubernetes;
 mod push;
+mod random;
+mod service;
+mod settings;
 
-pub(crate) use dockerfile::project_files;
+pub(crate) use image::project_files;
 
 use crate::arguments::production::Command;
 use crate::outcome::{Outcome, Result};
@@ -14,7 +18,10 @@ use crate::outcome::{Outcome, Result};
 pub(crate) fn execute(command: &Command) -> Result<Outcome> {
     match command {
         Command::Push(arguments) => push::push(arguments),
-        Command::Deploy(arguments) => deploy::deploy(arguments),
-        Command::Shutdown(arguments) => deploy::shutdown(arguments),
+        Command::Deploy(arguments) => kubernetes::deploy(arguments),
+        Command::Rollback(arguments) => kubernetes::rollback(arguments),
+        Command::Shutdown(arguments) => kubernetes::shutdown(arguments),
+        Command::Compose(arguments) => compose::compose(arguments),
     }
+    .map(|()| Outcome::Done)
 }

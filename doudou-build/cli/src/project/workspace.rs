@@ -166,11 +166,6 @@ impl Package {
         self.in_folder(Config::from_env)?.context(&self.name)
     }
 
-    /// Reads a variable as the service sees it when it starts in its folder.
-    pub(crate) fn variable(&self, name: &str) -> Result<Option<String>> {
-        self.in_folder(|| doudou_rt::config::try_var(name))?.context(&self.name)
-    }
-
     /// Calls a function of the runtime that reads the `.env` files of the current folder.
     pub(crate) fn in_folder<T>(&self, read: impl FnOnce() -> T) -> Result<T> {
         let enter = |dir: &Path| env::set_current_dir(dir).context(dir.display());

@@ -1,4 +1,4 @@
-  replicas: 2
+  replicas: 2 # `doudou deploy` keeps another scale until this number changes
   selector: { matchLabels: { app: @name@ } }
   template:
     metadata: { labels: { app: @name@ } }
@@ -14,11 +14,10 @@
         - name: @name@
           image: @image@
           ports:@ports@
-          # DATABASE_URL, GDD_MANAGE_PASS, GDD_MEM_SECRET_KEY and other secrets:
-          #   kubectl create secret generic @name@ --from-env-file .env.prod.local
-          envFrom: [{ secretRef: { name: @name@ } }]
+          # A later source wins. `doudou deploy` creates the secrets, the last from .env.prod.local.
+          envFrom:@sources@
+          # The ports and the probes depend on these values, so they win over all sources.
           env:@environment@
-            - { name: GDD_MANAGE_ENABLE, value: "on" } # serves the metrics
           startupProbe: # allows five minutes, for changes of tables
             httpGet: { path: "@root@/go-doudou/health/live", port: @probe_port@ }
             periodSeconds: 2

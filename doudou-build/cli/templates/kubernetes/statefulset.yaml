@@ -1,8 +1,11 @@
-# Nodes of a cluster (GDD_MODE=micro). `doudou push` changes the image and nothing else.
-# To form one cluster with other services, add their headless services to GDD_MEM_SEED.
+# Nodes of a cluster (GDD_MODE=micro). `doudou push` changes the image and the generated
+# settings. Edit the rest as you like.
+@settings@---
 apiVersion: v1
 kind: Service
-metadata: { name: @nodes@ } # for gossip: lists all pods, also before they are ready
+metadata:
+  name: @nodes@ # for gossip: lists all pods, also before they are ready
+  labels: { doudou/service: @name@ }
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

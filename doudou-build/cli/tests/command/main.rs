@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)] // A failed helper fails its test.
 
 mod built;
+mod compose;
 mod database;
 mod dockerfile;
 mod generate;
@@ -14,6 +15,7 @@ mod manual;
 mod new;
 mod other;
 mod packaging;
+mod profiles;
 mod run;
 mod source;
 mod support;

@@ -7,7 +7,7 @@ fn existing_files_stay() {
     let folder = Folder::empty();
     folder.write("shop/.env", "mine");
     folder.expect(2, "doudou new shop", &["not an empty folder"]);
-    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "15 files"]);
+    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "16 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
     assert_has(&folder.read("shop/Cargo.toml"), &["wide-columns = true"]);

@@ -8,7 +8,8 @@ use crate::support::{Folder, assert_has, free_ports, get, repository, wait_until
 #[test]
 fn every_command_has_examples_and_every_option_is_documented() {
     let folder = Folder::empty();
-    let page = fs::read_to_string(repository().join("docs/reference/command.md")).unwrap();
+    let read = |page| fs::read_to_string(repository().join("docs/reference").join(page)).unwrap();
+    let page = read("command.md") + &read("deployment.md");
     let overview = folder.run(0, "doudou --help");
     let commands = overview
         .split("Commands:\n")

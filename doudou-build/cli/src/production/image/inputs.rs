@@ -1,0 +1,74 @@
+//! Adds the inputs that a builder can't fetch to the build context, for the time of the build.
+//!
+//! The Dockerfile copies their folder to the root of the image. Unlike named contexts and secret
+//! mounts, that works with every builder.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+
+use super::cargo_files::CargoFiles;
+use super::{outside, vendor};
+use crate::files;
+use crate::outcome::{Result, failure};
+use crate::project::Workspace;
+
+pub(super) const FOLDER: &str = ".doudou-inputs";
+
+/// The folder of the inputs, which is removed when this is dropped.
+pub(super) struct Inputs {
+    folder: PathBuf,
+    /// The folder of the workspace in the image, if paths require the one that it has here.
+    pub(super) workspace: Option<String>,
+    /// Makes another `doudou push` in this workspace wait.
+    _lock: Option<File>,
+}
+
+impl Inputs {
+    pub(super) fn gather(workspace: &Workspace) -> Result<Self> {
+        let cargo = CargoFiles::read(workspace)?;
+        let outside = outside::find(workspace, &cargo)?;
+        let root = workspace.root.to_string_lossy();
+        let manifests = workspace.packages.iter().map(|it| fs::read_to_string(&it.manifest_path));
+        let shared = [&cargo.manifest, &cargo.config].map(|file| file.raw().to_owned());
+        let has_own_path = manifests.flatten().chain(shared).any(|text| text.contains(&*root));
+        let in_image = outside::in_image(&workspace.root).to_string_lossy().replace('\\', "/");
+
+        // Windows and some network file systems can't lock a folder.
+        let lock = File::open(&workspace.root).ok().filter(|folder| folder.lock().is_ok());
+        let inputs = Self {
+            folder: workspace.root.join(FOLDER),
+            workspace: (has_own_path || !outside.is_empty()).then(|| format!("/{in_image}")),
+            _lock: lock,
+        };
+        // An interrupted run may have left the folder.
+        inputs.remove();
+        files::write(&inputs.folder.join(".gitignore"), "*\n")?;
+        if !outside.is_empty() || !vendor::sources(&cargo).is_empty() {
+            check_ignore_file(workspace)?;
+        }
+        outside.copy(workspace, &inputs.folder)?;
+        vendor::copy(workspace, &cargo, &inputs.folder)?;
+        Ok(inputs)
+    }
+
+    fn remove(&self) {
+        let _ = fs::remove_dir_all(&self.folder);
+    }
+}
+
+impl Drop for Inputs {
+    fn drop(&mut self) {
+        self.remove();
+    }
+}
+
+fn check_ignore_file(workspace: &Workspace) -> Result<()> {
+    let path = workspace.root.join(".dockerignore");
+    let text = fs::read_to_string(&path).unwrap_or_default();
+    let hides = text.lines().any(|line| ["*", "**", ".*", "**/.*"].contains(&line.trim()));
+    if hides && !text.contains(&format!("!{FOLDER}")) {
+        return Err(failure!("{} hides the dependencies from the builder", files::shown(&path))
+            .help(format!("add the line `!{FOLDER}` at its end")));
+    }
+    Ok(())
+}

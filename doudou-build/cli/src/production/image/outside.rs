@@ -1,0 +1,139 @@
+//! Finds and copies the path dependencies that are outside the workspace.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Component, Path, PathBuf};
+
+use super::cargo_files::{CargoFiles, entries};
+use crate::files;
+use crate::outcome::{Context, Result};
+use crate::project::{Package, Workspace};
+
+/// The parts of other folders that the build reads.
+#[derive(Default)]
+pub(super) struct Outside {
+    packages: BTreeSet<PathBuf>,
+    /// The roots of their workspaces, from whose manifests they inherit.
+    roots: BTreeSet<PathBuf>,
+}
+
+/// Follows the path dependencies and patches that lead out of the workspace. Nothing is downloaded.
+pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside> {
+    let paths = |package: &Package, with_tests: bool| -> Vec<PathBuf> {
+        let dependencies = package.dependencies.iter();
+        let used = dependencies.filter(|it| with_tests || it.kind.as_deref() != Some("dev"));
+        used.filter_map(|it| it.path.clone()).collect()
+    };
+    let mut pending: Vec<PathBuf> = Vec::new();
+    for member in &workspace.packages {
+        pending.push(member.folder().to_owned());
+        // Cargo reads the manifests of a member's test dependencies in every build.
+        pending.extend(paths(member, true));
+    }
+    for file in [&cargo.manifest, &cargo.config] {
+        let patches = entries(file.get("patch")).flat_map(|(_, source)| entries(Some(source)));
+        for path in patches.filter_map(|(_, patch)| patch.get("path")?.as_str()) {
+            pending.push(files::absolute(&workspace.root.join(path))?);
+        }
+    }
+
+    let (mut outside, mut seen) = (Outside::default(), BTreeSet::new());
+    let mut others: Vec<Workspace> = Vec::new();
+    while let Some(folder) = pending.pop() {
+        if !seen.insert(folder.clone()) {
+            continue;
+        }
+        let is_outside = !folder.starts_with(&workspace.root);
+        outside.packages.extend(is_outside.then(|| folder.clone()));
+        if package_in(workspace, &folder).is_some() {
+            continue;
+        }
+        if others.iter().all(|other| package_in(other, &folder).is_none()) {
+            match Workspace::at(&folder) {
+                Ok(other) => others.push(other),
+                // Cargo builds a package that the workspace around it doesn't list, but only as a
+                // dependency.
+                Err(_) if folder.join("Cargo.toml").is_file() => continue,
+                Err(failure) => return Err(failure),
+            }
+        }
+        for other in &others {
+            let Some(package) = package_in(other, &folder) else { continue };
+            pending.extend(paths(package, false));
+            outside.roots.extend(is_outside.then(|| other.root.clone()));
+        }
+    }
+    Ok(outside)
+}
+
+fn package_in<'a>(workspace: &'a Workspace, folder: &Path) -> Option<&'a Package> {
+    workspace.packages.iter().find(|package| package.folder() == folder)
+}
+
+/// Returns the path that a folder of this machine has in the image, without the leading slash.
+pub(super) fn in_image(path: &Path) -> PathBuf {
+    path.components().filter(|part| matches!(part, Component::Normal(_))).collect()
+}
+
+impl Outside {
+    pub(super) fn is_empty(&self) -> bool {
+        self.packages.is_empty()
+    }
+
+    /// Returns the folders of the packages, and then their roots.
+    pub(super) fn folders(&self) -> impl Iterator<Item = &Path> {
+        self.packages.iter().chain(&self.roots).map(PathBuf::as_path)
+    }
+
+    /// Copies the packages, and the files at their roots, to their full paths below `destination`.
+    pub(super) fn copy(&self, workspace: &Workspace, destination: &Path) -> Result<()> {
+        let is_nested = |it: &PathBuf| it.ancestors().skip(1).any(|up| self.packages.contains(up));
+        let packages = self.packages.iter().filter(|it| !is_nested(it)).map(|it| (it, true));
+        let roots = self.roots.difference(&self.packages).filter(|it| !is_nested(it));
+        for (folder, with_folders) in packages.chain(roots.map(|it| (it, false))) {
+            let mut skipped = Vec::from_iter(workspace.root.canonicalize());
+            copy_folder(folder, &destination.join(in_image(folder)), with_folders, &mut skipped)
+                .context(format_args!("can't copy {} for the image", folder.display()))?;
+        }
+        Ok(())
+    }
+}
+
+/// Copies a folder without build output and secrets. Links are followed, except into `skipped`,
+/// which also holds the folders that are being copied.
+fn copy_folder(
+    from: &Path,
+    to: &Path,
+    with_folders: bool,
+    skipped: &mut Vec<PathBuf>,
+) -> io::Result<()> {
+    let real = from.canonicalize()?;
+    if skipped.contains(&real) || from.join("CACHEDIR.TAG").exists() {
+        return Ok(());
+    }
+    skipped.push(real);
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let (path, name) = entry.map(|it| (it.path(), it.file_name()))?;
+        // Hidden files include `.env`, `.git` and cargo's credentials.
+        if name.to_string_lossy().starts_with('.')
+            || name == "node_modules"
+            || files::has_extension(&path, &["db", "key", "sqlite", "sqlite3"])
+        {
+            continue;
+        }
+        if path.is_file() {
+            let mut copy = File::create(to.join(&name))?;
+            io::copy(&mut File::open(&path)?, &mut copy)?;
+            // Cargo decides by this time whether a cached build is fresh.
+            let metadata = path.metadata()?;
+            copy.set_modified(metadata.modified()?)?;
+            copy.set_permissions(metadata.permissions())?;
+        } else if path.is_dir() && with_folders {
+            copy_folder(&path, &to.join(&name), true, skipped)?;
+        }
+    }
+    skipped.pop();
+    Ok(())
+}

@@ -1,0 +1,90 @@
+//! `doudou deploy`.
+
+use std::path::Path;
+
+use super::choice::{self, Choice};
+use super::kubectl::{Kubectl, Lookup};
+use super::release::{Manifest, Release};
+use super::rollout::{self, Rollout};
+use super::workload::{self, Live};
+use super::{documents, gossip};
+use crate::arguments::production::Deploy;
+use crate::outcome::Result;
+use crate::output;
+use crate::production::service::{self, Kind, Service, System};
+
+pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
+    let timeout = rollout::timeout(&arguments.wait)?;
+    choice::with(&arguments.manifest, |choice| {
+        let rollouts = match choice {
+            Choice::Services(system, services) => apply_services(system, services)?,
+            Choice::File(path, kubectl) => apply_file(path, &kubectl)?,
+        };
+        let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
+        rollout::wait(rollouts, &timeout, Some(&way_back))
+    })
+}
+
+/// Checks all services before it changes any.
+fn apply_services<'a>(
+    system: &System<'a>,
+    services: &[(&Service<'a>, Kind)],
+) -> Result<Vec<Rollout>> {
+    let (mut releases, mut others) = (Vec::new(), Vec::new());
+    for &(service, kind) in services {
+        let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
+            others.push((kind.path(service.package), Kubectl::new(&service.settings.destination)));
+            continue;
+        };
+        let (place, profile) = (manifest.own_kubectl().describe(), &system.profile);
+        output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
+        let workload = &manifest.documents[manifest.position];
+        workload::images(workload).iter().for_each(|image| output::line(format_args!("  {image}")));
+        if let Some(other) = &manifest.live.other {
+            let [new, old] = [workload, other].map(documents::id);
+            output::line(format_args!("  {new} replaces {old} once it is ready"));
+        }
+        releases.push(Release::prepare(system, service, kind, manifest)?);
+    }
+    gossip::warn(system, services)?;
+
+    let (at, mut rollouts) = (chrono::Utc::now().timestamp_millis(), Vec::new());
+    for release in releases {
+        create_namespace(&release.manifest.own_kubectl())?;
+        rollouts.extend(release.apply(at)?);
+    }
+    for (path, kubectl) in others {
+        rollouts.extend(apply_file(&path, &kubectl)?);
+    }
+    Ok(rollouts)
+}
+
+/// Applies a manifest without settings and secrets.
+fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
+    let mut documents = documents::read(path)?;
+    let first = documents.iter().find(|it| workload::has_rollout(it));
+    let place = first.map_or_else(|| kubectl.describe(), |it| kubectl.of(it).describe());
+    output::bold(format_args!("Deploying to {place}"));
+    let ids: Vec<String> = documents.iter().map(documents::id).collect();
+    for workload in documents.iter_mut().filter(|it| workload::is_scalable(it)) {
+        let kubectl = kubectl.of(workload);
+        let live = Live::read(&kubectl, workload)?;
+        live.keep_scale(workload);
+        if live.other.as_ref().is_some_and(|other| !ids.contains(&documents::id(other))) {
+            live.name_other(&kubectl);
+        }
+    }
+    create_namespace(kubectl)?;
+    let name = path.file_name().filter(|_| path.is_file());
+    kubectl.apply(&name.map_or("manifests.yaml".into(), |it| it.to_string_lossy()), &documents)?;
+    Ok(Rollout::all(kubectl, &documents, None))
+}
+
+fn create_namespace(kubectl: &Kubectl) -> Result<()> {
+    match kubectl.namespace() {
+        Some(name) if matches!(kubectl.get("namespace", name)?, Lookup::Missing) => {
+            kubectl.run(&["create", "namespace", name])
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,77 @@
+//! Reads the documents of manifests, and parts of Kubernetes objects.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Deserializer, Value};
+
+use super::kubectl::Kubectl;
+use crate::files::{self, TextFile};
+use crate::outcome::{Context, Result, failure};
+
+/// Reads a manifest, or a folder of them.
+pub(super) fn read(path: &Path) -> Result<Vec<Value>> {
+    let name = files::shown(path);
+    if !path.exists() {
+        return Err(
+            failure!("{name} doesn't exist").help("`doudou push -r REGISTRY` writes the manifests")
+        );
+    }
+    let mut documents = Vec::new();
+    for file in manifests(path) {
+        let parsed = doudou_build::tooling::yaml_documents(&TextFile::read(&file)?.text);
+        documents
+            .extend(parsed.context(format_args!("{} is not valid YAML", files::shown(&file)))?);
+    }
+    // kubectl's own reading counts, because it follows YAML 1.1: `0644` is octal, and `yes` is true.
+    // Removing an annotation that doesn't exist prints the documents without a server.
+    let print = ["annotate", "--local", "-f", &name, "-o", "json", "doudou/none-"];
+    let printed = Kubectl::default().capture(&print)?;
+    let printed = Deserializer::from_str(&printed).into_iter().collect::<Result<Vec<Value>, _>>();
+    let documents = printed.ok().filter(|it| !it.is_empty()).unwrap_or(documents).into_iter();
+    let items =
+        documents.flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
+    Ok(items.filter(Value::is_object).collect())
+}
+
+/// Lists the files that `kubectl -f` reads for a file or a folder.
+fn manifests(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path.to_owned()] };
+    let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
+    paths.retain(|path| path.is_file() && files::has_extension(path, &["json", "yaml", "yml"]));
+    paths.sort();
+    paths
+}
+
+/// Returns a string; anything else is empty.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Returns the items of an array; anything else has none.
+pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+pub(super) fn name(object: &Value) -> &str {
+    text(&object["metadata"]["name"])
+}
+
+/// Returns `kind/name`, as kubectl takes it.
+pub(super) fn id(object: &Value) -> String {
+    format!("{}/{}", text(&object["kind"]).to_lowercase(), name(object))
+}
+
+pub(super) fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
+    object["metadata"]["annotations"][key].as_str()
+}
+
+/// Sets a value below nested maps, and creates those that are missing. If the path leads through
+/// another type, nothing changes: the server will report that mistake.
+pub(super) fn set(object: &mut Value, path: &[&str], value: impl Into<Value>) {
+    let parent = path.iter().try_fold(object, |parent, key| {
+        (parent.is_object() || parent.is_null()).then(|| &mut parent[*key])
+    });
+    if let Some(place) = parent {
+        *place = value.into();
+    }
+}

@@ -1,0 +1,123 @@
+//! The key of a cluster, and the reasons why services might not find each other.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+
+use super::kubectl::Kubectl;
+use super::manifest::GOSSIP_SECRET;
+use super::secret::Secret;
+use crate::outcome::Result;
+use crate::production::random;
+use crate::production::service::{Kind, Service, System};
+use crate::production::settings::GOSSIP_KEY;
+use crate::{files, output};
+
+/// The origin of a node's key.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    None,
+    Shared,
+    Own(String),
+}
+
+/// Creates the shared key unless it exists. Returns the version of its secret.
+pub(super) fn ensure_key(kubectl: &Kubectl) -> Result<String> {
+    let mut secret = Secret::read(kubectl, GOSSIP_SECRET)?;
+    if !secret.values.contains_key(GOSSIP_KEY) {
+        secret.values.insert(GOSSIP_KEY.to_owned(), random::gossip_key()?);
+    }
+    secret.save(kubectl)
+}
+
+/// Warns if the deployed services won't form one encrypted cluster, as they form one under
+/// `doudou run --all`.
+pub(super) fn warn<'a>(system: &System<'a>, deployed: &[(&Service<'a>, Kind)]) -> Result<()> {
+    let kind = |service: &Service<'_>| {
+        let chosen = deployed.iter().find(|(it, _)| it.name == service.name);
+        chosen.map_or_else(|| service.kind(), |(_, kind)| *kind)
+    };
+    let mut seen = BTreeSet::new();
+    for (service, _) in deployed {
+        for peer in system.cluster(service) {
+            if peer.joins_cluster() && kind(peer) == Kind::Deployment && seen.insert(&peer.name) {
+                let file = peer.package.folder().join(format!(".env.{}", system.profile));
+                output::warning(format_args!(
+                    "{} runs standalone, so it neither finds other services nor is found; set \
+                     GDD_MODE=micro in {}, or GDD_MODE=mono to end this warning",
+                    peer.name,
+                    files::shown(&file)
+                ));
+            }
+        }
+        if kind(service) == Kind::StatefulSet && !seen.contains(&service.name) {
+            let mut nodes = system.cluster(service);
+            nodes.retain(|node| kind(node) == Kind::StatefulSet);
+            seen.extend(nodes.iter().map(|node| &node.name));
+            warn_of_cluster(&nodes)?;
+        }
+    }
+    let nodes = system.services.iter().filter(|it| kind(it) == Kind::StatefulSet);
+    if let Some(groups) = groups(nodes.map(|it| (&it.settings.config.mem_cluster, &*it.name))) {
+        output::note(format_args!("GDD_MEM_CLUSTER keeps these services apart: {groups}"));
+    }
+    Ok(())
+}
+
+fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
+    let places = nodes.iter().map(|node| {
+        let destination = &node.settings.destination;
+        ((&destination.context, &destination.namespace), &*node.name)
+    });
+    if let Some(groups) = groups(places) {
+        output::warning(format_args!(
+            "these services have different contexts or namespaces, and so share neither seeds nor \
+             a key: {groups}. Set DOUDOU_CONTEXT and DOUDOU_NAMESPACE once, at the workspace's root"
+        ));
+        return Ok(());
+    }
+    let mut keys = Vec::new();
+    for node in nodes {
+        keys.extend(key(node)?.map(|key| (key, &*node.name)));
+    }
+    let plain = output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|it| it.1));
+    if !plain.is_empty() {
+        output::warning(format_args!(
+            "the gossip of {plain} is not encrypted: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \
+             first in `envFrom` of each stateful set, and deploy all of them"
+        ));
+    }
+    if let Some(groups) = groups(keys.into_iter()) {
+        output::warning(format_args!(
+            "these services have different gossip keys, and won't find each other unless a key is \
+             being rotated: {groups}. Give all the same {GOSSIP_KEY}, or none"
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the key of a service that has a manifest, if it can be known.
+fn key(service: &Service<'_>) -> Result<Option<Key>> {
+    let Ok(manifest) = fs::read_to_string(Kind::StatefulSet.path(service.package)) else {
+        return Ok(None);
+    };
+    let code: String = manifest.lines().filter_map(|line| line.split(" #").next()).collect();
+    let secret = Secret::read(&Kubectl::new(&service.settings.destination), &service.name)?;
+    let own = match service.settings.secret.get(GOSSIP_KEY) {
+        Some(entry) => Some(&entry.value),
+        None => secret.values.get(GOSSIP_KEY),
+    };
+    Ok(match own.filter(|key| !key.is_empty()) {
+        _ if code.contains(GOSSIP_KEY) => None,
+        Some(key) => Some(Key::Own(key.clone())),
+        None if code.contains(GOSSIP_SECRET) => Some(Key::Shared),
+        None => Some(Key::None).filter(|_| !secret.is_unknown()),
+    })
+}
+
+/// Lists names grouped by a value, unless all have the same.
+fn groups<'a, T: Ord>(members: impl Iterator<Item = (T, &'a str)>) -> Option<String> {
+    let mut groups: BTreeMap<T, Vec<&str>> = BTreeMap::new();
+    members.for_each(|(value, name)| groups.entry(value).or_default().push(name));
+    let lists: Vec<String> = groups.into_values().map(output::list).collect();
+    (lists.len() > 1).then(|| lists.join(" / "))
+}

@@ -1,0 +1,27 @@
+//! Manifests, and the commands that apply them with kubectl.
+//!
+//! A manifest belongs to its user, apart from its image and one generated `ConfigMap`. `deploy`
+//! adapts a copy of it to the profile and to the cluster, so that one manifest serves all profiles.
+
+mod choice;
+mod deploy;
+mod documents;
+mod gossip;
+mod history;
+mod image_edit;
+mod kubectl;
+pub(super) mod manifest;
+mod nodes;
+mod pods;
+mod release;
+mod rollback;
+mod rollout;
+mod secret;
+mod shutdown;
+mod variables;
+mod workload;
+
+pub(super) use deploy::deploy;
+pub(super) use nodes::platform;
+pub(super) use rollback::rollback;
+pub(super) use shutdown::shutdown;

@@ -1,0 +1,153 @@
+//! Waits for rollouts, and ends the wait at a problem that won't pass.
+
+use std::process::Child;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+use super::documents::{id, text};
+use super::history::History;
+use super::kubectl::Kubectl;
+use super::pods;
+use super::workload::{self, Live};
+use crate::arguments::production::Wait;
+use crate::outcome::{Context, Failure, Result, failure};
+use crate::{output, tools};
+
+const TICK: Duration = Duration::from_millis(50);
+/// Time between two looks at the pods of a rollout.
+const INSPECTION: Duration = Duration::from_secs(2);
+
+/// A workload that was applied.
+pub(super) struct Rollout {
+    kubectl: Kubectl,
+    workload: Value,
+    /// Whether an operator is about to create a secret from another document of the manifest.
+    awaits_secret: bool,
+    /// For a service's own workload: the workloads that it replaces, and its releases.
+    pub(super) service: Option<(Live, History)>,
+}
+
+/// A running `kubectl rollout status`, which is ended when this is dropped.
+struct Watch {
+    rollout: Rollout,
+    child: Child,
+    inspected: Instant,
+}
+
+/// Returns the value of kubectl's `--timeout`.
+pub(super) fn timeout(wait: &Wait) -> Result<String> {
+    let timeout = doudou_text::parse_duration(&wait.timeout).ok_or_else(|| {
+        failure!("--timeout: `{}` is not a duration", wait.timeout).help("write `90s` or `5m`")
+    })?;
+    Ok(format!("{}s", timeout.as_secs_f64()))
+}
+
+impl Rollout {
+    /// Lists the rollouts that applying some documents starts. `service` is the position of a
+    /// service's own workload, with its state.
+    pub(super) fn all(
+        kubectl: &Kubectl,
+        documents: &[Value],
+        mut service: Option<(usize, Live, History)>,
+    ) -> Vec<Self> {
+        let awaits_secret = documents.iter().any(|it| text(&it["kind"]).ends_with("Secret"));
+        let workloads = documents.iter().enumerate().filter(|(_, it)| workload::has_rollout(it));
+        let rollout = |(position, workload): (usize, &Value)| Self {
+            kubectl: kubectl.of(workload),
+            workload: workload.clone(),
+            awaits_secret,
+            service: service
+                .take_if(|it| it.0 == position)
+                .map(|(_, live, history)| (live, history)),
+        };
+        workloads.map(rollout).collect()
+    }
+
+    fn finish(&mut self) -> Result<()> {
+        let id = id(&self.workload);
+        if self.workload["spec"]["replicas"] == 0 {
+            let scale = self.kubectl.advice(&format!("scale {id} --replicas 2"));
+            output::warning(format_args!("{id} has no pods; to start some: {scale}"));
+        } else {
+            output::line(format_args!("{id} is ready"));
+        }
+        let Some((live, history)) = &mut self.service else { return Ok(()) };
+        history.complete();
+        live.remove_other(&self.kubectl)
+    }
+
+    /// Adds the way back to a failure.
+    fn explain(&self, mut failure: Failure, way_back: Option<&str>) -> Failure {
+        let has_previous = self.service.as_ref().is_some_and(|(_, it)| it.previous().is_some());
+        if let Some(command) = way_back.filter(|_| has_previous) {
+            let help = failure.help.get_or_insert_default();
+            *help += &format!("\n      `{command}` returns to the last good image and settings");
+        }
+        failure
+    }
+}
+
+/// Waits until all workloads are ready. `way_back` is the command that undoes them.
+pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>) -> Result<()> {
+    let mut watches = Vec::new();
+    for rollout in rollouts {
+        let status = ["rollout", "status", &id(&rollout.workload), "--timeout", timeout];
+        let mut command = rollout.kubectl.command(&status);
+        let child = command.spawn().map_err(|error| tools::not_started(&command, &error))?;
+        watches.push(Watch { rollout, child, inspected: Instant::now() });
+    }
+    while !watches.is_empty() {
+        thread::sleep(TICK);
+        for index in (0..watches.len()).rev() {
+            match watches[index].is_ready() {
+                Ok(true) => watches.remove(index).rollout.finish()?,
+                Ok(false) => {}
+                Err(failure) => {
+                    let failed = watches.remove(index);
+                    if !watches.is_empty() {
+                        let others =
+                            output::list(watches.iter().map(|it| id(&it.rollout.workload)));
+                        output::note(format_args!("applied, but not awaited: {others}"));
+                    }
+                    return Err(failed.rollout.explain(failure, way_back));
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+impl Watch {
+    fn is_ready(&mut self) -> Result<bool> {
+        let Rollout { kubectl, workload, awaits_secret, .. } = &self.rollout;
+        match self.child.try_wait().context("can't wait for kubectl")? {
+            Some(status) if status.success() => Ok(true),
+            Some(_) => Err(pods::diagnose(kubectl, workload).map_or_else(
+                || {
+                    let id = id(workload);
+                    let describe = kubectl.advice(&format!("describe {id}"));
+                    failure!("{id} did not become ready").help(describe)
+                },
+                |problem| problem.failure,
+            )),
+            None if self.inspected.elapsed() < INSPECTION => Ok(false),
+            None => {
+                let problem = pods::diagnose(kubectl, workload);
+                self.inspected = Instant::now();
+                let lasting =
+                    problem.filter(|it| it.is_lasting && !(it.lacks_secret && *awaits_secret));
+                lasting.map_or(Ok(false), |problem| Err(problem.failure))
+            }
+        }
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

@@ -1,0 +1,49 @@
+//! `compose`. `tests/run deploy` validates its file with Compose, and runs the services.
+
+use serde_json::{Value, json};
+
+use crate::support::{Folder, assert_has};
+
+fn services(folder: &Folder) -> Value {
+    doudou_build::tooling::yaml_documents(&folder.read("compose.yaml")).unwrap()[0]["services"]
+        .take()
+}
+
+#[test]
+fn each_service_gets_the_database_of_its_features() {
+    let folder = Folder::workspace(&["a", "b", "c", "d"]);
+    folder.replace("b/Cargo.toml", "\"db\"", "\"db\", \"db-postgres\"");
+    folder.replace("c/Cargo.toml", "\"db\"", "\"db-sqlite\"");
+    folder.write("d/.env.compose.local", "DATABASE_URL=mysql://own\nGDD_LOG_FORMAT=text");
+    folder.write("a/.env.prod.local", "DATABASE_URL=mysql://production");
+    ["a", "b"].iter().for_each(|name| folder.write(&format!("{name}/.env"), "GDD_PORT=80"));
+    folder.expect(0, "doudou compose", &["doudou push --all"]);
+
+    let services = services(&folder);
+    let names: Vec<_> = services.as_object().unwrap().keys().collect();
+    assert_eq!(names, ["a", "a-mariadb", "b", "b-postgres", "c", "d"]);
+    assert_eq!(services["b"]["ports"], json!(["127.0.0.1:81:80"]));
+    assert_eq!(services["c"]["volumes"], json!(["c-sqlite:/home/nonroot"]));
+    assert_eq!(services["a"]["environment"]["DB_SYNC"], "apply");
+    for name in ["DB_SYNC", "GDD_LOG_FORMAT", "DATABASE_URL"] {
+        assert!(services["d"]["environment"][name].is_null());
+    }
+    let password = folder.read(".compose/b-postgres.env").split('"').nth(1).unwrap().to_owned();
+    assert_has(
+        &folder.read(".compose/b.env"),
+        &[&format!("postgres://app:{password}@b-postgres/app")],
+    );
+    folder.run(1, &format!("grep -r -e '{password}' -e production compose.yaml .compose/a.env"));
+    assert_eq!(folder.run(0, "git init -q && git status --short .compose"), "");
+}
+
+#[test]
+fn a_second_run_keeps_the_passwords_and_a_foreign_file() {
+    let folder = Folder::project("shop");
+    let run = "doudou compose > /dev/null && cat compose.yaml .compose/*";
+    assert_eq!(folder.run(0, run), folder.run(0, run));
+    assert!(services(&folder)["shop"]["environment"]["GDD_MODE"].is_null());
+    folder.write("compose.yaml", "mine");
+    folder.expect(2, run, &["compose.override.yaml"]);
+    assert_eq!(folder.read("compose.yaml"), "mine");
+}

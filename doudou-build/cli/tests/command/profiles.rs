@@ -1,0 +1,196 @@
+//! The settings and secrets that `deploy` gives to kubectl. `tests/run deploy` has a real cluster.
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::{Deserializer, Value, json};
+
+use crate::kubernetes::{PUSH, calls_of};
+use crate::support::{Folder, assert_has, styles};
+
+/// Returns the objects of a kind that kubectl has been given, in their order.
+fn sent(folder: &Folder, kind: &str) -> Vec<Value> {
+    let text = folder.run(0, r#"cat "$CALLS.json""#);
+    let objects = Deserializer::from_str(&text).into_iter::<Value>().map(Result::unwrap);
+    let items = objects.flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
+    items.filter(|object| object["kind"] == kind).collect()
+}
+
+fn last(folder: &Folder, kind: &str) -> Value {
+    sent(folder, kind).pop().unwrap()
+}
+
+/// Makes `kubectl get` find an object.
+fn exists(folder: &Folder, object: &Value) {
+    let [kind, name] =
+        [&object["kind"], &object["metadata"]["name"]].map(|it| it.as_str().unwrap());
+    let file = format!("calls.{}.{name}", kind.to_lowercase());
+    std::fs::write(folder.home.path().join(file), object.to_string()).unwrap();
+}
+
+fn secret(values: &[(&str, &str)]) -> Value {
+    values.iter().map(|(name, value)| (*name, BASE64_STANDARD.encode(value))).collect()
+}
+
+#[test]
+fn only_the_files_of_the_profile_reach_a_pod() {
+    let folder = Folder::project("shop");
+    folder.write(".env.local", "DB_PREFIX=ada_\nGDD_MODE=micro\nSTAFF_TOKEN=ada\nnot a setting");
+    folder.write(".env.prod", "GDD_WEIGHT=2\nQUEUE=amqp://a:hunter2@b\nDOUDOU_NAMESPACE=live");
+    let exported = "export GDD_SERVICE_NAME=ada GDD_ENV=ada FROM_CI=ci";
+    let private = "export DATABASE_URL=\"mysql://a\" # note\nA='pa$word'\nB=${FROM_CI}\n";
+    for text in styles(private) {
+        folder.write(".env.prod.local", &text);
+        let output = folder.run(0, &format!("{exported}; {PUSH} && doudou deploy"));
+        assert_has(
+            &output,
+            &["namespace live", "development: DB_PREFIX, DB_SYNC, GDD_MODE, STAFF"],
+        );
+        let values = [
+            ("A", "pa$word"),
+            ("B", "ci"),
+            ("DATABASE_URL", "mysql://a"),
+            ("QUEUE", "amqp://a:hunter2@b"),
+        ];
+        assert_eq!(last(&folder, "Secret")["data"], secret(&values));
+    }
+    folder.run(1, "grep -E 'ada\\b|ada_|hunter2|DB_SYNC|DOUDOU' shop_*.yaml");
+    assert_eq!(last(&folder, "ConfigMap")["data"]["GDD_WEIGHT"], "2");
+
+    // Another profile uses the same manifest, and a later change reaches both.
+    folder.write(
+        ".env.staging",
+        "GDD_WEIGHT=3\nGDD_GRACE_TIMEOUT=1m\nDOUDOU_CONTEXT=test\nGDD_PORT=80",
+    );
+    folder.calls();
+    let hidden = ".env.staging:4: GDD_PORT has no effect";
+    folder.expect(0, "doudou deploy --env staging", &["context test", "profile staging", hidden]);
+    assert!(folder.calls().iter().all(|call| call.contains(" --context=test")));
+    let (settings, workload) = (last(&folder, "ConfigMap"), last(&folder, "Deployment"));
+    let pod = &workload["spec"]["template"]["spec"];
+    assert_eq!(settings["data"]["GDD_WEIGHT"], "3");
+    assert_eq!(pod["terminationGracePeriodSeconds"], 70);
+    assert_eq!(
+        pod["containers"][0]["envFrom"],
+        json!([{"configMapRef": {"name": settings["metadata"]["name"]}}, {"secretRef": {"name": "shop"}}])
+    );
+    folder.replace("shop_deployment.yaml", "256Mi", "1Gi");
+    folder.run(0, &format!("{PUSH} --env staging"));
+    assert_has(&folder.read("shop_deployment.yaml"), &["1Gi", "GDD_ENV: staging"]);
+}
+
+#[test]
+fn a_mistake_in_a_profile_changes_nothing() {
+    let folder = Folder::project("shop");
+    folder.run(0, PUSH);
+    folder.calls();
+    for (file, text, message) in [
+        (".env.prod", "\nGDD_PORT=many", ".env.prod:2: GDD_PORT is `many`"),
+        (".env.prod", "DOUDOU_NAMESPAC=a", "DOUDOU_NAMESPACE"),
+        (".env.prod", "A=${HOME}", ".env.prod:1: A uses a variable that is not set"),
+        (".env.prod.local", "A=${NOT_SET}", "A uses a variable that is not set"),
+        (".env.prod.local", "A='open", ".env.prod.local:1: expected"),
+        (".env.prod.local", "GDD_MEM_SECRET_KEY=short", "GDD_MEM_SECRET_KEY is `…`"),
+    ] {
+        folder.write(file, text);
+        folder.expect(2, "doudou deploy", &[message]);
+        folder.write(file, "");
+    }
+    folder.expect(2, "doudou deploy --env stagign", &["no profile `stagign`", ".env.stagign"]);
+    folder.expect(2, "doudou deploy --env local", &["can't be the name"]);
+    assert!(folder.calls().iter().all(|it| it.contains(" get ") || it.contains(" config ")));
+    // Only `deploy` needs the secret values.
+    folder.write(".env.prod.local", "A=${NOT_SET}");
+    folder.run(0, &format!("{PUSH} && doudou shutdown"));
+}
+
+#[test]
+fn a_secret_loses_only_the_names_with_an_empty_value() {
+    let folder = Folder::project("shop");
+    folder.write(".env.prod.local", "OLD=\nNEW=2");
+    let data = secret(&[("OLD", "1"), ("OTHER", "1")]);
+    let mut live = json!({"kind": "Secret", "metadata": {"name": "shop"}, "data": data});
+    exists(&folder, &live);
+    folder.expect(0, &format!("{PUSH} && doudou deploy"), &["differs from your files in NEW, OLD"]);
+    assert!(sent(&folder, "Secret").is_empty());
+    live["metadata"]["labels"] = json!({"app.kubernetes.io/managed-by": "doudou"});
+    exists(&folder, &live);
+    folder.expect(0, "doudou deploy", &["keeps OTHER", "Changed NEW, OLD"]);
+    assert_eq!(last(&folder, "Secret")["data"], secret(&[("NEW", "2"), ("OTHER", "1")]));
+}
+
+#[test]
+fn a_root_package_keeps_its_secrets() {
+    let folder = Folder::project("shop");
+    folder.run(0, "echo '[workspace]' >> Cargo.toml && doudou new orders");
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://shop\nDOUDOU_NAMESPACE=live");
+    folder.expect(0, &format!("{PUSH} --all && doudou deploy -p orders"), &["namespace live"]);
+    assert_eq!(last(&folder, "Secret")["data"], json!({}));
+}
+
+#[test]
+fn the_services_of_a_workspace_form_one_cluster() {
+    let folder = Folder::workspace(&["stock"]);
+    folder.run(0, &format!("{PUSH} && doudou new orders"));
+    // The second service has no manifest yet, so the first isn't changed.
+    folder.expect(2, "doudou deploy --all", &["orders_statefulset.yaml doesn't exist"]);
+    assert!(calls_of(&folder, "kubectl apply").is_empty());
+    let output = folder.run(0, &format!("{PUSH} -p orders 2> /dev/null && doudou deploy --all"));
+    assert!(!output.contains("warning"), "{output}");
+    assert_eq!(
+        last(&folder, "ConfigMap")["data"]["GDD_MEM_SEED"],
+        "stock-nodes:7946,orders-nodes:7946"
+    );
+    assert_eq!(sent(&folder, "Secret")[0]["metadata"]["name"], "doudou-gossip");
+
+    let key = format!("GDD_MEM_SECRET_KEY={}", BASE64_STANDARD.encode([0; 32]));
+    for (text, message) in
+        [(&*key, "different gossip keys"), ("DOUDOU_NAMESPACE=other", "or namespaces")]
+    {
+        folder.write("stock/.env.prod.local", text);
+        folder.expect(0, "doudou deploy -p orders", &[message]);
+    }
+
+    // The manifest of an earlier release lists only itself, and has no key.
+    folder.write("stock/.env.prod.local", "");
+    folder.write("stock/stock_statefulset.yaml", include_str!("../data/released_statefulset.yaml"));
+    exists(&folder, &json!({"kind": "Secret", "metadata": {"name": "stock"}}));
+    folder.expect(0, "doudou deploy -p stock", &["the gossip of stock is not encrypted"]);
+    assert_has(&last(&folder, "StatefulSet").to_string(), &["stock-nodes:7946,orders-nodes:7946"]);
+}
+
+#[test]
+fn a_scale_stays_until_the_manifest_changes_it() {
+    let folder = Folder::project("shop");
+    folder.run(0, &format!("{PUSH} && doudou deploy"));
+    for (declared, expected) in
+        [("replicas: 2", 7), ("replicas: 3", 3), ("paused: false", 7), ("replicas: 2", 2)]
+    {
+        let mut live = last(&folder, "Deployment");
+        live["spec"]["replicas"] = 7.into();
+        exists(&folder, &live);
+        let edit = format!(
+            "sed -i.old 's/^  [a-z]*: [a-z0-9]* # `doudou/  {declared} # `doudou/' shop_deployment.yaml"
+        );
+        folder.run(0, &format!("{edit} && doudou deploy"));
+        assert_eq!(last(&folder, "Deployment")["spec"]["replicas"], expected);
+    }
+}
+
+#[test]
+fn a_replaced_workload_stays_if_it_has_volumes_or_the_new_one_fails() {
+    let folder = Folder::project("shop");
+    folder.run(0, &format!("{PUSH} && doudou svc deploy"));
+    let mut live = last(&folder, "StatefulSet");
+    exists(&folder, &live);
+    folder.run(2, "FAIL=rollout doudou deploy");
+    assert!(calls_of(&folder, "kubectl delete").is_empty());
+    folder.run(0, "doudou deploy");
+    assert_eq!(
+        calls_of(&folder, "kubectl delete"),
+        ["kubectl delete statefulset/shop --ignore-not-found"]
+    );
+    live["spec"]["volumeClaimTemplates"] = json!([{}]);
+    exists(&folder, &live);
+    folder.expect(0, "doudou deploy", &["statefulset/shop still runs"]);
+    assert!(calls_of(&folder, "kubectl delete").is_empty());
+}

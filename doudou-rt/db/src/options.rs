@@ -70,6 +70,8 @@ pub struct Options {
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
     pub sync: SyncMode,
+    /// Whether neither `DB_SYNC` nor code has chosen `sync`.
+    pub(crate) is_sync_unset: bool,
     /// `DB_ROLLBACK_WINDOW`: the time for which the tables stay fit for this version after it was
     /// last seen, if it was started by [`Db::release`](crate::Db::release). Default: 24 hours. It is
     /// kept between 1 second and 365 days.
@@ -99,6 +101,7 @@ impl Options {
             timeout: None,
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
+            is_sync_unset: false,
             rollback_window: Duration::from_hours(24),
             is_development: development,
             warn_unindexed: development,
@@ -111,6 +114,12 @@ impl Options {
     /// `DB_PASSWD` of the environment. `doudou-ddl` chooses in the same way.
     pub fn from_env() -> Result<Self> {
         Self::read(crate::env::load()?)
+    }
+
+    /// Like [`from_env`](Self::from_env), for options that no code will change.
+    pub(crate) fn only_from_env() -> Result<Self> {
+        let lookup = crate::env::load()?;
+        Ok(Self { is_sync_unset: lookup("DB_SYNC").is_none(), ..Self::read(lookup)? })
     }
 
     /// Reads the variables through a lookup function. Fails with [`Error::Config`].

@@ -46,7 +46,7 @@ type Check = Pin<Box<dyn Future<Output = Result<()>> + Send>>;
 impl Db {
     /// Connects with the settings of the environment and `.env`; see [`Options::from_variables`].
     pub async fn from_env() -> Result<Self> {
-        Self::connect_with(Options::from_env()?).await
+        Self::connect_with(Options::only_from_env()?).await
     }
 
     /// Connects to a URL with the default [`Options`].

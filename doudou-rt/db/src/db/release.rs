@@ -30,6 +30,9 @@ impl Db {
     /// [`rollback_window`](crate::Options::rollback_window), and are then made in the background.
     /// An older version never undoes a newer one's changes.
     ///
+    /// On a handle from [`from_env`](Self::from_env), it changes the tables unless `DB_SYNC` says
+    /// otherwise. On any other, it acts as [`Options::sync`](crate::Options::sync) says.
+    ///
     /// `service` must stay the same in all versions. Two versions with the same `version` and other
     /// tables are told apart.
     ///

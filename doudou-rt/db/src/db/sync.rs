@@ -30,6 +30,7 @@ pub(super) fn failed(error: impl std::fmt::Display) -> Error {
 pub(super) struct Sync {
     tables: Tables,
     pub(super) release: Release,
+    mode: SyncMode,
     /// Whether the version is recorded.
     records: bool,
     /// The statement that records that the version still runs.
@@ -72,7 +73,9 @@ impl Db {
         };
         let version = Version::new(service, &name, settings.target.kind(), &declared, window);
         let release = Release::new(declared, options, role, version);
-        Sync { tables, release, records: names.is_some(), heartbeat: None, next_due: None }
+        let is_default = names.is_some() && settings.is_sync_unset;
+        let mode = if is_default { SyncMode::Apply } else { settings.sync };
+        Sync { tables, release, mode, records: names.is_some(), heartbeat: None, next_due: None }
     }
 
     /// Runs a sync with the steps of the program's own.
@@ -82,7 +85,7 @@ impl Db {
                 "call `sync` on the pool, outside any transaction".into(),
             ));
         }
-        if self.shared.options.sync == SyncMode::Off && !sync.records {
+        if sync.mode == SyncMode::Off && !sync.records {
             return Ok(sync);
         }
         let db = self.clone();
@@ -100,7 +103,7 @@ impl Db {
     }
 
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
-        let mode = self.shared.options.sync;
+        let mode = sync.mode;
         let (mut connection, mut guard) = (self.admin().await?, None);
         sync.release.restart();
         sync.release.steps = steps.iter().map(|step| step.key.clone()).collect();
@@ -142,7 +145,7 @@ impl Db {
         guard: &mut Option<Guard>,
         mut steps: Vec<Step>,
     ) -> Result<(Connection, Survey)> {
-        let applies = self.shared.options.sync == SyncMode::Apply;
+        let applies = sync.mode == SyncMode::Apply;
         let mut pass = self.plan(sync, &mut connection).await?;
         let has_work = applies && !pass.is_empty()
             || steps.iter().any(|it| !pass.survey.has_finished(&it.key));
@@ -154,7 +157,7 @@ impl Db {
             pass = self.plan(sync, &mut connection).await?;
         }
         steps.retain(|step| !pass.survey.has_finished(&step.key));
-        messages::review(&pass, sync.release.tables(), &self.shared.options)?;
+        messages::review(&pass, sync.release.tables(), sync.mode, &self.shared.options)?;
         if let Some(step) = steps.first().filter(|_| !sync.records || guard.is_none()) {
             return Err(failed(format!(
                 "the step `{}` needs the lock, and a record that it has run",
@@ -175,7 +178,7 @@ impl Db {
             }
             connection = self.admin().await?;
             let pass = self.plan(sync, &mut connection).await?;
-            messages::review(&pass, sync.release.tables(), &self.shared.options)?;
+            messages::review(&pass, sync.release.tables(), sync.mode, &self.shared.options)?;
             survey = self.apply(sync, &mut connection, pass, true).await?;
         }
         Ok((connection, survey))
@@ -205,7 +208,7 @@ impl Db {
     }
 
     async fn plan(&self, sync: &mut Sync, connection: &mut Connection) -> Result<Pass> {
-        let pass = match self.shared.options.sync {
+        let pass = match sync.mode {
             SyncMode::Off => Release::plan_nothing(connection).await,
             SyncMode::Apply | SyncMode::Check => sync.release.plan(connection, &[]).await,
         };
@@ -240,7 +243,7 @@ impl Db {
         pass: Pass,
         is_locked: bool,
     ) -> Result<Survey> {
-        if self.shared.options.sync != SyncMode::Apply {
+        if sync.mode != SyncMode::Apply {
             return Ok(pass.survey);
         }
         let options = ApplyOptions::default();

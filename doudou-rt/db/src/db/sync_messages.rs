@@ -131,9 +131,14 @@ pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
 
 /// Fails unless the version can start after a pass, or without it if it may change nothing. Logs
 /// what a person should know about the pass.
-pub(super) fn review(pass: &Pass, declared: &[Table], options: &Options) -> Result<()> {
+pub(super) fn review(
+    pass: &Pass,
+    declared: &[Table],
+    mode: SyncMode,
+    options: &Options,
+) -> Result<()> {
     let differences = pass.survey.differences();
-    if options.sync == SyncMode::Apply || !pass.survey.refusals().is_empty() {
+    if mode == SyncMode::Apply || !pass.survey.refusals().is_empty() {
         refuse(pass, options)?;
         for difference in
             differences.iter().filter(|it| it.verdict == Verdict::Now && it.caution.is_some())

@@ -129,7 +129,11 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
     }
     files.extend(application.files);
     if !is_member {
-        files.extend(production::project_files(&names.package, !application.features.is_empty()));
+        let has_database = !application.features.is_empty();
+        for (path, text) in production::project_files(&names.package, has_database) {
+            // The application may have settings of its own for production.
+            files.entry(path).or_default().insert_str(0, &text);
+        }
     }
     formatted(&files).unwrap_or(files)
 }

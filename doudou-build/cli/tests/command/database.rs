@@ -77,6 +77,7 @@ fn a_database_becomes_a_service() {
         &folder.run(0, "cat part/.env part/src/main.rs"),
         &["DB_SYNC=check", "DB_TIMEOUT_MS=30000", "db.release("],
     );
+    assert!(folder.read("part/.env.prod").ends_with("\nDB_SYNC=check\n"));
     folder.expect(2, &format!("cd part && {new} ."), &["already has code"]);
 
     folder.expect(

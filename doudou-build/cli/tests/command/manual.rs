@@ -211,8 +211,6 @@ fn the_guide_on_releases_works() {
     let (name, port) = ("releaseshop", free_ports(14_500));
     let mut reader =
         Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
-    // Production doesn't get this line.
-    reader.folder.replace(".env", "DB_SYNC=apply", "");
     let blocks = reader.blocks("guides/releases.md");
     let (both, end) = blocks.split_at(blocks.len() - 1);
     both.iter().for_each(|block| reader.follow_block(block));

@@ -41,10 +41,7 @@ fn only_the_files_of_the_profile_reach_a_pod() {
     for text in styles(private) {
         folder.write(".env.prod.local", &text);
         let output = folder.run(0, &format!("{exported}; {PUSH} && doudou deploy"));
-        assert_has(
-            &output,
-            &["namespace live", "development: DB_PREFIX, DB_SYNC, GDD_MODE, STAFF"],
-        );
+        assert_has(&output, &["namespace live", "development: DB_PREFIX, GDD_MODE, STAFF"]);
         let values = [
             ("A", "pa$word"),
             ("B", "ci"),

@@ -90,6 +90,9 @@ pub(super) fn application(
     ] {
         files.insert(fill(path, &values), fill(text, &values));
     }
+    if difference.is_none() {
+        files.insert(".env.prod".into(), CHECK_TABLES.to_owned());
+    }
     // Single quotes prevent the expansion of `$`.
     files.insert(".env.local".into(), format!("DATABASE_URL='{}'\n", url.replace('\'', "%27")));
 

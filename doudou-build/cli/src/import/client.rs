@@ -57,7 +57,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     products.iter().try_for_each(|(path, text)| files::write(&folder.join(path), text))?;
     workspace.map(|it| it.manifest.save()).transpose()?;
     print_usage(&folder, &format!("{}::{}Client", package.replace('-', "_"), api.name), &url);
-    source.warn_if_local();
+    source.warn();
     Ok(Outcome::Done)
 }
 

@@ -10,7 +10,9 @@ use crate::arguments::Link;
 use crate::files::TextFile;
 use crate::generate::client;
 use crate::outcome::{Outcome, Result, failure};
-use crate::project::{Declared, Package, Workspace, enter_build_environment, manifest, membership};
+use crate::project::{
+    Declared, Package, Source, Workspace, enter_build_environment, manifest, membership,
+};
 use crate::template::quoted;
 use crate::{files, output};
 use wiring::{Callee, Wiring};
@@ -71,6 +73,7 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         file.save()?;
         output::line(format_args!("Changed {shown}"));
     }
+    workspace.origin().iter().for_each(Source::note_if_other);
     explain(caller, &client, &wiring);
     Ok(Outcome::Done)
 }

@@ -29,9 +29,12 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     }
     let names = Names::of(&folder)?;
     let mut workspace = membership::find(&folder)?;
+    let is_member = workspace.is_some();
+    // An existing manifest is kept, and needs no declarations in the workspace's.
+    let declaring = workspace.as_mut().filter(|_| !folder.join("Cargo.toml").exists());
     let place = Place {
-        source: Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?,
-        is_member: workspace.is_some(),
+        source: Source::choose(arguments.doudou.as_deref(), declaring)?,
+        is_member,
         port: free_port(workspace.as_ref().map(|it| &*it.root)).to_string(),
     };
 
@@ -79,7 +82,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         init_repository(&folder);
     }
     if !has_code {
-        place.source.warn_if_local();
+        place.source.warn();
     }
 
     let ignored = fs::read_to_string(folder.join(".gitignore")).unwrap_or_default();

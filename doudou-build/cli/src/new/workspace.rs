@@ -43,7 +43,7 @@ pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
     if exists {
         output::line(format_args!("Added {count} to the workspace {name}"));
     } else {
-        source.warn_if_local();
+        source.warn();
         output::line(format_args!("Created the workspace {name} ({count})"));
         print_next(folder, "doudou new NAME")?;
     }

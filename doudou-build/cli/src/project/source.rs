@@ -56,10 +56,22 @@ impl Source {
         declarations(&self.origin, &SHARED)
     }
 
-    /// Warns if the project now depends on a folder of this machine.
-    pub(crate) fn warn_if_local(&self) {
-        if let Some(warning) = Self::local_warning(&self.origin).filter(|_| self.is_new) {
-            output::warning(warning);
+    /// Warns if the project now depends on a folder of this machine, or if its crates may be too
+    /// old for the new package.
+    pub(crate) fn warn(&self) {
+        match self.is_new {
+            true => Self::local_warning(&self.origin).iter().for_each(output::warning),
+            false => Self::note_if_other(&self.origin),
+        }
+    }
+
+    /// Says what to do if the code that this command wrote is newer than the project's crates.
+    pub(crate) fn note_if_other(origin: &Origin) {
+        if let Some(own) = Origin::for_projects().ok().filter(|own| !own.is_same(origin)) {
+            output::note(format_args!(
+                "the project has its doudou crates from {origin}, and this command is from {own}. \
+                 If the new code doesn't build, update the crates with `doudou source`"
+            ));
         }
     }
 

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use crate::arguments::Run;
 use crate::outcome::{Failure, Outcome, Result, failure};
-use crate::project::Workspace;
+use crate::project::{Package, Workspace};
 use crate::{files, output};
 use cluster::Cluster;
 use service::Service;
@@ -39,8 +39,20 @@ struct Session<'a> {
     watcher: Watcher,
 }
 
+/// The end of a session.
+enum End {
+    Stopped,
+    /// The manifests now describe other services, which need a new session.
+    Outdated,
+}
+
 pub(crate) fn run(arguments: &Run) -> Result<Outcome> {
-    let workspace = &Workspace::load()?;
+    signals::install()?;
+    while let End::Outdated = run_session(arguments)? {}
+    Ok(Outcome::Done)
+}
+
+fn select<'a>(workspace: &'a Workspace, arguments: &Run) -> Result<Vec<&'a Package>> {
     let packages = match arguments.all {
         true => workspace.services().collect(),
         false => vec![workspace.select(&arguments.selection)?],
@@ -48,7 +60,12 @@ pub(crate) fn run(arguments: &Run) -> Result<Outcome> {
     if packages.is_empty() {
         return Err(failure!("the workspace has no service").help("create one: doudou new NAME"));
     }
-    signals::install()?;
+    Ok(packages)
+}
+
+fn run_session(arguments: &Run) -> Result<End> {
+    let workspace = &Workspace::load()?;
+    let packages = select(workspace, arguments)?;
     let mut session = Session {
         arguments,
         workspace,
@@ -56,33 +73,33 @@ pub(crate) fn run(arguments: &Run) -> Result<Outcome> {
         services: Service::bind_all(&packages, arguments)?,
         cluster: arguments.all.then(Cluster::new),
     };
-    let result = if arguments.once { session.once() } else { session.watch() };
-    // A signal also ends builds and starts. Those are not failures.
-    let result = if signals::stopping() { Ok(Outcome::Done) } else { result };
+    let result =
+        if arguments.once { session.once().map(|()| End::Stopped) } else { Ok(session.watch()) };
     process::stop(session.services.iter_mut().filter_map(Service::take_process).collect());
     output::status("stopped");
-    result
+    // A signal also ends builds and starts. Those are not failures.
+    if signals::stopping() { Ok(End::Stopped) } else { result }
 }
 
 impl<'a> Session<'a> {
-    fn once(&mut self) -> Result<Outcome> {
+    fn once(&mut self) -> Result<()> {
         self.build()?;
         self.start_outdated(|failure, _| Err(failure))?;
         self.announce_pages();
         while !signals::stopping() {
             for service in &mut self.services {
                 match service.exited() {
-                    Some(status) if status.success() => return Ok(Outcome::Done),
+                    Some(status) if status.success() => return Ok(()),
                     Some(status) => return Err(failure!("{} ended ({status})", service.name())),
                     None => {}
                 }
             }
             sleep(SCAN_INTERVAL);
         }
-        Ok(Outcome::Done)
+        Ok(())
     }
 
-    fn watch(&mut self) -> Result<Outcome> {
+    fn watch(&mut self) -> End {
         self.update(true);
         if !signals::stopping() {
             output::status("watching for changes; Ctrl-C stops");
@@ -97,11 +114,28 @@ impl<'a> Session<'a> {
                 }
             }
             if let Some(changed) = self.watcher.changes() {
+                if changed.iter().any(|path| path.ends_with("Cargo.toml")) && self.is_outdated() {
+                    output::status("the services or their manifests changed, starting again");
+                    return End::Outdated;
+                }
                 self.react(&changed);
             }
             sleep(SCAN_INTERVAL);
         }
-        Ok(Outcome::Done)
+        End::Stopped
+    }
+
+    /// Whether a service was added or removed, or has another version or binary. An invalid
+    /// manifest is left to the build, which reports it.
+    fn is_outdated(&self) -> bool {
+        let Ok(workspace) = Workspace::load() else { return false };
+        let Ok(packages) = select(&workspace, self.arguments) else { return false };
+        let target = |it: &&'_ Package| {
+            Ok((it.id.clone(), it.binary(self.arguments.bin.as_deref())?.to_owned()))
+        };
+        let running = self.services.iter().map(|it| (it.package.id.clone(), it.binary.to_owned()));
+        let wanted: Result<Vec<_>> = packages.iter().map(target).collect();
+        wanted.is_ok_and(|wanted| !running.eq(wanted))
     }
 
     fn react(&mut self, changed: &BTreeSet<PathBuf>) {

@@ -57,23 +57,30 @@ fn is_no_source(path: &Path) -> bool {
     let extension = name.rsplit_once('.').map_or("", |it| it.1);
     // SQLite adds `-wal`, `-shm` and `-journal`.
     let kind = extension.split('-').next().unwrap_or_default();
-    name.starts_with('.')
-        || name == "node_modules"
-        || ["db", "sqlite", "sqlite3", "log", "out"].contains(&kind)
+    name.starts_with('.') || ["db", "sqlite", "sqlite3", "log", "out"].contains(&kind)
 }
 
-/// Lists the files below a folder. Build output, `.git` and the paths that `skip` names are left out.
+/// Lists the files below a folder, also through links. Build output, `.git`, `node_modules` and
+/// the paths that `skip` names are left out.
 fn files_below(folder: &Path, skip: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if skip(&path) || is_backup(&path) {
-            continue;
-        }
-        if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            found.push(path);
-        } else if !path.ends_with(".git") && !path.join("CACHEDIR.TAG").exists() {
-            found.extend(files_below(&path, skip));
+    let (mut found, mut pending, mut links) = (Vec::new(), vec![folder.to_owned()], Vec::new());
+    while let Some(folder) = pending.pop() {
+        for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path()) {
+            if skip(&path) || is_backup(&path) {
+                continue;
+            }
+            if !path.is_dir() {
+                found.push(path);
+                continue;
+            }
+            // Each link is followed once, because it may lead to a folder above it.
+            let link = path.is_symlink().then(|| path.canonicalize().ok()).flatten();
+            let is_foreign = path.ends_with(".git") || path.ends_with("node_modules");
+            let is_repeated = link.as_ref().is_some_and(|it| links.contains(it));
+            if !is_foreign && !is_repeated && !path.join("CACHEDIR.TAG").exists() {
+                links.extend(link);
+                pending.push(path);
+            }
         }
     }
     found
@@ -115,6 +122,8 @@ impl Watcher {
                     .into_iter()
                     .flat_map(|it| package.targets_of(it));
                 inputs.extend(roots.map(|target| target.src_path.clone()));
+                let paths = package.dependencies.iter().filter_map(|it| it.path.as_ref());
+                inputs.extend(paths.map(|folder| folder.join("Cargo.toml")));
                 // Cargo runs a build script as soon as it exists.
                 inputs.insert(package.folder().join("build.rs"));
                 pending.extend(workspace.packages.iter().filter(|other| {
@@ -155,7 +164,7 @@ impl Watcher {
     /// Accepts the files that services may have written at their start. Otherwise each start would
     /// cause the next.
     pub(super) fn forget_changes_of_services(&mut self) {
-        let certain = self.certain_files();
+        let certain: BTreeSet<_> = self.certain_files().collect();
         for path in self.package_files().filter(|path| !certain.contains(path)).collect::<Vec<_>>()
         {
             self.snapshot.extend(stamp(&path).map(|stamp| (path, stamp)));
@@ -185,17 +194,17 @@ impl Watcher {
     }
 
     fn scan(&self) -> Snapshot {
-        let paths = self.certain_files().into_iter().chain(self.package_files());
+        let paths = self.certain_files().chain(self.package_files());
         paths.filter_map(|path| stamp(&path).map(|stamp| (path, stamp))).collect()
     }
 
     /// Lists the files that are known to affect a build or a start.
-    fn certain_files(&self) -> BTreeSet<PathBuf> {
+    fn certain_files(&self) -> impl Iterator<Item = PathBuf> {
         let sources = self.sources.iter().flat_map(|folder| files::rust_files(folder));
         let entries = self.settings.iter().flat_map(fs::read_dir).flatten().flatten();
         let settings = entries.map(|entry| entry.path()).filter(|path| is_settings(path));
         let below = self.inputs.iter().flat_map(|folder| files_below(folder, &|_| false));
-        sources.chain(settings).chain(below).chain(self.inputs.iter().cloned()).collect()
+        sources.chain(settings).chain(below).chain(self.inputs.iter().cloned())
     }
 
     fn package_files(&self) -> impl Iterator<Item = PathBuf> {

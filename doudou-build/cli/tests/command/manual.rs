@@ -182,6 +182,12 @@ fn the_guide_on_several_services_works() {
     assert_eq!(running.stop(Signal::INT), Some(0));
     wait_until(|| is_free(port) && is_free(port + 1));
 
+    let mut alone = folder.start(&format!("doudou run -p orders --port {port}"));
+    alone.wait_for("watching");
+    assert_has(&get(port, "/quote?book=1&copies=2").unwrap(), &["500 "]);
+    alone.wait_for("Both services need GDD_MODE=micro");
+    drop(alone);
+
     testing.iter().for_each(|block| reader.follow_block(block));
     let folder = &reader.folder;
     folder.replace(
@@ -194,12 +200,12 @@ fn the_guide_on_several_services_works() {
 
     // The client's manifest is the only part that a build can't regenerate.
     folder.replace("stock/Cargo.toml", "[dependencies]", "[dependencies]\nserde_json = \"1\"");
-    folder.replace("stock/src/svc.rs", "title: Option<String>", "#[body] title: serde_json::Value");
-    folder.replace(
-        "stock/src/svc.rs",
-        "async fn get_books",
-        "#[post(\"/search\")] async fn get_books",
-    );
+    // The mock must compile for all kinds of arguments and results.
+    let methods = "pub trait Stock {
+        async fn post_note(&self, note: serde_json::Value) -> doudou_rt::Result<()>;
+        async fn post_cover(&self, file: doudou_rt::Upload) -> doudou_rt::Result<doudou_rt::Download>;
+        async fn get_sales(&self) -> doudou_rt::Result<doudou_rt::EventStream<Book>>;";
+    folder.replace("stock/src/svc.rs", "pub trait Stock {", methods);
     let build = "cargo build --bin orders";
     assert_has(&folder.run(101, build), &["uses `serde_json`", "`doudou generate -p stock`"]);
     folder.expect(0, "doudou generate -p stock", &["Wrote stock/client/Cargo.toml"]);

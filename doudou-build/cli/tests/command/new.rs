@@ -109,7 +109,8 @@ fn a_workspace_gives_its_members_one_source_and_distinct_ports() {
         folder.run(0, "doudou new team --workspace --doudou 'https://example.com/d?tag=v1'");
     assert!(!output.contains("warning"), "{output}");
     folder.enter("team");
-    folder.run(0, "doudou new users && doudou new deep/orders && test -d .git");
+    let adding = "doudou new users && doudou new deep/orders && test -d .git";
+    folder.expect(0, adding, &["crates from https://example.com/d?tag=v1, and this command"]);
     assert_has(&folder.read("Cargo.toml"), &[r#"["users", "deep/orders"]"#, "[profile.dev]"]);
     assert_eq!(folder.run(0, "doudou source"), "https://example.com/d?tag=v1\n");
     assert_has(&folder.read("users/Cargo.toml"), &["doudou-rt = { workspace = true"]);

@@ -48,6 +48,8 @@ fn every_input_of_a_build_is_watched() {
     edit("assets/deep/text", "one", &["built from one", "answers at"]);
     edit("assets/deep/text", "two", &["built from two", "reloaded"]);
     edit("assets/new", "", &["assets/new changed", "reloaded"]);
+    folder.run(0, "mkdir ../linked && ln -s ../../linked assets/link");
+    edit("../linked/b", "", &["assets/link/", "reloaded"]);
     edit(".cargo/config.toml", "env.MORE = '!'", &["built from two!", "reloaded"]);
     let lock = folder.read("Cargo.lock") + "# Pulled.\n";
     edit("Cargo.lock", &lock, &["Cargo.lock changed, building", "no program changed"]);
@@ -115,4 +117,13 @@ fn all_services_start_together() {
     let mut running = start(&folder, "doudou run --all");
     running.wait_for("watching");
     assert_eq!(running.log.matches(" answers at ").count(), 2, "{}", running.log);
+
+    // Cargo knows a package by an id that contains its version.
+    folder.replace("a/Cargo.toml", "edition", "version = '1.0.0', edition");
+    running.wait_for("starting again");
+    running.wait_for("watching");
+    folder.run(0, "cp -R b c");
+    folder.replace("c/Cargo.toml", "'b'", "'c'");
+    folder.replace("Cargo.toml", "'b'", "'b', 'c'");
+    running.wait_for("c answers at");
 }

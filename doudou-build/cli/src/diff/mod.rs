@@ -144,7 +144,7 @@ impl Tally {
         match (api(0)?, api(1)?) {
             (None, None) => output::line(format_args!("neither revision has the service {name}")),
             (None, Some(_)) => {
-                output::line(format_args!("{name} is new, so it has no callers yet"))
+                output::line(format_args!("{name} is new, so it has no callers yet"));
             }
             (Some(_), None) => self.report(&format!("the package `{name}` was removed")),
             (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {

@@ -11,7 +11,7 @@ use crate::files::TextFile;
 use crate::generate::client;
 use crate::outcome::{Outcome, Result, failure};
 use crate::project::{
-    Declared, Package, Source, Workspace, enter_build_environment, manifest, membership,
+    Declared, Dependency, Package, Source, Workspace, enter_build_environment, manifest, membership,
 };
 use crate::template::quoted;
 use crate::{files, output};
@@ -54,7 +54,7 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
             &format!("{name} = {{ path = {path} }}"),
         )?;
     }
-    let library = dependency.map_or_else(|| name.replace('-', "_"), |it| it.identifier());
+    let library = dependency.map_or_else(|| name.replace('-', "_"), Dependency::identifier);
     let client = Callee {
         client: format!("{library}::{service}Client"),
         field: identifier(&service.to_snake_case()),

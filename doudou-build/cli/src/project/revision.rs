@@ -87,10 +87,15 @@ impl Revision {
         if !root.join("Cargo.toml").is_file() {
             return Vec::new();
         }
-        Workspace::at(&root).map(|it| it.packages).unwrap_or_else(|failure| {
-            let (name, reason) = (&self.name, failure.message);
-            output::warning(format_args!("can't look for removed services at `{name}`: {reason}"));
-            Vec::new()
-        })
+        match Workspace::at(&root) {
+            Ok(workspace) => workspace.packages,
+            Err(failure) => {
+                let (name, reason) = (&self.name, failure.message);
+                output::warning(format_args!(
+                    "can't look for removed services at `{name}`: {reason}"
+                ));
+                Vec::new()
+            }
+        }
     }
 }

@@ -64,7 +64,9 @@ pub(super) fn build(
         // Cargo doesn't report the inputs of a build script that failed.
         inputs.packages.extend(workspace.packages.iter().map(|it| it.folder().to_owned()));
     }
-    Ok(Build { executables: executables(targets, &messages, status.success()), inputs })
+    let executables = executables(targets, &messages, status.success());
+    executables.iter().flatten().for_each(|executable| inputs.read_rule(executable));
+    Ok(Build { executables, inputs })
 }
 
 fn executables(

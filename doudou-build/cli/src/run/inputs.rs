@@ -39,9 +39,6 @@ impl Inputs {
             self.local.extend(manifest.parent().map(|folder| (id.to_owned(), folder.to_owned())));
             self.paths.insert(manifest.to_owned());
         }
-        if let Some(executable) = message["executable"].as_str() {
-            self.read_rule(&Path::new(executable).with_extension("d"));
-        }
         if let Some(out_dir) = message["out_dir"].as_str() {
             self.read_script_output(id, &Path::new(out_dir).with_file_name("output"));
         }
@@ -54,9 +51,10 @@ impl Inputs {
         self.paths.extend(files::absolute(&self.root.join(path)));
     }
 
-    /// Reads the make rule in which cargo lists the inputs of an executable.
-    fn read_rule(&mut self, file: &Path) {
-        let rule = fs::read_to_string(file).unwrap_or_default();
+    /// Reads the make rule in which cargo lists the inputs of an executable. Cargo writes it after
+    /// its last message.
+    pub(super) fn read_rule(&mut self, executable: &Path) {
+        let rule = fs::read_to_string(executable.with_extension("d")).unwrap_or_default();
         let inputs = rule.split_once(": ").unwrap_or_default().1.replace("\\ ", "\0");
         inputs.split_ascii_whitespace().for_each(|it| self.add(it.replace('\0', " ").as_ref()));
     }

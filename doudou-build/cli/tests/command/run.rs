@@ -64,6 +64,10 @@ fn every_input_of_a_build_is_watched() {
     let includes = main_rs("", r#"include_str!("../../page.html")"#);
     edit("src/main.rs", &includes, &["not reloaded;"]);
     edit("../page.html", "four", &["built from four", "reloaded"]);
+    // Only cargo's list of inputs names this file.
+    folder.write("../other.html", "five");
+    edit("src/main.rs", &includes.replace("page", "other"), &["built from five", "reloaded"]);
+    edit("../other.html", "six", &["built from six", "reloaded"]);
     assert_eq!(running.log.matches("Cargo.lock changed").count(), 1, "{}", running.log);
     assert!(!running.log.contains("pid"), "{}", running.log);
 }

@@ -57,10 +57,10 @@ fn a_new_source_leaves_no_path_in_a_workspace() {
     let folder = Folder::workspace(&["users", "orders"]);
     let find_path = format!("grep -rlF '{}' .", repository().display());
     folder.run(0, "doudou link orders users");
-    assert_eq!(folder.run(0, &format!("{find_path} | grep -v Dockerfile")), "./Cargo.toml\n");
+    assert_eq!(folder.run(0, &find_path), "./Cargo.toml\n");
     folder.expect(0, "GDD_PORT=0 doudou doctor", &["warning  the project uses the checkout"]);
     folder.run(0, "doudou source 'https://example.com/d#abc'");
-    folder.run(1, &format!("{find_path} | grep -v Dockerfile"));
+    folder.run(1, &find_path);
     folder.expect(0, "doudou source 'https://example.com/d#abc'", &["No manifest changed"]);
     folder.expect(2, "doudou source nowhere", &["neither a checkout"]);
     assert_has(&folder.read("Cargo.toml"), &[r#"rev = "abc", default-features = false }"#]);

@@ -200,6 +200,8 @@ class Scenario:
         Path(".env.staging").write_text("DOUDOU_NAMESPACE=shop\n")
         for command in ["deploy", "rollback", "shutdown"]:
             shell(f"doudou {command} --all --env staging", "belongs to the profile `prod`", code=2)
+        Path(".env.staging").write_text("DOUDOU_CONTEXT=misspelt\n")
+        shell("doudou deploy --all --env staging", "check DOUDOU_CONTEXT", code=2)
         Path(".env.staging").write_text("DOUDOU_NAMESPACE=staging\n")
         shell("doudou deploy --all --env staging", "context laptop, namespace staging", "orders/.env.staging.local", code=2)
         shell("kubectl get namespace staging", "NotFound", code=1)

@@ -88,6 +88,8 @@ fn the_builder_gets_the_packages_that_the_configuration_needs() {
                   rustflags = ['-Clink-arg=-fuse-ld=mold']\n[registry]\ntoken = 'hunter2'";
     folder.write(".cargo/config.toml", config);
     folder.expect(0, "doudou push", &["'PACKAGES=clang mold'", "the token in .cargo/config.toml"]);
+    folder.write("../.cargo/config.toml", "[env]\nA = 'b'");
+    folder.expect(0, "doudou push", &["the image is built without /"]);
     folder.write(".dockerignore", "*\n!**/*.rs");
     folder.expect(2, "doudou push", &[".dockerignore hides", "`!.doudou-inputs`"]);
 }

@@ -24,7 +24,7 @@ pub(in crate::production) fn build(
     let dockerfiles = system.chosen().map(|service| Dockerfile::of(workspace, service));
     let dockerfiles = dockerfiles.collect::<Result<Vec<_>>>()?;
     update_lock_file(workspace)?;
-    warn_of_tokens(workspace)?;
+    warn_of_configuration(workspace)?;
     let takes_inputs = dockerfiles.iter().any(Dockerfile::takes_inputs);
     let inputs = takes_inputs.then(|| Inputs::gather(workspace)).transpose()?;
     let folder = inputs.as_ref().and_then(|inputs| inputs.workspace.clone());
@@ -78,7 +78,21 @@ pub(in crate::production) fn update_lock_file(workspace: &Workspace) -> Result<(
     Ok(())
 }
 
-fn warn_of_tokens(workspace: &Workspace) -> Result<()> {
+/// Warns of cargo's configuration that the builder lacks, and of tokens that it gets.
+fn warn_of_configuration(workspace: &Workspace) -> Result<()> {
+    for folder in cargo_files::outer_folders(workspace) {
+        let path = cargo_files::config_path(&folder);
+        let config = cargo_files::read(&path)?;
+        if config.contains_key("env")
+            || config.contains_key("patch")
+            || config.raw().contains("--cfg")
+        {
+            output::warning(format_args!(
+                "the image is built without {}; move what it needs to .cargo/config.toml in the workspace",
+                path.display()
+            ));
+        }
+    }
     let path = cargo_files::config_path(&workspace.root.join(".cargo"));
     let config = cargo_files::read(&path)?;
     let registries = entries(config.get("registries")).map(|(_, registry)| registry);

@@ -1,6 +1,7 @@
 //! Reads cargo's files: the root manifest, the lock file and the configuration.
 
 use std::collections::BTreeSet;
+use std::env;
 use std::path::{Path, PathBuf};
 
 use toml_edit::{Document, Item};
@@ -61,6 +62,16 @@ impl CargoFiles {
         let linkers = LINKERS.into_iter().filter(|linker| words.contains(linker));
         needed.map(|(_, packages)| *packages).chain(linkers).collect::<Vec<_>>().join(" ")
     }
+}
+
+/// Returns the `.cargo` folders outside the workspace that apply to it, the nearest first.
+pub(super) fn outer_folders(workspace: &Workspace) -> Vec<PathBuf> {
+    let mut folders: Vec<_> =
+        workspace.root.ancestors().skip(1).map(|it| it.join(".cargo")).collect();
+    let home = env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
+    folders.extend(home.filter(|home| !folders.contains(home)));
+    folders
 }
 
 /// Returns the configuration file in a `.cargo` folder. Cargo prefers the older name.

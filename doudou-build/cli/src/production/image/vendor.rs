@@ -2,7 +2,7 @@
 //! them on this machine, so the builder needs no credentials.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
@@ -95,9 +95,7 @@ fn registries(workspace: &Workspace) -> Result<BTreeMap<String, String>> {
             registries.insert(name, index.to_string_lossy().into_owned());
         }
     }
-    let home = env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
-    for folder in workspace.root.ancestors().skip(1).map(|it| it.join(".cargo")).chain(home) {
+    for folder in cargo_files::outer_folders(workspace) {
         let config = cargo_files::read(&cargo_files::config_path(&folder))?;
         for (name, registry) in entries(config.get("registries")) {
             if let Some(index) = registry.get("index").and_then(Item::as_str) {

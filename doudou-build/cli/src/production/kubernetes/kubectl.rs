@@ -101,6 +101,10 @@ impl Kubectl {
             }
             Err(failure) if is_refusal(&failure, "NotFound") => Ok(Lookup::Missing),
             Err(failure) if is_refusal(&failure, "Forbidden") => Ok(Lookup::Unknown),
+            Err(failure) if self.context.is_some() && failure.message.contains("context ") => {
+                Err(failure
+                    .help("check DOUDOU_CONTEXT in the profile: kubectl config get-contexts"))
+            }
             Err(failure) => Err(failure),
         }
     }

@@ -95,7 +95,8 @@ impl Release {
         let settings =
             (!variables.is_empty()).then(|| config_map(service, &variables, kubectl.namespace()));
         if let Some(settings) = &settings {
-            refer_to(container, has_generated.then(|| service.settings_name()), name(settings));
+            let replaced = has_generated.then(|| service.settings_name());
+            refer_to(container, replaced.as_deref(), name(settings));
         }
 
         let reads = |secret: &str| {
@@ -188,7 +189,7 @@ fn config_map(service: &Service<'_>, variables: &Variables, namespace: Option<&s
 }
 
 /// Makes a container read a `ConfigMap` in place of `replaced`, or else before all other sources.
-fn refer_to(container: &mut Value, replaced: Option<String>, config_map: &str) {
+fn refer_to(container: &mut Value, replaced: Option<&str>, config_map: &str) {
     let mut sources: Vec<Value> = items(&container["envFrom"]).cloned().collect();
     let is_replaced =
         |it: &Value| replaced.is_some() && it["configMapRef"]["name"] == json!(replaced);

@@ -138,7 +138,7 @@ fn write_plan(
         PlanFormat::Sql => {
             let statements =
                 connection.script(plan, &|it| script::statement(it, connection.cost(it)));
-            let body = script::body(&pass.survey, statements);
+            let body = script::body(&pass.survey, &statements);
             format!("-- {}\n{}{body}", compared.heading(), script::head(plan))
         }
         PlanFormat::Json => {

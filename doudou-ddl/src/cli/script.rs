@@ -17,14 +17,14 @@ pub(crate) fn head(plan: &Plan) -> String {
 }
 
 /// Puts the work and the changes that a script lacks before its statements.
-pub(crate) fn body(survey: &Survey, statements: String) -> String {
+pub(crate) fn body(survey: &Survey, statements: &str) -> String {
     let mut script = String::new();
     pending::text(survey)
         .lines()
         .filter(|it| !it.is_empty())
         .for_each(|it| comment(&mut script, it));
     if survey.has_only_statements() {
-        return script + &statements;
+        return script + statements;
     }
     // Without that work, a renamed column would stay empty and count as done.
     comment(

@@ -96,6 +96,11 @@ impl Table {
         self.primary_key.iter().chain(&self.indexes)
     }
 
+    /// Returns the columns of the primary key.
+    pub fn key_columns(&self) -> impl Iterator<Item = &str> {
+        self.primary_key.iter().flat_map(Index::columns)
+    }
+
     /// Returns the name with its namespace.
     #[must_use]
     pub fn full_name(&self) -> TableName {

@@ -37,7 +37,7 @@ impl Backfill<'_> {
         for column in touched.filter(|_| dialect.touches_rows()) {
             set += &format!(", {0} = {0}", dialect.identifier(&column.name));
         }
-        let key = self.table.primary_key.iter().flat_map(|key| key.columns());
+        let key = self.table.key_columns();
         let key: Vec<&Column> = key.filter_map(|name| self.table.column(name)).collect();
         if key.is_empty() {
             let update = dialect.batch(&table, &set, "1 = 1", &condition, true);

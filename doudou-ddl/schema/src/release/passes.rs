@@ -219,7 +219,7 @@ impl Release {
             }
             match action {
                 Action::Fill(_) => {
-                    _ = self.filled.insert((task.table.name.clone(), link.target.clone()))
+                    self.filled.insert((task.table.name.clone(), link.target.clone()));
                 }
                 // The other tasks have the table's old name.
                 Action::ReplaceAlias => break,

@@ -133,7 +133,7 @@ impl Task {
         }
         match stage {
             Some(stage) => {
-                store::update_link(connection, &Link { stage, ..self.link.clone() }).await?
+                store::update_link(connection, &Link { stage, ..self.link.clone() }).await?;
             }
             None => store::remove_link(connection, &self.link).await?,
         }
@@ -179,7 +179,7 @@ impl Task {
         store::update_link(connection, &self.link).await?;
         let (name, has_trigger) = (self.link.name(), source.is_some());
         if let Some(source) = source {
-            let key = table.primary_key.iter().flat_map(|key| key.columns()).collect();
+            let key = table.key_columns().collect();
             let sql =
                 dialect.create(&Trigger { name, table: &self.table, key, column: target, source });
             let doing = format!(
@@ -205,7 +205,7 @@ impl Task {
         match has_trigger {
             true => {
                 store::update_link(connection, &Link { stage: Stage::Open, ..self.link.clone() })
-                    .await?
+                    .await?;
             }
             false => store::remove_link(connection, &self.link).await?,
         }

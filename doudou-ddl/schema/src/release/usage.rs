@@ -87,7 +87,7 @@ impl TableUse {
             name: table.full_name().to_string(),
             renamed_from: former_name(table).map(|name| name.to_string()),
             columns: table.columns.iter().map(column).collect(),
-            rules: Rule::all(table).map(|rule| rule.text()).collect(),
+            rules: Rule::all(table).map(Rule::text).collect(),
             details: crate::declared::names::hash(details.chain([&*table.comment])),
         }
     }

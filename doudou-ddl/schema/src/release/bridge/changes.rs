@@ -33,7 +33,7 @@ impl<'a> Pair<'a> {
             match (source.map(|at| &actual.columns[at]), link) {
                 (None, _) => self.add(column),
                 (Some(old), _) if case.key(&old.name) != case.key(&column.name) => {
-                    self.rename(column, old)
+                    self.rename(column, old);
                 }
                 (Some(new), Some(link)) => self.continue_rename(column, new, link),
                 (Some(old), None) => {
@@ -62,7 +62,7 @@ impl<'a> Pair<'a> {
         if self.keeps_filling(own) {
             return blank(&column);
         }
-        let is_key = self.own.primary_key.iter().any(|key| key.columns().any(|it| it == own.name));
+        let is_key = self.own.key_columns().any(|it| it == own.name);
         match (actual.nullable, own.nullable) {
             (false, true) if !is_key && own.auto.is_none() => self.make_optional(own),
             (true, false) if own.generated.is_none() => self.require(own, &mut column),

@@ -96,7 +96,7 @@ impl<'a> Pair<'a> {
             .any(|it| it.writes(name) || it.twin() == Some(name) && it.target != own.name)
         {
             "an earlier change of the column still waits"
-        } else if self.actual.primary_key.iter().any(|key| key.columns().any(|it| it == name))
+        } else if self.actual.key_columns().any(|it| it == name)
             || referenced.any(|it| *it == own.name)
         {
             "a key can't exist twice"

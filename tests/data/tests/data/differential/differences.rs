@@ -22,12 +22,11 @@ pub(super) fn is_witness(pair: &Pair) -> bool {
     matches!(
         (field, pair.ty),
         ("u8", "year")
-            | ("i64", "binary(16)")
+            | ("i64" | "Vec<u8>", "binary(16)")
             | ("u64", "bigint unsigned" | "text")
             | ("f64", "float")
             | ("TimeDelta", "time(0)")
             | ("NaiveDateTime", "timestamp(3)")
-            | ("Vec<u8>", "binary(16)")
             | ("String", "char(32)" | "datetime(0)" | "json")
     )
 }

@@ -1,4 +1,5 @@
 //! A version of the service as a process of its own: this test program, started again.
+#![allow(clippy::print_stdout, reason = "a process reports to the test on its output")]
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Lines, Write as _};

@@ -45,6 +45,7 @@ fn peak_memory() -> String {
 }
 
 /// `DOUDOU_ROWS=1000000` makes this a measurement.
+#[allow(clippy::print_stdout, reason = "`--nocapture` shows the figures")]
 #[tokio::test]
 async fn rows_are_filled_in_batches_while_the_old_version_writes() {
     let rows = std::env::var("DOUDOU_ROWS").map_or(2_500, |rows| rows.parse().unwrap());

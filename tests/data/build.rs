@@ -6,4 +6,5 @@ fn main() {
     doudou_ddl::compile("notes");
     doudou_ddl::compile("releases/before");
     doudou_ddl::compile("releases/after");
+    doudou_ddl::compile("releases/third");
 }

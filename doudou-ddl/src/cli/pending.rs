@@ -78,8 +78,12 @@ pub(crate) fn text(survey: &Survey) -> String {
 
 /// Returns one line per change that would break a version.
 pub(crate) fn refusals(survey: &Survey) -> Vec<String> {
-    let line = |it: &&Difference| {
-        format!("{}; or stop that version, and pass --ignore-versions", tame(&it.to_string()))
+    let line = |refusal: &&Difference| {
+        let text = tame(&refusal.to_string());
+        match survey.versions().any(|version| text.contains(&version.label())) {
+            true => text + "; or stop that version, and pass --ignore-versions",
+            false => text,
+        }
     };
     survey.refusals().iter().map(line).collect()
 }

@@ -66,8 +66,8 @@ impl<T: Source> Source for Option<T> {
 }
 
 impl<T: Source> Source for Vec<T> {
-    fn source(&self, _: bool) -> String {
-        let items: String = self.iter().map(|item| item.source(false) + ",\n").collect();
+    fn source(&self, is_name: bool) -> String {
+        let items: String = self.iter().map(|item| item.source(is_name) + ",\n").collect();
         format!("Vec::from([\n{items}])")
     }
 }
@@ -95,7 +95,7 @@ macro_rules! by_fields {
                 let mut text = format!("{} {{\n", stringify!($ty));
                 $(if base.as_ref().is_none_or(|base| base.$field != *$field) {
                     let name = stringify!($field);
-                    let is_name = ["name", "renamed_from"].contains(&name);
+                    let is_name = ["name", "renamed_from", "earlier_names"].contains(&name);
                     text += &format!("{name}: {},\n", $field.source(is_name));
                 })*
                 $(text += concat!("..", stringify!($base), "\n");)?
@@ -106,13 +106,13 @@ macro_rules! by_fields {
 }
 
 by_fields!(Table {
-    name namespace renamed_from comment columns primary_key indexes foreign_keys checks exclusions
+    name namespace renamed_from earlier_names comment columns primary_key indexes foreign_keys checks exclusions
     partition_by partition_of inherits is_unlogged engine charset collation row_format options
     has_wide_columns
 } Table::default());
 by_fields!(TableName { namespace name });
 by_fields!(Column {
-    name renamed_from ty sql_type nullable default fill on_update auto sequence generated comment
+    name renamed_from earlier_names ty sql_type nullable default fill on_update auto sequence generated comment
     is_comment_stated charset collation unsigned zerofill invisible srid extra
 } Column::default());
 by_fields!(Index {

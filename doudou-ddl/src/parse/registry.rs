@@ -81,8 +81,8 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     spec(
         "rename_from",
         BOTH,
-        "rename_from = \"persons\"",
-        "The previous name of the table or column, which is renamed with its data.",
+        "rename_from = \"persons\", rename_from = [\"persons\", \"folks\"]",
+        "The previous name of the table or column, which is renamed with its data. A list has the latest name first.",
     ),
     spec("comment", BOTH, "comment = \"…\"", "The SQL comment. Default: the doc comment."),
     spec("charset", BOTH, "charset = \"latin1\"", "The charset of the table or the column."),

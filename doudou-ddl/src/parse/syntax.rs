@@ -172,6 +172,25 @@ impl Item {
         found
     }
 
+    /// Expects `name = "a"` or `name = ["a", "b"]`. Returns the first text and the others.
+    pub(super) fn first_and_rest(
+        &self,
+        problems: &mut Vec<Problem>,
+    ) -> (Option<String>, Vec<String>) {
+        if let Value::Assigned(tokens) = &self.value
+            && let [TokenTree::Group(list)] = &tokens[..]
+            && list.delimiter() == Delimiter::Bracket
+        {
+            let texts = split(list.stream())
+                .into_iter()
+                .map(|it| Some(text(self.place.module, &it)?.value));
+            if let Some([first, rest @ ..]) = texts.collect::<Option<Vec<_>>>().as_deref() {
+                return (Some(first.clone()), rest.to_vec());
+            }
+        }
+        (self.string(problems), Vec::new())
+    }
+
     /// Like [`text`](Self::text), without the span.
     pub(super) fn string(&self, problems: &mut Vec<Problem>) -> Option<String> {
         self.text(problems).map(|declared| declared.value)

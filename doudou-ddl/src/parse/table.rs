@@ -132,6 +132,7 @@ fn draft(
         None => format!("{prefix}{}", snake_case(&structure.ident)),
     };
     table.renamed_from = table.renamed_from.map(|from| with_prefix(prefix, &from));
+    table.earlier_names.iter_mut().for_each(|name| *name = with_prefix(prefix, name));
     table.columns = fields.iter().map(|field| column(field, prefix)).collect();
     let mut spans = TableSpans {
         table: settings.spans.clone(),

@@ -17,7 +17,7 @@ pub(super) struct Tables(Vec<(String, doudou_db::Result<Survey>)>);
 fn state(difference: &Difference) -> &'static str {
     match difference.verdict {
         Verdict::Waits { .. } => "postponed",
-        Verdict::Left(_) | Verdict::Refused(_) => "needs a person",
+        Verdict::Left(_) | Verdict::Refused(_) => "left as it is",
         _ => "due",
     }
 }

@@ -7,6 +7,8 @@ pub struct Column {
     pub name: String,
     /// `rename_from`.
     pub renamed_from: Option<String>,
+    /// The further names in `rename_from`, latest first. Only a release reads them.
+    pub earlier_names: Vec<String>,
     /// The values of the field's Rust type.
     pub ty: Type,
     /// `type = "…"`. Without it, the database chooses a type for `ty`.

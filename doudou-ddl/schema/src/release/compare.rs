@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::bridge::{self, Obstacles, Role, Situation, without_history};
+use super::bridge::{self, Obstacles, Role, Situation, choose_former_names, without_history};
 use super::difference::{Difference, Verdict};
 use super::version::Version;
 use crate::Kind;
@@ -16,21 +16,24 @@ pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<
     let actual: Vec<_> = old.iter().map(without_history).collect();
     let version =
         Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
+    let mut new = new.to_vec();
+    choose_former_names(&mut new, &actual);
     let mut bridge = bridge::bridge(&Situation {
         kind,
         role: Role::Recorded,
-        wanted: new,
+        wanted: &new,
         actual: &actual,
         prunes: true,
         links: &[],
         running: vec![&version],
         readers: vec![&version],
+        previous: Some(&version),
         successors: vec![None; new.len()],
         has_steps: false,
         obstacles: &Obstacles::new(),
         filled: &BTreeSet::new(),
     });
-    for table in new {
+    for table in &new {
         let before = old.iter().filter(|it| it.full_name() == table.full_name());
         for change in before.flat_map(|old| details(old, table)) {
             bridge.note(table, change, Verdict::Now);

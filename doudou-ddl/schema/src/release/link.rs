@@ -25,7 +25,8 @@ pub(super) enum Purpose {
     /// Keeps the target equal to the column with its former name.
     Rename { from: String },
     /// Computes the target from these columns. Unless it `is_new`, it has values of its own.
-    Fill { inputs: Vec<String>, is_new: bool },
+    /// `hash` is that of the expression.
+    Fill { inputs: Vec<String>, is_new: bool, hash: u32 },
     /// Shows these columns of the table under its future name.
     Alias { columns: Vec<String> },
 }
@@ -33,6 +34,8 @@ pub(super) enum Purpose {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Stage {
+    /// The rename was given up, and its trigger is gone. The new column is stale.
+    Abandoned,
     /// Some rows may still lack their value.
     Filling,
     /// Both forms are complete.
@@ -97,6 +100,8 @@ pub(super) enum Action {
     Alias,
     /// Gives the table the name of its view.
     ReplaceAlias,
+    /// Removes the trigger of a rename that was rolled back.
+    Abandon,
     /// Keeps versions from starting on the old form.
     Close,
     /// Removes the trigger of a rename.
@@ -134,6 +139,9 @@ impl Task {
             Action::ReplaceAlias => format!("rename the table to `{target}`, in place of its view"),
             Action::Close => {
                 format!("remove the trigger of `{target}`, and the old column `{twin}`")
+            }
+            Action::Abandon => {
+                format!("give up the rename of `{twin}`, and remove its copy `{target}`")
             }
             Action::Forget if matches!(self.link.purpose, Purpose::Fill { .. }) => {
                 format!("remove the trigger of `{target}`")

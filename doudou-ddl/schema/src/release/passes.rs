@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::bridge::Role;
 use super::link::{Action, Task};
+use super::rule::Rule;
 use super::survey::Survey;
 use super::{Release, store};
 use crate::Connection;
@@ -45,6 +46,8 @@ impl Release {
     fn options(&self, survey: &Survey) -> Options {
         let mut options = self.options.clone();
         options.keep_undeclared |= survey.bridge.keeps_undeclared;
+        // Services add columns at the end, and moving one would rebuild a table that is in use.
+        options.ignore_order |= survey.records.has_versions;
         options.prune &= !survey.bridge.keeps_tables;
         options
     }
@@ -100,11 +103,23 @@ impl Release {
             }
             let known = self.obstacles.len();
             if self.role != Role::Command || self.has_changed {
-                let leaves_rules = pass.survey.has_started || self.role == Role::Command;
+                let Survey { has_started, previous, .. } = &pass.survey;
+                // The previous version ran without the same constraints.
+                let is_inherited = |name: &str| {
+                    let own = self.tables.iter().find(|it| it.name.eq_ignore_ascii_case(name));
+                    own.and_then(|own| Some((own, previous.as_ref()?.table(own)?))).is_some_and(
+                        |(own, used)| {
+                            Rule::all(own)
+                                .all(|rule| !rule.restricts() || used.rules.contains(&rule.text()))
+                        },
+                    )
+                };
                 for RefusedChange { table, change } in &refusals {
                     let column = match Object::of(change) {
                         Object::Column(name) => Some(name.to_lowercase()),
-                        _ if leaves_rules => None,
+                        _ if *has_started || self.role == Role::Command || is_inherited(table) => {
+                            None
+                        }
                         _ => continue,
                     };
                     self.obstacles

@@ -111,6 +111,13 @@ impl<'a> Rule<'a> {
     }
 }
 
+/// Removes a column from a table, with the rules that use it.
+pub(super) fn remove_column(table: &mut Table, column: &str) {
+    table.columns.retain(|it| it.name != column);
+    let before = table.clone();
+    Rule::all(&before).filter(|rule| rule.uses(column)).for_each(|rule| rule.remove_from(table));
+}
+
 /// Whether SQL has a name outside its string literals, with or without quotes.
 pub(super) fn mentions(sql: &str, name: &str) -> bool {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';

@@ -7,7 +7,6 @@ use super::bridge::{self, Bridge, Role, Situation, without_history};
 use super::difference::{Difference, Unreadable, Verdict};
 use super::link::Task;
 use super::store::{self, Records};
-use super::usage::former_name;
 use super::version::Version;
 use crate::Connection;
 use crate::capacity::Capacity;
@@ -29,6 +28,8 @@ pub struct Survey {
     pub(super) bridge: Bridge,
     /// The version that must have used the tables that no record names.
     pub(super) predecessor: Option<Version>,
+    /// The other version of the same service that was seen last.
+    pub(super) previous: Option<Version>,
     /// Whether this version has completed a start on this database.
     pub(super) has_started: bool,
 }
@@ -100,12 +101,10 @@ impl Release {
     pub async fn survey(&self, connection: &mut Connection) -> Result<Survey, Error> {
         let (kind, records) = (connection.kind(), store::read(connection).await?);
         let mut wanted = self.tables.clone();
-        let has_fill = wanted.iter().flat_map(|table| &table.columns).any(|it| it.fill.is_some());
-        if self.role == Role::Command
-            && !has_fill
-            && !records.has_versions
+        let is_plain = !records.has_versions
             && records.links.is_empty()
-        {
+            && !wanted.iter().any(bridge::has_history);
+        if self.role == Role::Command && is_plain {
             let bridge = Bridge { tables: wanted, ..Bridge::default() };
             return Ok(Survey { records, bridge, ..Survey::default() });
         }
@@ -114,6 +113,7 @@ impl Release {
             bridge::undo_renames(&mut wanted, &records.versions);
         }
         let actual = self.describe(connection, &wanted).await?;
+        bridge::choose_former_names(&mut wanted, &actual);
         let own = records.versions.iter().find(|it| it.id == self.version.id);
         let has_started = own.is_some_and(|own| own.has_started);
         let predecessor = self.predecessor(connection, &records, &actual);
@@ -138,6 +138,13 @@ impl Release {
         };
         let is_reader =
             |it: &&Version| it.needed_for.is_some() || self.role == Role::Command && is_latest(it);
+        let previous = records.versions.iter().filter(|it| {
+            it.has_started
+                && it.id != self.version.id
+                && self.role == Role::Recorded
+                && it.service == self.version.service
+        });
+        let previous = previous.min_by_key(|it| it.absent_for).cloned();
         let successors = wanted.iter().map(|table| self.successor(&records, own, table)).collect();
         let mut bridge = bridge::bridge(&Situation {
             kind,
@@ -148,6 +155,7 @@ impl Release {
             links: &records.links,
             running: others().filter(|it| it.needed_for.is_some()).collect(),
             readers: others().filter(is_reader).collect(),
+            previous: previous.as_ref(),
             successors,
             has_steps: self.steps.iter().any(|step| !records.steps.contains(step)),
             obstacles: &self.obstacles,
@@ -159,7 +167,7 @@ impl Release {
                 difference.verdict = Verdict::Left(std::mem::take(reason));
             }
         }
-        Ok(Survey { records, actual, bridge, predecessor, has_started })
+        Ok(Survey { records, actual, bridge, predecessor, previous, has_started })
     }
 
     /// Returns the existing tables that the structs name, in the structs' spelling where they agree.
@@ -170,10 +178,10 @@ impl Release {
     ) -> Result<Vec<Table>, Error> {
         let mut named: Vec<_> = wanted.iter().map(without_history).collect();
         for table in wanted {
-            if let Some(former) =
-                former_name(table).filter(|it| wanted.iter().all(|other| other.full_name() != *it))
-            {
-                named.push(Table { name: former.name, ..without_history(table) });
+            for name in table.renamed_from.iter().chain(&table.earlier_names) {
+                if named.iter().all(|it| it.name != *name || it.namespace != table.namespace) {
+                    named.push(Table { name: name.clone(), ..without_history(table) });
+                }
             }
         }
         let prefix = if self.options.prune { &self.options.prefix } else { NO_TABLES };

@@ -2,7 +2,7 @@
 
 use super::backfill::Backfill;
 use super::link::{Action, Filling, Link, Purpose, Stage, Task};
-use super::rule::Rule;
+use super::rule::remove_column;
 use super::store;
 use crate::Connection;
 use crate::declared::{Table, TableName};
@@ -54,10 +54,7 @@ impl Task {
         old: &str,
     ) -> Result<(), Error> {
         let mut table = actual.clone();
-        table.columns.retain(|column| column.name != old);
-        Rule::all(actual)
-            .filter(|rule| rule.uses(old))
-            .for_each(|rule| rule.remove_from(&mut table));
+        remove_column(&mut table, old);
         let options = Options { ignore_order: true, keep_undeclared: true, ..Options::default() };
         // Where our own trigger is such an object, there is no plan.
         let plan = connection.plan(&[table], &options).await.unwrap_or_default();
@@ -119,6 +116,15 @@ impl Task {
             Action::ReplaceAlias => {
                 (Some(dialect.replace_alias(&self.table, &view, &spare)), Some(Stage::Closed))
             }
+            Action::Abandon => {
+                // If the rename's version returns, it must copy the values again.
+                store::update_link(
+                    connection,
+                    &Link { stage: Stage::Filling, ..self.link.clone() },
+                )
+                .await?;
+                (Some(dialect.remove(&name, &self.table)), Some(Stage::Abandoned))
+            }
             Action::Close => (None, Some(Stage::Closing)),
             Action::Detach => (Some(dialect.remove(&name, &self.table)), Some(Stage::Closed)),
             Action::Forget if matches!(self.link.purpose, Purpose::Alias { .. }) => {
@@ -154,7 +160,7 @@ impl Task {
             names.iter().map(String::as_str).collect()
         }
         let (source, value, condition, left_over) =
-            if let (Action::Fill(filling), Purpose::Fill { inputs, is_new }) =
+            if let (Action::Fill(filling), Purpose::Fill { inputs, is_new, .. }) =
                 (&self.action, purpose)
             {
                 self.try_out(connection, &self.table, filling).await?;

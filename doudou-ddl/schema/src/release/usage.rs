@@ -80,7 +80,12 @@ impl TableUse {
                 Some(DefaultValue::Bool(false)) | None => "",
             };
             let generated = column.generated.as_ref().map(|it| &*it.expression);
-            let texts = [generated, column.on_update.as_deref(), column.collation.as_deref()];
+            let texts = [
+                generated,
+                column.fill.as_deref(),
+                column.on_update.as_deref(),
+                column.collation.as_deref(),
+            ];
             texts.map(Option::unwrap_or_default).into_iter().chain([default, &column.comment])
         });
         Self {

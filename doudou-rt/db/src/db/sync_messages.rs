@@ -27,6 +27,10 @@ impl Progress for Log {
     }
 }
 
+fn title(object: &str, reason: &str) -> String {
+    if reason.is_empty() { object.to_owned() } else { format!("{object}: {reason}") }
+}
+
 /// Logs a statement that has run.
 fn log(statement: &Statement) {
     let verb = match Effect::of(statement) {
@@ -40,9 +44,9 @@ fn log(statement: &Statement) {
         Some(match (Object::of(change), sign) {
             (Object::Rows, _) => return None,
             (Object::Table, _) => reason.clone(),
-            (_, Sign::Add) => format!("added {object}: {reason}"),
-            (_, Sign::Change) => format!("changed {object}: {reason}"),
-            (_, Sign::Remove) => format!("removed {object}: {reason}"),
+            (_, Sign::Add) => format!("added {}", title(object, reason)),
+            (_, Sign::Change) => format!("changed {}", title(object, reason)),
+            (_, Sign::Remove) => format!("removed {}", title(object, reason)),
         })
     };
     let Statement { table, changes, .. } = statement;
@@ -102,8 +106,12 @@ fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
             };
             let rows =
                 at_stake.as_ref().and_then(|it| Some(format!(" ({}: {})", it.what, it.rows?)));
-            let _ =
-                writeln!(lines, "  {table}: {verb} {object}: {reason}{}", rows.unwrap_or_default());
+            let _ = writeln!(
+                lines,
+                "  {table}: {verb} {}{}",
+                title(object, reason),
+                rows.unwrap_or_default()
+            );
         }
     }
     lines
@@ -122,11 +130,15 @@ pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
     if lines.is_empty() {
         return Ok(());
     }
-    Err(Error::Schema(format!(
-        "the tables differ from the structs:\n{lines}run {}, which shows how to allow changes that \
-         put data at risk",
-        command(options)
-    )))
+    let mut refused = pass.plan.changes().filter(|change| change.is_refused(&pass.allow));
+    let cure = match refused.find(|change| change.allow.is_none()) {
+        Some(change) => change.advice().to_owned(),
+        None => format!(
+            "run {}, which shows how to allow changes that put data at risk",
+            command(options)
+        ),
+    };
+    Err(Error::Schema(format!("the tables differ from the structs:\n{lines}{cure}")))
 }
 
 /// Fails unless the version can start after a pass, or without it if it may change nothing. Logs

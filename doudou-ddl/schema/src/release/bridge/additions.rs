@@ -2,10 +2,12 @@
 
 use super::Role;
 use super::state::{Pair, blank};
+use crate::capacity::Capacity;
+use crate::declared::names::hash;
 use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::difference::{Verdict, labels};
-use crate::release::link::{Action, Filling, Link, Purpose, Task};
+use crate::release::link::{Action, Filling, Link, Purpose, Stage, Task};
 use crate::release::rule::{Rule, mentions};
 use crate::release::usage::zero;
 use crate::release::version::Version;
@@ -14,6 +16,10 @@ impl<'a> Pair<'a> {
     pub(super) fn add(&mut self, own: &'a Column) {
         let (name, mut column) = (&own.name, own.clone());
         let change = format!("add the column `{name}`");
+        if let Some(steps) = self.missed_rename(own) {
+            self.need(change, Verdict::Refused(steps));
+            return self.table.columns.push(column);
+        }
         if own.fill.is_some() {
             self.need(change, Verdict::Now);
             self.fill(own);
@@ -29,8 +35,8 @@ impl<'a> Pair<'a> {
                 Role::Command | Role::Development => caution = Some(advice),
                 Role::Recorded | Role::Unrecorded => {
                     verdict = Verdict::Refused(format!(
-                        "`{old}` has the same type and no field; {advice}; if it is new, add it in \
-                         a release of its own; if this version is the older one, run the newer"
+                        "`{old}` has the same type and no field; {advice}; if it is new, give it a \
+                         `fill` or a release of its own; if this version is the older one, run the newer"
                     ));
                 }
             }
@@ -59,24 +65,41 @@ impl<'a> Pair<'a> {
         self.table.columns.push(column);
     }
 
-    /// Returns the column that a new one may have been before a rename that the struct doesn't state.
-    fn lookalike(&self, own: &Column) -> Option<&'a str> {
+    /// Returns the existing columns that the previous version used, and that no field takes.
+    fn orphans(&self) -> impl Iterator<Item = &'a Column> {
         let is_declared = |name: &String| {
             self.own
                 .columns
                 .iter()
                 .any(|it| it.name == *name || it.renamed_from.as_ref() == Some(name))
         };
-        let was_used = |name: &str| {
-            self.situation.role != Role::Recorded || !self.users(name, |it| it.is_some()).is_empty()
+        let previous = self.situation.previous.and_then(|version| version.table(self.own));
+        let was_used = move |name: &str| {
+            previous.is_none_or(|table| table.column(name).is_some())
+                || !self.users(name, |it| it.is_some()).is_empty()
         };
-        let found = self.actual.columns.iter().find(|it| {
-            !is_declared(&it.name)
-                && it.nullable == own.nullable
-                && self.capacity(it) == self.capacity(own)
-                && was_used(&it.name)
-        });
-        found.filter(|_| !self.situation.has_steps && own.generated.is_none()).map(|it| &*it.name)
+        self.actual.columns.iter().filter(move |it| !is_declared(&it.name) && was_used(&it.name))
+    }
+
+    /// Returns the column that a new one may have been before a rename that the struct doesn't state.
+    fn lookalike(&self, own: &Column) -> Option<&'a str> {
+        let mut orphans = self.orphans().filter(|_| own.generated.is_none());
+        let found = orphans
+            .find(|it| it.nullable == own.nullable && self.capacity(it) == self.capacity(own));
+        found.map(|it| &*it.name)
+    }
+
+    /// Returns the cure if the database may have skipped the release that gave a column its previous name.
+    fn missed_rename(&self, own: &Column) -> Option<String> {
+        let (former, holds) = (own.renamed_from.as_ref()?, self.capacity(own));
+        let is_related = |it: &Capacity| it.holds(&holds) || holds.holds(it);
+        let old = &self.orphans().find(|it| is_related(&self.capacity(it)))?.name;
+        (self.situation.role != Role::Development).then(|| {
+            format!(
+                "no column has a name in its `rename_from`, and `{old}` has no field; if that is an \
+                 earlier name, write `rename_from = [\"{former}\", \"{old}\"]`; otherwise remove `rename_from`"
+            )
+        })
     }
 
     /// Returns the running versions that may write a row without a value for the column.
@@ -130,6 +153,7 @@ impl<'a> Pair<'a> {
                 inputs.iter().filter(|it| it.name != *name && test(self.own.column(&it.name)));
             inputs.map(|it| it.name.clone()).collect()
         };
+        let hash = hash([&*sql]);
         let is_linked = |it: &Column| it.fill.is_some() || it.renamed_from.is_some();
         let filling = Filling {
             is_required: !own.nullable,
@@ -139,8 +163,13 @@ impl<'a> Pair<'a> {
             awaited: names(&|field| field.is_some_and(|it| !it.nullable && is_linked(it))),
             sql,
         };
-        let purpose =
-            Purpose::Fill { inputs: inputs.iter().map(|it| it.name.clone()).collect(), is_new };
+        // Once a version has run on the column, it has values that no fill may replace.
+        let is_new = is_new && link.is_none_or(|link| link.stage == Stage::Filling);
+        let purpose = Purpose::Fill {
+            inputs: inputs.iter().map(|it| it.name.clone()).collect(),
+            is_new,
+            hash,
+        };
         let (number, has_trigger) = (link.map_or(0, |link| link.number), filling.needs_trigger);
         let link = Link { number, has_trigger, ..Link::new(&self.table, name, purpose) };
         self.plan(link, Action::Fill(filling));

@@ -3,6 +3,7 @@
 use super::Role;
 use super::state::{Pair, blank, retype};
 use crate::capacity::Capacity;
+use crate::declared::names::hash;
 use crate::declared::{Column, Type};
 use crate::matching::{Columns, Name};
 use crate::release::difference::{Unreadable, Verdict, labels};
@@ -141,8 +142,16 @@ impl<'a> Pair<'a> {
         let link = self.link(&own.name).filter(|it| matches!(it.purpose, Purpose::Fill { .. }));
         let Some(link) = link else { return false };
         let lacking = self.without_value(own);
+        let is_other = |sql: &str| !matches!(link.purpose, Purpose::Fill { hash: it, .. } if it == hash([sql]));
+        let is_corrected = link.stage == Stage::Open && own.fill.as_deref().is_some_and(is_other);
+        if is_corrected {
+            let caution = "rows that have a value keep it; correct them in a `once_per_batch` step";
+            self.note(format!("change the `fill` of `{}`", own.name), Verdict::Now).caution =
+                Some(caution.to_owned());
+        }
         match link.stage {
             Stage::Filling if own.fill.is_some() => self.fill(own),
+            Stage::Open if is_corrected && !lacking.is_empty() => self.fill(own),
             Stage::Open if !lacking.is_empty() => self.await_writers(own, &lacking),
             _ => {
                 self.plan(link.clone(), Action::Forget);

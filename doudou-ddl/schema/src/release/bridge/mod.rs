@@ -9,6 +9,7 @@ mod drops;
 mod renames;
 mod rules;
 mod state;
+mod succession;
 mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,9 @@ use super::version::Version;
 use crate::Kind;
 use crate::declared::Table;
 
-pub(super) use renames::{recall_renames, undo_renames, without_history};
+pub(super) use renames::{
+    choose_former_names, has_history, recall_renames, undo_renames, without_history,
+};
 pub(super) use tables::bridge;
 
 /// The one who asks for the tables.
@@ -49,6 +52,8 @@ pub(super) struct Situation<'a> {
     pub(super) running: Vec<&'a Version>,
     /// Those and the versions without a successor yet. Nothing that one of them uses is dropped.
     pub(super) readers: Vec<&'a Version>,
+    /// The version of the same service that was seen last, however long ago.
+    pub(super) previous: Option<&'a Version>,
     /// For each wanted table: the later version that has declared it in another way.
     pub(super) successors: Vec<Option<&'a Version>>,
     /// Whether steps of the program's own must run before the tables get stricter.

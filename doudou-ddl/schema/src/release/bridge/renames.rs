@@ -10,9 +10,40 @@ use crate::release::version::Version;
 
 /// Returns a table without the attributes that say how it came from an earlier one.
 pub(in crate::release) fn without_history(table: &Table) -> Table {
-    let mut table = Table { renamed_from: None, ..table.clone() };
-    table.columns.iter_mut().for_each(|it| (it.renamed_from, it.fill) = (None, None));
+    let mut table = Table { renamed_from: None, earlier_names: Vec::new(), ..table.clone() };
+    for column in &mut table.columns {
+        (column.renamed_from, column.earlier_names, column.fill) = (None, Vec::new(), None);
+    }
     table
+}
+
+/// Whether a table has attributes that the planners alone would ignore.
+pub(in crate::release) fn has_history(table: &Table) -> bool {
+    !table.earlier_names.is_empty()
+        || table.columns.iter().any(|it| it.fill.is_some() || !it.earlier_names.is_empty())
+}
+
+/// Makes each `rename_from` the latest of its names that exists.
+pub(in crate::release) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
+    fn choose(former: &mut Option<String>, earlier: &[String], exists: impl Fn(&str) -> bool) {
+        let found = former.iter().chain(earlier).find(|name| exists(name)).cloned();
+        *former = found.or(former.take());
+    }
+    for table in tables.iter_mut().filter(|table| has_history(table)) {
+        let find = |name: &str| {
+            actual.iter().find(|it| it.name == name && it.namespace == table.namespace)
+        };
+        choose(&mut table.renamed_from, &table.earlier_names, |name| find(name).is_some());
+        let Some(existing) = find(&table.name).or_else(|| find(table.renamed_from.as_ref()?))
+        else {
+            continue;
+        };
+        for column in &mut table.columns {
+            choose(&mut column.renamed_from, &column.earlier_names, |name| {
+                existing.column(name).is_some()
+            });
+        }
+    }
 }
 
 /// Adds the `rename_from` of each unfinished rename to the tables, whose structs may have lost it.
@@ -63,7 +94,12 @@ impl<'a> Pair<'a> {
             return self.table.columns.push(column);
         }
         if let Some(problem) = self.rename_problem(own, old) {
-            let user = if needing.is_empty() { "a trigger".to_owned() } else { labels(&needing) };
+            // Without such a version, a link is in the way, which another one needs.
+            let all: Vec<_> = self.users.iter().map(|it| it.0).collect();
+            let user = match (&needing[..], &all[..]) {
+                ([], []) => "a trigger".to_owned(),
+                ([], users) | (users, _) => labels(users),
+            };
             let steps = format!(
                 "{user} uses the old name, and {problem}; to rename only the field, keep the \
                  column with `#[dd(name = \"{}\")]`",
@@ -95,7 +131,7 @@ impl<'a> Pair<'a> {
             .iter()
             .any(|it| it.writes(name) || it.twin() == Some(name) && it.target != own.name)
         {
-            "an earlier change of the column still waits"
+            "an earlier change of the column lasts until the versions that need it are gone"
         } else if self.actual.key_columns().any(|it| it == name)
             || referenced.any(|it| *it == own.name)
         {
@@ -153,12 +189,12 @@ impl<'a> Pair<'a> {
 
         let needing = self.users(&old.name, |it| it.is_some());
         let change = format!("rename `{}` to `{}`", old.name, own.name);
-        let is_filling = link.stage == Stage::Filling;
+        let is_filling = link.stage <= Stage::Filling;
         self.note(change, Verdict::waits(&needing).unwrap_or(Verdict::Next)).is_needed = is_filling;
         let is_read = self.links.iter().any(|it| it.number != link.number && it.reads(&old.name));
         if is_filling {
             self.unfilled.push(&own.name);
-            self.plan(link.clone(), Action::Copy);
+            self.plan(Link { stage: Stage::Filling, ..link.clone() }, Action::Copy);
         } else if needing.is_empty() && !is_read {
             self.plan(link.clone(), Action::Close);
         }

@@ -27,7 +27,7 @@ pub(in crate::release) fn bridge(situation: &Situation<'_>) -> Bridge {
     for ((own, source), successor) in wanted.iter().zip(&sources).zip(&situation.successors) {
         let mut part = match source {
             Some(at) => Pair::new(situation, own, &actual[*at]).compare(),
-            None => create(own),
+            None => create(situation, own),
         };
         if let Some(table) = part.tables.first().filter(|table| table.name != own.name) {
             former_names.insert(own.full_name(), table.name.clone());
@@ -64,35 +64,63 @@ pub(in crate::release) fn bridge(situation: &Situation<'_>) -> Bridge {
     bridge
 }
 
-fn create(own: &Table) -> Bridge {
+fn create(situation: &Situation<'_>, own: &Table) -> Bridge {
+    let is_declared = |name: &&String| {
+        let mut names =
+            situation.wanted.iter().flat_map(|it| [Some(it.full_name()), former_name(it)]);
+        names.any(|it| it.is_some_and(|it| it.to_string() == **name))
+    };
+    // The database may have skipped the release that gave the table its previous name.
+    let mut used = situation
+        .previous
+        .iter()
+        .filter(|_| own.renamed_from.is_some())
+        .flat_map(|it| it.tables.keys());
+    let verdict = match used.find(|name| !is_declared(name)) {
+        Some(old) => Verdict::Refused(format!(
+            "no table has a name in its `rename_from`, and `{old}` has no struct; if that is an \
+             earlier name, add it to the list; otherwise remove `rename_from`"
+        )),
+        None => Verdict::Now,
+    };
     let mut bridge = Bridge { tables: vec![own.clone()], ..Bridge::default() };
-    bridge.note(own, "create the table".to_owned(), Verdict::Now).is_needed = true;
+    bridge.note(own, "create the table".to_owned(), verdict).is_needed = true;
     bridge
 }
 
 /// Leaves a table alone that a later version has declared. What this version needs is refused.
 fn superseded(own: &Table, part: Bridge, successor: &Version) -> Bridge {
-    let (later, mut bridge) =
-        (successor.label(), Bridge { keeps_tables: true, ..Bridge::default() });
-    for mut difference in part.differences {
+    let later = match &*successor.service {
+        "" => "the later version that `doudou ddl sync` was run for".to_owned(),
+        _ => format!("the later version {}", successor.label()),
+    };
+    let left =
+        Verdict::Left(format!("the table has the form of {later}, and this version can use it"));
+    let mut bridge = Bridge { keeps_tables: true, ..Bridge::default() };
+    for mut difference in
+        part.differences.into_iter().filter(|it| it.is_needed || it.unreadable.is_some())
+    {
         difference.verdict = match difference.is_needed {
             true => Verdict::Refused(format!(
-                "this would undo a change for the later version {later}; run that version, or \
-                 release this code under a higher version number"
+                "this would undo a change for {later}; run that version, or release this code \
+                 under a higher version number"
             )),
-            false => Verdict::Left(format!("the later version {later} doesn't ask for it")),
+            false => left.clone(),
         };
         bridge.differences.push(difference);
     }
     if bridge.differences.is_empty() {
-        let reason = format!("the later version {later} declares it in another way");
-        bridge.note(own, "change the table".to_owned(), Verdict::Left(reason));
+        bridge.note(own, "return to this version's struct".to_owned(), left);
     }
     bridge
 }
 
 impl Pair<'_> {
     fn compare(mut self) -> Bridge {
+        if self.end_earlier_link() {
+            self.bridge.tables.push(self.table);
+            return self.bridge;
+        }
         let alias = self.rename_table();
         // A sync may have stopped before it added a link's column.
         let has = |table: &Table, link: &Link| table.column(&link.target).is_some();

@@ -6,6 +6,7 @@ mod process;
 mod proof;
 mod starts;
 mod steps;
+mod third;
 
 use doudou_db::{Db, Shape, SyncMode, Tables};
 

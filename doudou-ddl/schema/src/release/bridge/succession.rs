@@ -1,0 +1,82 @@
+//! Ends the links that stand in the way of a rename.
+//!
+//! A column may be renamed again before its first rename has ended, or in another way after a
+//! rollback. The earlier link then ends first, in passes that change nothing else in its table.
+
+use super::state::Pair;
+use crate::declared::{Column, Table};
+use crate::release::difference::Verdict;
+use crate::release::link::{Action, Link, Purpose, Stage};
+use crate::release::rule::remove_column;
+
+impl<'a> Pair<'a> {
+    /// Returns the field that is to take an existing column under another name.
+    fn heir(&self, column: &str) -> Option<&'a Column> {
+        let is_pending = |it: &&Column| self.actual.column(&it.name).is_none();
+        self.own
+            .columns
+            .iter()
+            .filter(is_pending)
+            .find(|it| it.renamed_from.as_deref() == Some(column))
+    }
+
+    /// Plans the next step in ending such a link. Returns `false` if none can end now.
+    pub(super) fn end_earlier_link(&mut self) -> bool {
+        let mut links = self.links.clone();
+        links.retain(|link| link.writes(&link.target) && self.own.column(&link.target).is_none());
+        // A fill may read the column that the end of a rename drops.
+        links.sort_by_key(|link| link.twin().is_some());
+        let mut table = Table { renamed_from: None, ..self.actual.clone() };
+        let found = links.into_iter().find_map(|link| Some((link, self.end(link, &mut table)?)));
+        let Some((link, action)) = found else { return false };
+        self.table = table;
+        self.bridge.keeps_undeclared = true;
+        self.need(format!("end the earlier change of `{}`", link.target), Verdict::Now);
+        self.plan(link.clone(), action);
+        true
+    }
+
+    /// Changes the table for the next step, and returns the action that follows.
+    fn end(&mut self, link: &Link, table: &mut Table) -> Option<Action> {
+        let (target, successor) = (&link.target, self.heir(&link.target));
+        let is_used = |column: &str| !self.users(column, |it| it.is_some()).is_empty();
+        let twin = match &link.purpose {
+            Purpose::Rename { from } => from,
+            Purpose::Fill { inputs, .. } => {
+                let ends = match successor {
+                    Some(_) => self.users(target, |it| it.is_none()).is_empty(),
+                    None => !is_used(target) && inputs.iter().any(|it| self.heir(it).is_some()),
+                };
+                return ends.then_some(Action::Forget);
+            }
+            Purpose::Alias { .. } => return None,
+        };
+        // Both columns have the same values, so either can go.
+        let (field, kept, dropped) = match (successor, self.heir(twin)) {
+            (Some(field), _) if link.stage >= Stage::Open => (field, target, twin),
+            (_, Some(field)) if link.stage <= Stage::Open => (field, twin, target),
+            _ => return None,
+        };
+        if is_used(dropped) || self.links.iter().any(|it| it != &link && it.reads(dropped)) {
+            return None;
+        }
+        let action = match link.stage {
+            Stage::Filling | Stage::Open if kept == twin => return Some(Action::Abandon),
+            Stage::Filling | Stage::Open => return Some(Action::Close),
+            Stage::Closing => Action::Detach,
+            Stage::Abandoned | Stage::Closed => Action::Forget,
+        };
+        for column in &mut table.columns {
+            if column.name == *kept {
+                column.nullable = field.nullable;
+                column.default = column.default.take().or_else(|| field.default.clone());
+            }
+            column.nullable |= column.name == *dropped;
+        }
+        if matches!(action, Action::Forget) {
+            remove_column(table, dropped);
+            self.bridge.stale.insert((table.name.to_lowercase(), dropped.to_lowercase()));
+        }
+        Some(action)
+    }
+}

@@ -28,7 +28,7 @@ fn rows(log: &str) -> Vec<Vec<&str>> {
 }
 
 /// The management routes.
-const PAGES: [(&str, &str); 10] = [
+const PAGES: [(&str, &str); 11] = [
     ("GetOverview", "/go-doudou/"),
     ("GetDoc", "/go-doudou/doc"),
     ("GetOpenAPI", "/go-doudou/openapi.json"),
@@ -36,6 +36,7 @@ const PAGES: [(&str, &str); 10] = [
     ("GetRoutes", "/go-doudou/routes"),
     ("GetConfig", "/go-doudou/config"),
     ("GetRegistry", "/go-doudou/registry"),
+    ("GetTables", "/go-doudou/tables"),
     ("Prometheus", "/go-doudou/prometheus"),
     ("GetLive", "/go-doudou/health/live"),
     ("GetReady", "/go-doudou/health/ready"),

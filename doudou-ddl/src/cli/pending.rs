@@ -66,7 +66,7 @@ pub(crate) fn text(survey: &Survey) -> String {
     let next = survey.work().into_iter().chain(lines(survey, |it| it.verdict == Verdict::Next));
     [
         section("then", next),
-        section("caution", lines(survey, |it| it.verdict == Verdict::Now && it.caution.is_some())),
+        section("caution", survey.cautions()),
         remaining(survey),
         section(
             "would break a version",

@@ -114,6 +114,10 @@ pub trait Progress: Send {
     fn done(&mut self, _number: usize, _statement: &Statement, _took: Duration) {}
     /// Called with the result of each plan of a sync that takes several.
     fn applied(&mut self, _report: &Report) {}
+    /// Called with a risk that shows only in a later plan of such a sync.
+    fn warned(&mut self, text: &str) {
+        self.noted(text);
+    }
     /// Called with a line about other work than statements, such as filling a column.
     fn noted(&mut self, _text: &str) {}
     /// Whether to stop before the next statement.

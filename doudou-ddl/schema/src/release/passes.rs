@@ -151,9 +151,13 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<(Report, Pass), Error> {
         let mut report = Report::default();
+        let mut cautions: BTreeSet<_> = pass.survey.cautions().collect();
         for _ in 0..MAX_PASSES {
             if pass.is_empty() || pass.is_refused() {
                 return Ok((report, pass));
+            }
+            for caution in pass.survey.cautions().filter(|it| cautions.insert(it.clone())) {
+                progress.warned(&caution);
             }
             self.store_links(connection, &mut pass.survey).await?;
             let (tables, options) = (&pass.survey.bridge.tables, self.options(&pass.survey));

@@ -47,6 +47,15 @@ impl Survey {
         self.differences().iter().filter(|it| matches!(it.verdict, Verdict::Refused(_))).collect()
     }
 
+    /// Describes the changes that are made now, and that leave a risk.
+    pub fn cautions(&self) -> impl Iterator<Item = String> {
+        let risky = self
+            .differences()
+            .iter()
+            .filter(|it| it.verdict == Verdict::Now && it.caution.is_some());
+        risky.map(Difference::to_string)
+    }
+
     /// Describes the work that follows the plan's statements.
     #[must_use]
     pub fn work(&self) -> Vec<String> {
@@ -138,13 +147,11 @@ impl Release {
         };
         let is_reader =
             |it: &&Version| it.needed_for.is_some() || self.role == Role::Command && is_latest(it);
-        let previous = records.versions.iter().filter(|it| {
-            it.has_started
-                && it.id != self.version.id
-                && self.role == Role::Recorded
-                && it.service == self.version.service
+        let earlier = records.versions.iter().filter(|it| {
+            let is_own = it.service == self.version.service && it.id != self.version.id;
+            is_own && it.has_started && self.role == Role::Recorded
         });
-        let previous = previous.min_by_key(|it| it.absent_for).cloned();
+        let previous = earlier.clone().min_by_key(|it| it.absent_for).cloned();
         let successors = wanted.iter().map(|table| self.successor(&records, own, table)).collect();
         let mut bridge = bridge::bridge(&Situation {
             kind,
@@ -155,7 +162,8 @@ impl Release {
             links: &records.links,
             running: others().filter(|it| it.needed_for.is_some()).collect(),
             readers: others().filter(is_reader).collect(),
-            previous: previous.as_ref(),
+            previous: previous.iter().chain(earlier.clone().next_back()).collect(),
+            known: &records.versions,
             successors,
             has_steps: self.steps.iter().any(|step| !records.steps.contains(step)),
             obstacles: &self.obstacles,

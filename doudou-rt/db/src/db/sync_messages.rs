@@ -22,6 +22,10 @@ impl Progress for Log {
         statements().filter(|it| creates(it) || !created.contains(&it.table)).for_each(log);
     }
 
+    fn warned(&mut self, text: &str) {
+        doudou_text::log!(WARN, "{text}");
+    }
+
     fn noted(&mut self, text: &str) {
         doudou_text::log!(INFO, "{text}");
     }
@@ -152,11 +156,7 @@ pub(super) fn review(
     let differences = pass.survey.differences();
     if mode == SyncMode::Apply || !pass.survey.refusals().is_empty() {
         refuse(pass, options)?;
-        for difference in
-            differences.iter().filter(|it| it.verdict == Verdict::Now && it.caution.is_some())
-        {
-            doudou_text::log!(WARN, "{difference}");
-        }
+        pass.survey.cautions().for_each(|caution| Log.warned(&caution));
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
         let text = format!(

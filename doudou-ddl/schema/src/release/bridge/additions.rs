@@ -16,7 +16,7 @@ impl<'a> Pair<'a> {
     pub(super) fn add(&mut self, own: &'a Column) {
         let (name, mut column) = (&own.name, own.clone());
         let change = format!("add the column `{name}`");
-        if let Some(steps) = self.missed_rename(own) {
+        if let Some(steps) = self.undone_rename(own).or_else(|| self.missed_rename(own)) {
             self.need(change, Verdict::Refused(steps));
             return self.table.columns.push(column);
         }
@@ -73,10 +73,11 @@ impl<'a> Pair<'a> {
                 .iter()
                 .any(|it| it.name == *name || it.renamed_from.as_ref() == Some(name))
         };
-        let previous = self.situation.previous.and_then(|version| version.table(self.own));
+        let previous: Vec<_> =
+            self.situation.previous.iter().filter_map(|it| it.table(self.own)).collect();
         let was_used = move |name: &str| {
-            previous.is_none_or(|table| table.column(name).is_some())
-                || !self.users(name, |it| it.is_some()).is_empty()
+            let mut tables = previous.iter().chain(self.users.iter().map(|it| &it.1));
+            previous.is_empty() || tables.any(|table| table.column(name).is_some())
         };
         self.actual.columns.iter().filter(move |it| !is_declared(&it.name) && was_used(&it.name))
     }
@@ -87,6 +88,25 @@ impl<'a> Pair<'a> {
         let found = orphans
             .find(|it| it.nullable == own.nullable && self.capacity(it) == self.capacity(own));
         found.map(|it| &*it.name)
+    }
+
+    /// Returns the cure if a recorded version has given the column another name.
+    fn undone_rename(&self, own: &Column) -> Option<String> {
+        let tables = self.situation.known.iter().filter_map(|version| version.table(self.own));
+        let mut renamed = tables
+            .flat_map(|table| &table.columns)
+            .filter(|it| it.renamed_from.as_ref() == Some(&own.name));
+        let is_taken = |name: &String| {
+            self.own
+                .columns
+                .iter()
+                .any(|it| it.name == *name || it.renamed_from.as_ref() == Some(name))
+        };
+        let name =
+            &renamed.find(|it| self.actual.column(&it.name).is_some() && !is_taken(&it.name))?.name;
+        Some(format!(
+            "it was renamed to `{name}`; to rename it back, write `#[dd(rename_from = \"{name}\")]`"
+        ))
     }
 
     /// Returns the cure if the database may have skipped the release that gave a column its previous name.

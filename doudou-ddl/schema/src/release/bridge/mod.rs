@@ -52,8 +52,10 @@ pub(super) struct Situation<'a> {
     pub(super) running: Vec<&'a Version>,
     /// Those and the versions without a successor yet. Nothing that one of them uses is dropped.
     pub(super) readers: Vec<&'a Version>,
-    /// The version of the same service that was seen last, however long ago.
-    pub(super) previous: Option<&'a Version>,
+    /// The other versions of the same service that were seen last and recorded last, however long ago.
+    pub(super) previous: Vec<&'a Version>,
+    /// All recorded versions.
+    pub(super) known: &'a [Version],
     /// For each wanted table: the later version that has declared it in another way.
     pub(super) successors: Vec<Option<&'a Version>>,
     /// Whether steps of the program's own must run before the tables get stricter.

@@ -76,12 +76,22 @@ fn create(situation: &Situation<'_>, own: &Table) -> Bridge {
         .iter()
         .filter(|_| own.renamed_from.is_some())
         .flat_map(|it| it.tables.keys());
-    let verdict = match used.find(|name| !is_declared(name)) {
-        Some(old) => Verdict::Refused(format!(
+    let name = Some(own.full_name().to_string());
+    let mut known = situation.known.iter().flat_map(|version| version.tables.values());
+    let renamed = known.find(|it| it.renamed_from == name && !is_declared(&&it.name));
+    // The rename may have been rolled back, or its table dropped, so only the last version counts.
+    let renamed = renamed
+        .filter(|it| situation.previous.iter().any(|last| last.tables.contains_key(&it.name)));
+    let verdict = match (renamed, used.find(|name| !is_declared(name))) {
+        (Some(new), _) => Verdict::Refused(format!(
+            "it was renamed to `{}`; to rename it back, give the struct a `rename_from` with that name",
+            new.name
+        )),
+        (_, Some(old)) => Verdict::Refused(format!(
             "no table has a name in its `rename_from`, and `{old}` has no struct; if that is an \
              earlier name, add it to the list; otherwise remove `rename_from`"
         )),
-        None => Verdict::Now,
+        (None, None) => Verdict::Now,
     };
     let mut bridge = Bridge { tables: vec![own.clone()], ..Bridge::default() };
     bridge.note(own, "create the table".to_owned(), verdict).is_needed = true;

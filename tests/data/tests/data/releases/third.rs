@@ -87,3 +87,20 @@ async fn a_corrected_fill_and_a_blocked_constraint_pass_to_the_next_release() {
         release(url, "4.0.0", new()).await.unwrap();
     }
 }
+
+#[tokio::test]
+async fn the_old_structs_under_a_higher_number_get_no_empty_column_or_table() {
+    let (urls, _guard) = all_urls().await;
+    for url in &urls {
+        let old = || tables![before::RenameOptional, before::OldName];
+        let db = release(url, "1.0.0", old()).await.unwrap();
+        expire(&db, "1.0.0").await;
+        release(url, "2.0.0", tables![after::RenameOptional, after::NewName]).await.unwrap();
+        // Version 1 was the last to stop.
+        let sql = "UPDATE doudou_versions SET needed_until = 0, seen_at = 9 - number";
+        db.execute(sql, ()).await.unwrap();
+        for cure in ["rename_from = \"remark\"", "renamed to `new_name`"] {
+            fails!(release(url, "3.0.0", old()), Error::Schema(_), cure);
+        }
+    }
+}

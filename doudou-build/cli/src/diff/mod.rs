@@ -178,6 +178,8 @@ impl Tally {
             Some(source) => {
                 for change in tooling::locate_changes(&source.model, &breaking) {
                     let location = source.diagnostics.locate(change.primary.0);
+                    // A file below the current folder has its whole path already.
+                    let location = location.strip_prefix(&self.prefix).unwrap_or(&location);
                     self.report(&format!("{}{location}: {}", self.prefix, change.message));
                 }
             }

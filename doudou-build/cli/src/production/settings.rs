@@ -47,6 +47,25 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 /// The variables that configure this command and don't reach a service.
 const OWN: [&str; 3] = ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM"];
 
+/// The variables of the data layer.
+const DATABASE: [&str; 15] = [
+    "DATABASE_URL",
+    "DB_CHARSET",
+    "DB_HOST",
+    "DB_PASSWD",
+    "DB_POOL_SIZE",
+    "DB_PORT",
+    "DB_PREFIX",
+    "DB_ROLLBACK_WINDOW",
+    "DB_SCHEMA",
+    "DB_SLOW_MS",
+    "DB_SYNC",
+    "DB_TEST_URL",
+    "DB_TIMEOUT_MS",
+    "DB_USER",
+    "DB_WAIT_MS",
+];
+
 pub(super) type Entries = BTreeMap<String, Entry>;
 
 /// The settings of one service in one profile.
@@ -258,10 +277,17 @@ fn is_confidential(name: &str, value: &str) -> bool {
         || url::Url::parse(value).is_ok_and(|url| url.password().is_some())
 }
 
+/// Warns of a name that is nearly one of ours, and of any unknown `GDD_*`.
 fn misspelling(name: &str, entry: &Entry) -> Option<String> {
-    let is_unknown = name.to_ascii_uppercase().starts_with("GDD_")
-        && VARIABLES.iter().all(|variable| variable.name != name);
-    is_unknown.then(|| format!("{}: {name} is not a known variable", location(entry)))
+    let known = || VARIABLES.iter().map(|variable| variable.name).chain(OWN).chain(DATABASE);
+    let upper = name.to_ascii_uppercase();
+    let is_near = |it: &&str| upper.starts_with("GDD_") || it.len().abs_diff(name.len()) <= 1;
+    let meant = doudou_text::closest(&upper, known()).filter(is_near);
+    let is_wrong = known().all(|it| it != name)
+        && !is_own(name)
+        && (meant.is_some() || upper.starts_with("GDD_"));
+    let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
+    is_wrong.then(|| format!("{}: {name} is not a known variable{hint}", location(entry)))
 }
 
 /// Parses the settings as the service will. The first layer that has a name wins.

@@ -201,8 +201,12 @@ fn packages_are_followed_through_a_reorganisation() {
     folder.expect(1, "doudou diff -p users", &["1 breaking change,"]);
     folder.run(0, "rm -r orders");
     folder.replace("Cargo.toml", "\"orders\",", "");
-    let found =
-        ["services/users/src/svc.rs:", "stock/src/svc.rs:", "`orders` was removed", "3 breaking"];
+    let found = [
+        "\nservices/users/src/svc.rs:",
+        "\nstock/src/svc.rs:",
+        "`orders` was removed",
+        "3 breaking",
+    ];
     folder.expect(1, "doudou diff --all", &found);
     folder.expect(1, &format!("{commit} && doudou diff --all HEAD~1 HEAD"), &found);
     folder.expect(2, "doudou diff --all a.json", &["not documents"]);

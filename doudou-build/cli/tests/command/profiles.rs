@@ -191,3 +191,26 @@ fn a_replaced_workload_stays_if_it_has_volumes_or_the_new_one_fails() {
     folder.expect(0, "doudou deploy", &["statefulset/shop still runs"]);
     assert!(calls_of(&folder, "kubectl delete").is_empty());
 }
+
+#[test]
+fn a_callee_is_ready_before_its_caller_is_deployed() {
+    let folder = Folder::workspace(&["front", "stock"]);
+    folder.run(0, "doudou link front stock");
+    folder.write(".env.prod", "DB_SYCN=check\nDODOU_NAMESPACE=a\nDB_NAME=a\nSMTP_HOST=a");
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://a");
+    let output = folder.run(0, &format!("{PUSH} --all && doudou deploy --all"));
+    assert_has(&output, &["did you mean DB_SYNC?", "did you mean DOUDOU_NAMESPACE?"]);
+    assert!(!output.contains("DB_NAME") && !output.contains("SMTP_HOST"), "{output}");
+    let calls = folder.calls();
+    let position = |part: &str| calls.iter().position(|call| call.contains(part)).unwrap();
+    assert!(position("rollout status statefulset/stock") < position("front_statefulset.yaml"));
+
+    exists(&folder, &last(&folder, "StatefulSet"));
+    folder.expect(
+        0,
+        "MISSING=secret doudou deploy -p stock",
+        &["which the running pods of front lack"],
+    );
+    folder.run(0, "doudou link stock front");
+    folder.expect(0, "doudou deploy --all", &["rolled out together, because they call each other"]);
+}

@@ -7,7 +7,7 @@ use super::kubectl::{Kubectl, Lookup};
 use super::release::{Manifest, Release};
 use super::rollout::{self, Rollout};
 use super::workload::{self, Live};
-use super::{documents, gossip};
+use super::{documents, gossip, order};
 use crate::arguments::production::Deploy;
 use crate::outcome::Result;
 use crate::output;
@@ -15,13 +15,11 @@ use crate::production::service::{self, Kind, Service, System};
 
 pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let timeout = rollout::timeout(&arguments.wait)?;
-    choice::with(&arguments.manifest, |choice| {
-        let rollouts = match choice {
-            Choice::Services(system, services) => apply_services(system, services)?,
-            Choice::File(path, kubectl) => apply_file(path, &kubectl)?,
-        };
-        let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
-        rollout::wait(rollouts, &timeout, Some(&way_back))
+    let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
+    let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&way_back));
+    choice::with(&arguments.manifest, |choice| match choice {
+        Choice::Services(system, services) => apply_services(system, services, &wait),
+        Choice::File(path, kubectl) => wait(apply_file(path, &kubectl)?),
     })
 }
 
@@ -29,7 +27,8 @@ pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
 fn apply_services<'a>(
     system: &System<'a>,
     services: &[(&Service<'a>, Kind)],
-) -> Result<Vec<Rollout>> {
+    wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
+) -> Result<()> {
     let (mut releases, mut others) = (Vec::new(), Vec::new());
     for &(service, kind) in services {
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
@@ -44,19 +43,23 @@ fn apply_services<'a>(
             let [new, old] = [workload, other].map(documents::id);
             output::line(format_args!("  {new} replaces {old} once it is ready"));
         }
-        releases.push(Release::prepare(system, service, kind, manifest)?);
+        releases.push((service, Release::prepare(system, service, kind, manifest)?));
     }
     gossip::warn(system, services)?;
+    gossip::warn_of_lost_key(system, services)?;
 
     let (at, mut rollouts) = (chrono::Utc::now().timestamp_millis(), Vec::new());
-    for release in releases {
-        create_namespace(&release.manifest.own_kubectl())?;
-        rollouts.extend(release.apply(at)?);
+    for group in order::callees_first(releases) {
+        wait(std::mem::take(&mut rollouts))?;
+        for release in group {
+            create_namespace(&release.manifest.own_kubectl())?;
+            rollouts.extend(release.apply(at)?);
+        }
     }
     for (path, kubectl) in others {
         rollouts.extend(apply_file(&path, &kubectl)?);
     }
-    Ok(rollouts)
+    wait(rollouts)
 }
 
 /// Applies a manifest without settings and secrets.

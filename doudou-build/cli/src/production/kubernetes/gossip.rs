@@ -63,6 +63,32 @@ pub(super) fn warn<'a>(system: &System<'a>, deployed: &[(&Service<'a>, Kind)]) -
     Ok(())
 }
 
+/// Warns if a new shared key is about to cut the deployed services off from running ones.
+pub(super) fn warn_of_lost_key<'a>(
+    system: &System<'a>,
+    deployed: &[(&Service<'a>, Kind)],
+) -> Result<()> {
+    let Some((service, _)) = deployed.iter().find(|it| it.1 == Kind::StatefulSet) else {
+        return Ok(());
+    };
+    let (mut others, kubectl) =
+        (system.cluster(service), Kubectl::new(&service.settings.destination));
+    others.retain(|other| deployed.iter().all(|it| it.0.name != other.name));
+    if others.is_empty() || !Secret::read(&kubectl, GOSSIP_SECRET)?.is_missing() {
+        return Ok(());
+    }
+    for other in others {
+        if kubectl.get(Kind::StatefulSet.name(), &other.name)?.found().is_some() {
+            output::warning(format_args!(
+                "the secret {GOSSIP_SECRET} is missing and gets a new key, which the running pods \
+                 of {} lack; run `doudou deploy --all` to give it to them",
+                other.name
+            ));
+        }
+    }
+    Ok(())
+}
+
 fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
     let places = nodes.iter().map(|node| {
         let destination = &node.settings.destination;

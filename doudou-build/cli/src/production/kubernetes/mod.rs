@@ -12,6 +12,7 @@ mod image_edit;
 mod kubectl;
 pub(super) mod manifest;
 mod nodes;
+mod order;
 mod pods;
 mod release;
 mod rollback;

@@ -84,6 +84,7 @@ impl Rollout {
         if let Some(command) = way_back.filter(|_| has_previous) {
             let help = failure.help.get_or_insert_default();
             *help += &format!("\n      `{command}` returns to the last good image and settings");
+            *help += "\n      it keeps the secret: correct a wrong value in its `.local` file, and deploy again";
         }
         failure
     }

@@ -300,8 +300,9 @@ async fn member_metadata_cannot_inject_html_or_scripts() {
             let is_ours = ["registry", "doc", "routes", "config", "./", "style", "open", "health"]
                 .iter()
                 .any(|ours| link.starts_with(ours));
-            let is_ours =
-                is_ours || link.starts_with('#') || ["data:,", "prometheus"].contains(&link);
+            let is_ours = is_ours
+                || link.starts_with('#')
+                || ["data:,", "prometheus", "tables", "tables.json"].contains(&link);
             assert!(is_ours, "{link}");
         }
     }

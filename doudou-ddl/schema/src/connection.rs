@@ -270,6 +270,16 @@ impl Connection {
         Ok(described)
     }
 
+    /// Like [`describe`](Self::describe), with the default column types of the declared tables.
+    pub(crate) async fn describe_like(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+    ) -> Result<Described, Error> {
+        let is_wide = declared.iter().any(|table| table.has_wide_columns);
+        self.describe(declared, prefix, if is_wide { Mapping::Wide } else { Mapping::Narrow }).await
+    }
+
     /// Returns a script that creates the tables with the prefix, and the tables that it omits.
     ///
     /// # Errors

@@ -11,7 +11,6 @@ use super::version::Version;
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::Table;
-use crate::mysql::model::Mapping;
 use crate::plan::Error;
 
 /// The name of the version that used a table before any was recorded.
@@ -193,9 +192,7 @@ impl Release {
             }
         }
         let prefix = if self.options.prune { &self.options.prefix } else { NO_TABLES };
-        let is_wide = wanted.iter().any(|table| table.has_wide_columns);
-        let mapping = if is_wide { Mapping::Wide } else { Mapping::Narrow };
-        let tables = connection.describe(&named, prefix, mapping).await?.tables;
+        let tables = connection.describe_like(&named, prefix).await?.tables;
         // These are about structs that would be written from the tables.
         connection.take_warnings();
         Ok(tables)

@@ -112,7 +112,7 @@ impl Field {
         let (column, before) = (&mut self.column, problems.len());
         match &*item.name {
             "rename_from" => {
-                (column.renamed_from, column.earlier_names) = item.first_and_rest(problems)
+                (column.renamed_from, column.earlier_names) = item.first_and_rest(problems);
             }
             "comment" => {
                 column.comment = item.string(problems).unwrap_or_default();

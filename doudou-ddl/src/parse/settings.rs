@@ -82,7 +82,7 @@ impl Settings {
             "name" => self.name = item.string(problems),
             "schema" => table.namespace = item.string(problems),
             "rename_from" => {
-                (table.renamed_from, table.earlier_names) = item.first_and_rest(problems)
+                (table.renamed_from, table.earlier_names) = item.first_and_rest(problems);
             }
             "comment" => table.comment = item.string(problems).unwrap_or_default(),
             "engine" => table.engine = item.string(problems),

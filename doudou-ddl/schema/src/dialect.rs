@@ -1,4 +1,8 @@
 //! The SQL that keeps two versions of a table working, as each database writes it.
+#![cfg_attr(
+    not(all(feature = "sqlite", any(feature = "mysql", feature = "postgres"))),
+    allow(dead_code, reason = "each database reads only some parts of a trigger")
+)]
 
 use crate::declared::{Column, TableName};
 

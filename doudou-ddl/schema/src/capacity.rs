@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Capacity {
-    /// Whole numbers, from the first to the second.
+    /// Whole numbers: the minimum and the maximum.
     Integer(i64, u64),
     /// Exact numbers: the digits before and after the point.
     Decimal(u32, u32),

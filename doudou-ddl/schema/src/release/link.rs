@@ -106,7 +106,7 @@ pub(super) enum Action {
     Close,
     /// Removes the trigger of a rename.
     Detach,
-    /// Removes what is left of the link.
+    /// Removes the remaining trigger or view, and the record of the link.
     Forget,
 }
 

@@ -34,7 +34,7 @@ impl Db {
     /// otherwise. On any other, it acts as [`Options::sync`](crate::Options::sync) says.
     ///
     /// `service` must stay the same in all versions. Two versions with the same `version` and other
-    /// tables are told apart.
+    /// tables count as different versions.
     ///
     /// A change that cannot be made safe is an [`Error::Schema`] that names the safe steps. An account
     /// that cannot write the record gets a warning, and changes nothing that another version may need.

@@ -25,7 +25,7 @@ pub(super) use renames::{
 };
 pub(super) use tables::bridge;
 
-/// The one who asks for the tables.
+/// The kind of program that runs a sync.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Role {

@@ -1,0 +1,1 @@
+//! Jobs and schedules, stored in the database of the service.

@@ -7,9 +7,9 @@ use super::handle::Db;
 use super::insert::omit_computed;
 use super::session::Session;
 use crate::error::{Error, Index, Result};
-use crate::query::IntoInsert;
+use crate::query::{IntoInsert, Set, changes};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{Column, Shape, Table};
+use crate::table::{Column, PRIMARY, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
@@ -21,6 +21,22 @@ type KeyOf = fn(&Fetched) -> Result<Vec<Bound>>;
 fn key_of<T: Table>(found: &Fetched) -> Result<Vec<Bound>> {
     let row: T = found.read(0, 0)?;
     Ok(T::shape().key().iter().map(|column| row.bind_column(*column)).collect())
+}
+
+/// The values that an upsert gives an existing row.
+enum Update {
+    /// Those of the new row.
+    Given,
+    /// Those of the new row, except for the columns that the database maintains.
+    WholeRow,
+    With(Changes),
+}
+
+/// A write that may meet a concurrent one with the same unique values.
+#[derive(Clone, Copy)]
+enum Write<'a> {
+    Upsert(&'a Upsert),
+    Insert(&'static Shape, &'a Changes),
 }
 
 struct Upsert {
@@ -46,11 +62,40 @@ impl Db {
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
     pub async fn upsert<I: IntoInsert>(&self, row: I, index: Index) -> Result<I::Table> {
-        let (row, mut session) = (row.into_insert().0, self.session("upsert").await?);
-        let upsert =
-            session.plan(I::Table::shape(), row, index, I::IS_WHOLE_ROW, key_of::<I::Table>)?;
-        let stored = session.upsert(&upsert).await;
+        let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
+        self.upsert_row(row.into_insert().0, index, update).await
+    }
+
+    /// Like [`upsert`](Self::upsert), but an existing row gets `sets` instead of the values of
+    /// `row`. With `increase`, concurrent calls count up without losing a step.
+    pub async fn upsert_with<I: IntoInsert>(
+        &self,
+        row: I,
+        index: Index,
+        sets: impl IntoIterator<Item = Set<I::Table>>,
+    ) -> Result<I::Table> {
+        self.upsert_row(row.into_insert().0, index, Update::With(changes(sets))).await
+    }
+
+    async fn upsert_row<T: Table>(&self, row: Changes, index: Index, update: Update) -> Result<T> {
+        let mut session = self.session("upsert").await?;
+        let upsert = session.plan(T::shape(), row, index, update, key_of::<T>)?;
+        let stored = session.contend(Write::Upsert(&upsert)).await;
         session.end_with_row(stored).await
+    }
+
+    /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
+    ///
+    /// Other errors are not ignored. A soft-deleted row with the values stays deleted.
+    pub async fn insert_or_ignore<I: IntoInsert>(&self, row: I) -> Result<Option<I::Table>> {
+        let (shape, row) = (I::Table::shape(), row.into_insert().0);
+        let mut session = self.session("insert_or_ignore").await?;
+        let inserted = session.contend(Write::Insert(shape, &row)).await;
+        match session.end_with_row(inserted).await {
+            // A trigger can meet a duplicate in another table.
+            Err(Error::Duplicate(index)) if index.table == shape.name() => Ok(None),
+            other => other.map(Some),
+        }
     }
 }
 
@@ -60,7 +105,7 @@ impl Session<'_> {
         shape: &'static Shape,
         mut row: Changes,
         index: Index,
-        is_whole_row: bool,
+        update: Update,
         key_of: KeyOf,
     ) -> Result<Upsert> {
         let layout = self.builder.layout(shape);
@@ -75,11 +120,15 @@ impl Session<'_> {
                 shape.name(), index.name, index.table
             ))
         })?;
-        let mut changes = row.clone();
-        changes.0.retain(|(at, _)| {
+        let is_whole_row = matches!(update, Update::WholeRow);
+        let is_updated = |(at, _): &&(usize, Change)| {
             let is_stale = is_whole_row && layout.columns[*at].is_maintained();
             !(is_stale || pairs.iter().any(|(own, _)| own == at) || shape.key().contains(at))
-        });
+        };
+        let mut changes = match update {
+            Update::With(changes) => changes,
+            _ => Changes(row.0.iter().filter(is_updated).cloned().collect()),
+        };
         let nulls = pairs.extract_if(.., |it| declared.nulls_not_distinct && it.1 == Bound::Null);
         let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
         let tests = tests.chain(declared.condition.as_deref().map(Node::Declared));
@@ -88,36 +137,51 @@ impl Session<'_> {
             (Rows::new(shape, among).with_deleted(), declared.condition.is_some());
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = pairs.into_iter().map(stored).unzip();
-        if let Some(column) = shape.deleted.filter(|column| row.get(*column).is_none()) {
+        if let Some(column) = shape.deleted.filter(|column| changes.get(*column).is_none()) {
             let is_time = shape.columns()[column].nullable;
-            changes.set(column, Change::To(if is_time { Bound::Null } else { false.into() }));
+            let restored = Change::To(if is_time { Bound::Null } else { false.into() });
+            changes.set(column, row.get(column).cloned().unwrap_or(restored));
         }
         Ok(Upsert { shape, index, among, is_partial, columns, values, row, changes, key_of })
     }
 
-    async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {
-        if !self.builder.can.locks_rows && !upsert.is_partial {
-            self.begin().await?;
-            let Upsert { shape, among, columns, values, changes, .. } = upsert;
-            let rows = among.having(columns, values.clone());
-            return match self.select(&Select::new(rows)).await?.is_empty() {
-                true => self.insert(shape, upsert.row.clone(), None).await,
-                false => self.patch(among, columns, values.clone(), changes).await,
-            };
-        }
+    /// Runs a write so that it waits for a concurrent one, and then sees the row which that left.
+    async fn contend(&mut self, write: Write<'_>) -> Result<Fetched> {
         if self.depth > 0 {
-            // An upsert waits for another of the same key and then writes the row that it left.
             self.lease.connection()?.write_latest(true).await?;
-            let result = self.upsert_with_row_locks(upsert).await;
+            let result = self.attempt(write).await;
             let restored = async { self.lease.connection()?.write_latest(false).await }.await;
             return result.and_then(|row| restored.map(|()| row));
         }
         let mut retries = 0;
         loop {
-            match self.upsert_with_row_locks(upsert).await {
+            match self.attempt(write).await {
                 Err(Error::Deadlock) if retries < RETRIES => retries += 1,
                 result => return result,
             }
+        }
+    }
+
+    async fn attempt(&mut self, write: Write<'_>) -> Result<Fetched> {
+        match write {
+            Write::Upsert(upsert) => self.upsert(upsert).await,
+            Write::Insert(shape, row) => {
+                let any = Index { table: shape.name(), name: PRIMARY };
+                self.insert(shape, row.clone(), Some(any)).await
+            }
+        }
+    }
+
+    async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {
+        if self.builder.can.locks_rows || upsert.is_partial {
+            return self.upsert_with_row_locks(upsert).await;
+        }
+        self.begin().await?;
+        let Upsert { shape, among, columns, values, changes, .. } = upsert;
+        let rows = among.having(columns, values.clone());
+        match self.select(&Select::new(rows)).await?.is_empty() {
+            true => self.insert(shape, upsert.row.clone(), None).await,
+            false => self.patch(among, columns, values.clone(), changes).await,
         }
     }
 

@@ -77,6 +77,13 @@ impl<T, R> Query<T, R> {
         self
     }
 
+    /// Like [`for_update`](Self::for_update), but omits the rows that another transaction has
+    /// locked instead of waiting for them. Workers take different rows of a queue with it.
+    pub fn skip_locked(mut self) -> Self {
+        self.0.skips_locked = true;
+        self.for_update()
+    }
+
     /// Returns the statement that `Db::list` runs, without a table prefix.
     ///
     /// # Errors
@@ -129,6 +136,11 @@ impl<T: Table, P> Filter<T, P> {
     /// Creates a query that locks the matching rows. See [`Query::for_update`].
     pub fn for_update(self) -> Query<T> {
         self.into_query().for_update()
+    }
+
+    /// Creates a query that locks the matching rows that are free. See [`Query::skip_locked`].
+    pub fn skip_locked(self) -> Query<T> {
+        self.into_query().skip_locked()
     }
 
     /// Creates a query that pairs each row with the row that `column` refers to. See

@@ -147,11 +147,19 @@ impl Outline {
     }
 
     fn query(&mut self, scope: &Scope<'_>, select: &Select, with_total: bool) -> Option<()> {
-        let Select { rows, projection: Projection::Row, sorts, limit, offset, for_update } = select
+        let Select {
+            rows,
+            projection: Projection::Row,
+            sorts,
+            limit,
+            offset,
+            for_update,
+            skips_locked,
+        } = select
         else {
             return None;
         };
-        let flags = [with_total, limit.is_some(), *offset > 0, *for_update];
+        let flags = [with_total, limit.is_some(), *offset > 0, *for_update, *skips_locked];
         let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
         self.key.extend([flags, sorts.len()]);
         for sort in sorts {

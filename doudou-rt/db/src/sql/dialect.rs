@@ -29,6 +29,8 @@ pub(crate) struct Capabilities {
     pub(crate) locks_rows: bool,
     /// Whether `FOR UPDATE` works with groups, `DISTINCT` and outer joins.
     pub(crate) locks_any_query: bool,
+    /// Whether a query can omit locked rows. That is so, too, where no row is ever locked.
+    pub(crate) skips_locked: bool,
     /// Whether `NULL` sorts before all values unless a query says otherwise.
     pub(crate) sorts_null_first: bool,
     /// Whether an enum column sorts in declaration order.

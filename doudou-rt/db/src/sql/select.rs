@@ -112,14 +112,17 @@ impl Builder {
         query: SelectStatement,
     ) -> Writer<'a> {
         let writer = writer.query(&QueryStatement::Select(query)).window(window(select));
-        match select.projection {
-            _ if !select.for_update || !self.can.locks_rows || self.locks_apart(select) => writer,
+        if !select.for_update || !self.can.locks_rows || self.locks_apart(select) {
+            return writer;
+        }
+        let writer = match select.projection {
             Projection::Joined { outer: true, .. } if !self.can.locks_any_query => {
                 let table = self.dialect.quote(&self.table(select.rows.shape));
                 writer.text(" FOR UPDATE OF ").text(&table)
             }
             _ => writer.text(" FOR UPDATE"),
-        }
+        };
+        writer.text(if select.skips_locked { " SKIP LOCKED" } else { "" })
     }
 
     /// Returns whether the rows of a query must be locked by a subquery.
@@ -141,6 +144,17 @@ impl Builder {
     /// Builds a query without its limit. Columns and order are added only `with_content`.
     fn source(&self, select: &Select, with_content: bool) -> Result<SelectStatement> {
         let (shape, table) = (select.rows.shape, self.table(select.rows.shape));
+        if select.skips_locked && !self.can.skips_locked {
+            let message = format!(
+                "this version of {} has no `SKIP LOCKED`; upgrade it, or use `for_update`",
+                self.can.name
+            );
+            return Err(Error::Unsupported(message));
+        }
+        if select.skips_locked && select.groups().is_some() {
+            let message = "`skip_locked` selects rows, not groups; remove the aggregate";
+            return Err(Error::Unsupported(message.into()));
+        }
         let (mut scope, mut related) = (self.scope(shape, None), Vec::new());
         let relation = match &select.projection {
             Projection::Joined { relation, .. } | Projection::Child(relation) => Some(relation),

@@ -189,6 +189,8 @@ pub(crate) struct Select {
     pub(crate) limit: Option<u64>,
     pub(crate) offset: u64,
     pub(crate) for_update: bool,
+    /// Whether `for_update` omits the rows that other transactions have locked.
+    pub(crate) skips_locked: bool,
 }
 
 impl Select {
@@ -200,6 +202,7 @@ impl Select {
             limit: None,
             offset: 0,
             for_update: false,
+            skips_locked: false,
         }
     }
 

@@ -66,6 +66,7 @@ mod skip;
 mod transactions;
 mod upserts;
 mod values;
+mod writes;
 
 use doudou_data_tests::dao::{self, user};
 use doudou_db::{Backend, Db, Options};

@@ -36,6 +36,7 @@ impl MySqlDialect {
             touches_rows: true,
             locks_rows: true,
             locks_any_query: true,
+            skips_locked: is_mariadb(6) || !is_mariadb(0),
             sorts_enums: true,
             sorts_null_first: true,
             joins_ranges: true,

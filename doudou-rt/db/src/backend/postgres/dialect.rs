@@ -27,6 +27,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     touches_rows: false,
     locks_rows: true,
     locks_any_query: false,
+    skips_locked: true,
     sorts_enums: true,
     sorts_null_first: false,
     joins_ranges: false,

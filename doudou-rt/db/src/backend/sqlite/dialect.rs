@@ -31,6 +31,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     touches_rows: false,
     locks_rows: false,
     locks_any_query: true,
+    skips_locked: true,
     sorts_enums: false,
     sorts_null_first: true,
     joins_ranges: false,

@@ -397,6 +397,7 @@ export class ShopClient {
     return send(this._options, options, () => ({
       method: "GET",
       path: `/goods/${segment(args.id)}/pictures/${segment(args.name)}`,
+      anyBody: true,
       read: readDownload,
     }));
   }
@@ -554,6 +555,8 @@ interface ApiOperation<T> {
   timeout?: number;
   /** The 3xx statuses that are results. */
   redirects?: (number | string)[];
+  /** Whether `read` would take an HTML page for the result. */
+  anyBody?: boolean;
   /** Whether an event stream may be requested again. */
   idempotent?: boolean;
   errors?: ApiErrorCase[];
@@ -581,10 +584,8 @@ async function send<T>(
     signals.push(clock.signal);
   }
   try {
-    const response = await (client.fetch ?? fetch)(url, { ...init, signal: anySignal(signals) });
-    // A browser reports a redirect that it doesn't follow as status 0.
-    const redirects = operation.redirects ? [0, ...operation.redirects] : [];
-    if (response.ok || redirects.some((status) => hasStatus(response, status))) {
+    const response = await exchange(client, operation, url, { ...init, signal: anySignal(signals) });
+    if (response.ok || isDeclaredRedirect(response, operation)) {
       return await operation.read(response, [client, call, () => operation]);
     }
     throw toError(response, await response.arrayBuffer(), operation.errors ?? []);
@@ -596,6 +597,80 @@ async function send<T>(
 function anySignal(signals: (AbortSignal | null | undefined)[]): AbortSignal | null {
   const given = signals.flatMap((signal) => signal ?? []);
   return given.length > 1 ? AbortSignal.any(given) : (given[0] ?? null);
+}
+
+/**
+ * Sends a request and follows its redirects. `fetch` itself would turn a POST into a GET, and send
+ * API keys to other origins. Throws an `ApiError` for a redirect that is neither followed nor declared.
+ */
+async function exchange(
+  client: ClientOptions,
+  operation: ApiOperation<unknown>,
+  url: string,
+  init: RequestInit,
+): Promise<Response> {
+  const transport = client.fetch ?? fetch;
+  if (init.redirect) return transport(url, init);
+  const isSafe = ["GET", "HEAD"].includes(operation.method);
+  let redirect: Response | undefined;
+  let isTemporary = false;
+  for (let count = 0; ; count++) {
+    let response = await transport(url, { ...init, redirect: "manual" });
+    if (isDeclaredRedirect(response, operation)) return response;
+    if (response.type === "opaqueredirect") {
+      [redirect, isTemporary] = [response, true];
+      const page = globalThis.location?.origin;
+      if (!isSafe || parseUrl(url, page)?.origin !== page) {
+        throw refusal(redirect, 'was not followed: a browser hides its target; check baseUrl, or pass `redirect: "follow"`');
+      }
+      // In this mode, the browser itself refuses a target of another origin.
+      response = await transport(url, { ...init, redirect: "follow", mode: "same-origin" });
+    }
+    const { status, headers } = response;
+    const location = [301, 302, 303, 307, 308].includes(status) ? headers.get("location") : null;
+    if (location === null) {
+      const isPage = response.ok && hasType(response, "text/html", "application/xhtml+xml");
+      const isNoticed = !operation.anyBody || headers.has("content-disposition");
+      if (!redirect || !isTemporary || !isPage || isNoticed) return response;
+      await response.body?.cancel();
+      throw refusal(redirect, "leads to an HTML page, such as a sign-in form");
+    }
+    await response.body?.cancel();
+    const from = parseUrl(response.url || url);
+    const target = from && parseUrl(location, from);
+    if (!target || target.origin !== from.origin) {
+      throw refusal(response, "was not followed: it has another scheme, host or port than baseUrl");
+    }
+    // After a change to GET, a success would not mean that the write was processed.
+    if (!isSafe && status < 307) {
+      throw refusal(response, "was not followed: only 307 and 308 keep the method and body");
+    }
+    if (count === 10) throw refusal(response, "was not followed: the limit of 10 redirects is reached");
+    target.username = target.password = "";
+    [url, redirect] = [target.href, response];
+    isTemporary ||= status !== 301 && status !== 308;
+  }
+}
+
+/** Whether a redirect is a result of the method. A browser reports any redirect as status 0. */
+function isDeclaredRedirect(response: Response, { redirects = [] }: ApiOperation<unknown>): boolean {
+  return redirects.some((it) => (response.status === 0 ? it !== 304 : hasStatus(response, it)));
+}
+
+function parseUrl(url: string, base?: string | URL): URL | undefined {
+  try {
+    return new URL(url, base);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the error for a redirect. It omits the credentials and the query of the location. */
+function refusal(response: Response, reason: string): Error {
+  const location = response.headers.get("location")?.replace(/[?#].*|(\/\/)[^/?#]*@/g, "$1");
+  const detail = `the redirect ${location ? `to \`${location}\` ` : ""}${reason}`;
+  const problem = { title: response.statusText || "Redirect", status: response.status, detail };
+  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
 }
 
 /** Problem details (RFC 9457). */
@@ -770,9 +845,11 @@ async function prepare(
   call: CallOptions,
   operation: ApiOperation<unknown>,
 ): Promise<[string, RequestInit]> {
-  const { method, path, body, redirects } = operation;
+  const { method, path, body } = operation;
   // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
   if (/\/\.\.?(\/|$)/.test(path)) throw new TypeError('a path parameter can\'t be "." or ".."');
+  // Without a base URL, the text after two slashes would be the host.
+  if (path.startsWith("//")) throw new TypeError('a path parameter can\'t start with "/"');
   const auth = await authenticate(client, call, operation.security ?? []);
 
   const headers = new Headers(client.headers);
@@ -791,8 +868,7 @@ async function prepare(
 
   const query = urlencoded({ ...operation.query, ...auth.query });
   const url = String(client.baseUrl ?? "").replace(/\/+$/, "") + path + (query && `?${query}`);
-  const redirect = redirects?.some((status) => status !== 304) ? "manual" : "follow";
-  const init = Object.fromEntries(entries({ redirect }, client, call));
+  const init = Object.fromEntries(entries(client, call));
   return [url, { ...init, method, headers, body: body?.content ?? null } as RequestInit];
 }
 

@@ -59,6 +59,16 @@ impl Emitter<'_> {
             && is_hidden(Statuses::Exact(method.status))
     }
 
+    /// Whether the decoder of a result can't notice that the response is an HTML page.
+    fn accepts_any_body(&self, method: &Method) -> bool {
+        let responses = method.responses(self.service);
+        let types = Vec::from_iter(responses.iter().flat_map(|it| it.reply.media_types()));
+        let is_raw = |name: &String| !name.ends_with("json") && name != "text/event-stream";
+        method.verb.as_str() == "HEAD"
+            || method.output.as_ref().is_some_and(|it| it.ty == Type::Download)
+            || types.iter().any(is_raw) && !types.iter().any(|it| it == "text/html")
+    }
+
     /// Returns the properties of an operation that describe its result.
     pub(super) fn result_properties(&self, method: &Method) -> Vec<String> {
         let (responses, mut properties) = (method.responses(self.service), Vec::new());
@@ -72,6 +82,7 @@ impl Emitter<'_> {
         let redirects = statuses.into_iter().filter(|it| it.first() >= 300).map(status);
         let redirects = Vec::from_iter(redirects).join(", ");
         properties.extend((!redirects.is_empty()).then(|| format!("redirects: [{redirects}]")));
+        properties.extend(self.accepts_any_body(method).then(|| "anyBody: true".to_owned()));
 
         let read = match method.output.as_ref().map(|output| &output.ty) {
             None => self.import("readNothing").to_owned(),

@@ -83,7 +83,12 @@ fn write_clients(folder: &Path) {
 
     let source = fs::read_to_string(services.join("probe.rs")).unwrap();
     fs::write(out.path().join("svc.rs"), with_colliding_types(&source, &probe)).unwrap();
-    write("colliding", builder.root(out.path()), "svc.rs");
+    write("colliding", builder.clone().root(out.path()), "svc.rs");
+
+    let method = "#[get(\"/{*path}\")] async fn get_file(&self, path: String) -> Result<u8>;";
+    let source = format!("#[doudou_rt::service] pub trait Site {{ {method} }}");
+    fs::write(out.path().join("svc.rs"), source).unwrap();
+    write("site", builder.root(out.path()), "svc.rs");
 }
 
 /// Adds an enum to a service for each word in the shared part of its client: keywords, globals

@@ -37,6 +37,8 @@ interface ApiOperation<T> {
   timeout?: number;
   /** The 3xx statuses that are results. */
   redirects?: (number | string)[];
+  /** Whether `read` would take an HTML page for the result. */
+  anyBody?: boolean;
   /** Whether an event stream may be requested again. */
   idempotent?: boolean;
   errors?: ApiErrorCase[];
@@ -64,10 +66,8 @@ async function send<T>(
     signals.push(clock.signal);
   }
   try {
-    const response = await (client.fetch ?? fetch)(url, { ...init, signal: anySignal(signals) });
-    // A browser reports a redirect that it doesn't follow as status 0.
-    const redirects = operation.redirects ? [0, ...operation.redirects] : [];
-    if (response.ok || redirects.some((status) => hasStatus(response, status))) {
+    const response = await exchange(client, operation, url, { ...init, signal: anySignal(signals) });
+    if (response.ok || isDeclaredRedirect(response, operation)) {
       return await operation.read(response, [client, call, () => operation]);
     }
     throw toError(response, await response.arrayBuffer(), operation.errors ?? []);

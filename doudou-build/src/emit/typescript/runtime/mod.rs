@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-const FILES: [&str; 6] = [
+const FILES: [&str; 7] = [
     include_str!("call.ts"),
+    include_str!("redirects.ts"),
     include_str!("errors.ts"),
     include_str!("json.ts"),
     include_str!("request.ts"),

@@ -13,9 +13,11 @@ async function prepare(
   call: CallOptions,
   operation: ApiOperation<unknown>,
 ): Promise<[string, RequestInit]> {
-  const { method, path, body, redirects } = operation;
+  const { method, path, body } = operation;
   // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
   if (/\/\.\.?(\/|$)/.test(path)) throw new TypeError('a path parameter can\'t be "." or ".."');
+  // Without a base URL, the text after two slashes would be the host.
+  if (path.startsWith("//")) throw new TypeError('a path parameter can\'t start with "/"');
   const auth = await authenticate(client, call, operation.security ?? []);
 
   const headers = new Headers(client.headers);
@@ -34,8 +36,7 @@ async function prepare(
 
   const query = urlencoded({ ...operation.query, ...auth.query });
   const url = String(client.baseUrl ?? "").replace(/\/+$/, "") + path + (query && `?${query}`);
-  const redirect = redirects?.some((status) => status !== 304) ? "manual" : "follow";
-  const init = Object.fromEntries(entries({ redirect }, client, call));
+  const init = Object.fromEntries(entries(client, call));
   return [url, { ...init, method, headers, body: body?.content ?? null } as RequestInit];
 }
 

@@ -2,13 +2,14 @@
 
 import { collect, equal, rejects } from "./check.ts";
 import { ShopClient, attempt } from "./clients/kitchen_sink.ts";
+import { SiteClient } from "./clients/site.ts";
 import * as wrapped from "./clients/wrapped.ts";
 import { callExample } from "./example.ts";
 import { callProbe } from "./probe.ts";
 import { callShop } from "./shop.ts";
 
 export async function run(baseUrl: string) {
-  for (const test of [callExample, callShop, callProbe, options, proxies, streams]) {
+  for (const test of [callExample, callShop, callProbe, options, redirects, proxies, streams]) {
     await test(baseUrl);
   }
 }
@@ -37,6 +38,10 @@ async function options() {
   equal([url, credentials, cache], ["http://127.0.0.1/root/v0/goods", "include", "no-store"]);
   equal(["a", "b", "authorization"].map((name) => headers.get(name)), ["1", "2", null]);
 
+  const site = new SiteClient({ fetch: async () => Response.json(1) });
+  equal(await site.getFile({ path: "a//b" }), 1);
+  await rejects(site.getFile({ path: "/other.test/a" }), /can't start with/);
+
   const slow = { fetch: hang, timeout: 1 };
   await rejects(new ShopClient(slow).getMe(), /^TimeoutError.* 1 ms/);
   await rejects(new wrapped.WrappedClient(slow).getByte({ value: 1 }), / 5 ms/);
@@ -46,6 +51,43 @@ async function options() {
 
 function page(status: number): Response {
   return new Response("<html>", { status, headers: { "content-type": "text/html" } });
+}
+
+function moved(status: number, location: string): Response {
+  return new Response(null, { status, headers: { location } });
+}
+
+async function redirects() {
+  const change = (api: ShopClient) => api.changePrice({ id: 1, price: { amount: 1, currency: "EUR" } });
+  const read = (api: ShopClient) => api.oldGoods();
+  const download = (api: ShopClient) => api.getPicture({ id: 1, name: "a" });
+  const follows = async (call: (api: ShopClient) => Promise<unknown>, ...responses: Response[]) => {
+    const { api, requests } = scripted(...responses);
+    await call(api);
+    equal(requests.map((it) => it.redirect), responses.map(() => "manual" as const));
+    return requests;
+  };
+  const [first, second] = await follows(change, moved(307, "//u:p@127.0.0.1/b"), Response.json({}));
+  equal([second!.url, second!.method], ["http://127.0.0.1/b", first!.method]);
+  equal([await second!.text(), second!.headers.get("authorization")], [await first!.text(), "Bearer t"]);
+  await follows(read, moved(302, "b"), moved(303, "/c"), Response.json([]));
+  await follows(download, moved(301, "/b"), page(200));
+
+  const loop = Array.from({ length: 11 }, () => moved(308, "/b"));
+  for (const [call, responses, reason] of [
+    [change, [moved(301, "/b?key=1")], /to `\/b` was not followed: only 307 and 308/],
+    [change, [moved(303, "/b")], /only 307 and 308/],
+    [change, [moved(307, "http://u:p@127.0.0.1:81/b")], /`http:\/\/127.0.0.1:81\/b`.*another scheme/],
+    [read, [moved(302, "/b"), moved(302, "https://127.0.0.1/")], /another scheme/],
+    [read, [moved(302, "/\\other.test/")], /another scheme/],
+    [read, [moved(302, "http://[")], /another scheme/],
+    [read, loop, /limit of 10/],
+    [download, [moved(302, "/login"), page(200)], /`\/login` leads to an HTML page/],
+  ] as const) {
+    const { api, requests } = scripted(...responses);
+    await rejects(call(api), reason);
+    equal<number>(requests.length, responses.length);
+  }
 }
 
 async function proxies() {

@@ -17,6 +17,14 @@ await callExample(other("users"));
 await callShop(other("shop"));
 await rejects(new ShopClient({ baseUrl: other("closed") }).oldGoods(), /Failed to fetch/);
 
+/** Returns a client that sends each call to this path, so that it gets an undeclared redirect. */
+const via = (path: string) => new ProbeClient({ fetch: (_, init) => fetch(path, init) });
+equal<unknown>(await via("/outcome?name=Moved").getCaller(), 1);
+await rejects(via("/sign/in").restart(), /browser hides its target/);
+const abroad = via(`/outcome?name=${other("shop")}/v0/goods`);
+await rejects(abroad.getCaller(), /Failed to fetch/);
+equal(Array.isArray(await abroad.getCaller({ redirect: "follow" })), true);
+
 /** Lists the events of an `EventSource` until the browser closes it. */
 function listen(url: string, afterFirst?: () => void): Promise<string> {
   const [source, seen] = [new EventSource(url), [] as string[]];

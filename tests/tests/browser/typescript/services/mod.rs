@@ -108,6 +108,7 @@ impl probe::Probe for App {
             "Text" => Ok(Outcome::Text("1".into())),
             "Empty" => Ok(Outcome::Empty { link, x_total: u64::MAX }),
             "Moved" => Ok(Outcome::Moved { status: 307, location: "?name=Json".into() }),
+            url if url.starts_with("http:") => Ok(Outcome::Moved { status: 302, location: name }),
             "Listed" => Err(ApiError::Listed(vec![name])),
             "Reasoned" => Err(ApiError::Reasoned(Reason { reason: name })),
             "Busy" => Err(ApiError::Busy { retry_after: 3, job: 4 }),

@@ -1,0 +1,73 @@
+/**
+ * Sends a request and follows its redirects. `fetch` itself would turn a POST into a GET, and send
+ * API keys to other origins. Throws an `ApiError` for a redirect that is neither followed nor declared.
+ */
+async function exchange(
+  client: ClientOptions,
+  operation: ApiOperation<unknown>,
+  url: string,
+  init: RequestInit,
+): Promise<Response> {
+  const transport = client.fetch ?? fetch;
+  if (init.redirect) return transport(url, init);
+  const isSafe = ["GET", "HEAD"].includes(operation.method);
+  let redirect: Response | undefined;
+  let isTemporary = false;
+  for (let count = 0; ; count++) {
+    let response = await transport(url, { ...init, redirect: "manual" });
+    if (isDeclaredRedirect(response, operation)) return response;
+    if (response.type === "opaqueredirect") {
+      [redirect, isTemporary] = [response, true];
+      const page = globalThis.location?.origin;
+      if (!isSafe || parseUrl(url, page)?.origin !== page) {
+        throw refusal(redirect, 'was not followed: a browser hides its target; check baseUrl, or pass `redirect: "follow"`');
+      }
+      // In this mode, the browser itself refuses a target of another origin.
+      response = await transport(url, { ...init, redirect: "follow", mode: "same-origin" });
+    }
+    const { status, headers } = response;
+    const location = [301, 302, 303, 307, 308].includes(status) ? headers.get("location") : null;
+    if (location === null) {
+      const isPage = response.ok && hasType(response, "text/html", "application/xhtml+xml");
+      const isNoticed = !operation.anyBody || headers.has("content-disposition");
+      if (!redirect || !isTemporary || !isPage || isNoticed) return response;
+      await response.body?.cancel();
+      throw refusal(redirect, "leads to an HTML page, such as a sign-in form");
+    }
+    await response.body?.cancel();
+    const from = parseUrl(response.url || url);
+    const target = from && parseUrl(location, from);
+    if (!target || target.origin !== from.origin) {
+      throw refusal(response, "was not followed: it has another scheme, host or port than baseUrl");
+    }
+    // After a change to GET, a success would not mean that the write was processed.
+    if (!isSafe && status < 307) {
+      throw refusal(response, "was not followed: only 307 and 308 keep the method and body");
+    }
+    if (count === 10) throw refusal(response, "was not followed: the limit of 10 redirects is reached");
+    target.username = target.password = "";
+    [url, redirect] = [target.href, response];
+    isTemporary ||= status !== 301 && status !== 308;
+  }
+}
+
+/** Whether a redirect is a result of the method. A browser reports any redirect as status 0. */
+function isDeclaredRedirect(response: Response, { redirects = [] }: ApiOperation<unknown>): boolean {
+  return redirects.some((it) => (response.status === 0 ? it !== 304 : hasStatus(response, it)));
+}
+
+function parseUrl(url: string, base?: string | URL): URL | undefined {
+  try {
+    return new URL(url, base);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the error for a redirect. It omits the credentials and the query of the location. */
+function refusal(response: Response, reason: string): Error {
+  const location = response.headers.get("location")?.replace(/[?#].*|(\/\/)[^/?#]*@/g, "$1");
+  const detail = `the redirect ${location ? `to \`${location}\` ` : ""}${reason}`;
+  const problem = { title: response.statusText || "Redirect", status: response.status, detail };
+  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+}

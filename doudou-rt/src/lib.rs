@@ -1,5 +1,9 @@
 #![doc = include_str!("../README.md")]
 
+// Lets the code of `derive(Settings)` compile in this crate.
+#[allow(unused_extern_crates, reason = "only optional features declare settings")]
+extern crate self as doudou_rt;
+
 mod body;
 #[cfg(feature = "client")]
 pub mod client;
@@ -28,11 +32,12 @@ pub use body::upload::Upload;
 pub use codec::unique::unique;
 #[cfg(feature = "garde")]
 pub use codec::valid::{Violation, Violations};
+pub use config::own::Settings;
 pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 pub use doudou_db::{self as db, include_tables};
-pub use doudou_macros::{Problem, Schema, Table, service};
+pub use doudou_macros::{Problem, Schema, Settings, Table, service};
 pub use error::{BoxError, Error, Problem, ProblemType, Result};
 #[cfg(feature = "garde")]
 pub use garde;

@@ -1,5 +1,6 @@
 //! The macros of `svc.rs`. The build script generates the service's code. `#[service]` only makes
-//! the methods' futures `Send` and reports errors, and the derives only declare attributes.
+//! the methods' futures `Send` and reports errors, and the derives other than `Settings` only declare
+//! attributes.
 //!
 //! Use them through `doudou_rt`, which re-exports them.
 //!
@@ -27,6 +28,7 @@
 //! ```
 
 mod mentions;
+mod settings;
 
 use std::path::Path;
 
@@ -157,6 +159,13 @@ pub fn problem(_: TokenStream) -> TokenStream {
 #[proc_macro_derive(Schema, attributes(schema, example, header, body, status))]
 pub fn schema(item: TokenStream) -> TokenStream {
     syn::parse(item).map(|item| mentions::wire_types(&item).into()).unwrap_or_default()
+}
+
+/// Implements `doudou_rt::Settings` for a struct. A field may have a `#[default(…)]`.
+#[proc_macro_derive(Settings, attributes(default))]
+pub fn settings(item: TokenStream) -> TokenStream {
+    let derived = syn::parse(item).and_then(|item| settings::derive(&item));
+    derived.unwrap_or_else(|error| error.to_compile_error()).into()
 }
 
 /// Allows `#[dd(…)]` on a table's struct and its fields. Generates no code.

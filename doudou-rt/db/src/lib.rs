@@ -69,4 +69,9 @@ pub mod __private {
     pub use crate::db::surveys;
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
+
+    /// The settings for the configuration page.
+    pub mod settings {
+        pub use crate::options::settings::{Setting, Source, settings};
+    }
 }

@@ -8,8 +8,8 @@ use doudou_text::escape::OneLine;
 
 use super::{VARIABLES, Variable, secret, unless_secret};
 
-/// An error in the settings.
-#[derive(Debug, thiserror::Error)]
+/// An error in the settings. `Debug` prints the message, as `main` should show it.
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigError {
     /// A `.env` file exists but cannot be read.
@@ -37,6 +37,20 @@ pub enum ConfigError {
          GDD_MANAGE_USER to serve /go-doudou/ to this machine only"
     )]
     MissingPassword,
+    /// All missing and invalid values of a struct with [`Settings`](trait@crate::Settings).
+    #[error("{}", mistakes.join("\n"))]
+    #[non_exhaustive]
+    Settings {
+        /// One message for each variable. It shows no secret.
+        mistakes: Vec<String>,
+    },
+}
+
+impl fmt::Debug for ConfigError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self}")?;
+        std::error::Error::source(self).map_or(Ok(()), |cause| write!(f, ": {cause}"))
+    }
 }
 
 /// An invalid value of a variable.

@@ -1,4 +1,5 @@
-//! Server settings: the `GDD_*` variables, their sources and their errors.
+//! Server settings: the `GDD_*` variables, their sources and their errors. A service declares its own
+//! with [`Settings`](trait@crate::Settings).
 
 mod dotenv;
 mod error;
@@ -7,6 +8,8 @@ mod network;
 mod notice;
 pub(crate) mod origin;
 mod overrides;
+#[doc(hidden)]
+pub mod own;
 mod parse;
 pub(crate) mod process;
 mod secret;
@@ -31,7 +34,9 @@ pub(crate) use overrides::Overrides;
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
 pub(crate) use secret::{hide_url_passwords, looks_like_a_key, unless_secret};
-pub(crate) use setting::{Origin, Setting, changed_variables, settings, value_warnings};
+pub(crate) use setting::{
+    Origin, Setting, all_settings, changed_variables, settings, value_warnings,
+};
 use tracing::Level;
 pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use doudou_text::dotenv::is_secret_name;
+
 /// A string that `Debug` does not print.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Secret(String);
@@ -39,6 +41,13 @@ pub(super) fn may_hold_a_secret(text: &str) -> bool {
         user.is_some_and(|user| user.contains(':'))
     };
     looks_like_a_key(text) || text.split("://").any(has_password)
+}
+
+/// Whether the name or the value of a variable suggests a secret.
+pub(super) fn is_confidential(name: &str, text: &str) -> bool {
+    let query = text.split_once('?').map_or("", |(_, query)| query);
+    let mut parameters = query.split('&').filter_map(|pair| Some(pair.split_once('=')?.0));
+    is_secret_name(name) || may_hold_a_secret(text) || parameters.any(is_secret_name)
 }
 
 /// Whether a value is PEM, PEM encoded in base64, or the base64 body of a PEM section.

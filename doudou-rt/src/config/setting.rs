@@ -1,5 +1,6 @@
 //! The effective value and the source of each setting, for the management pages.
 
+use std::borrow::Cow;
 use std::env;
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -16,9 +17,14 @@ use crate::path::RootPath;
 use doudou_cluster::OnConflict;
 
 /// A variable with its effective value.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Setting {
-    pub(crate) variable: &'static Variable,
+    pub(crate) name: &'static str,
+    /// The accepted form, worded to follow "must be".
+    pub(crate) accepts: Cow<'static, str>,
+    pub(crate) default: &'static str,
+    /// The meaning, in Markdown.
+    pub(crate) doc: &'static str,
     /// The formatted value; `None` if it is or may contain a secret.
     pub(crate) value: Option<String>,
     pub(crate) origin: Origin,
@@ -33,6 +39,8 @@ pub(crate) enum Origin {
     Environment,
     /// A `.env` file.
     File,
+    /// The file that `NAME_FILE` names.
+    SecretFile,
     /// Set in code.
     Program,
 }
@@ -43,6 +51,7 @@ impl Origin {
             Self::Default => "default",
             Self::Environment => "environment",
             Self::File => ".env file",
+            Self::SecretFile => "secret file",
             Self::Program => "program",
         }
     }
@@ -53,11 +62,40 @@ pub(crate) fn settings(config: &Config, overrides: &Overrides) -> Vec<Setting> {
     let process = |name: &str| env::var(name).ok();
     let mut settings = settings_from(config, process, dotenv::var);
     for setting in &mut settings {
-        if let Some(value) = overrides.get(setting.variable.name) {
+        if let Some(value) = overrides.get(setting.name) {
             (setting.value, setting.origin) = (Some(value.to_owned()), Origin::Program);
         }
     }
     settings
+}
+
+/// Returns the service's own settings, those of its database, and then those of the server.
+pub(crate) fn all_settings(of_server: &[Setting]) -> Vec<Setting> {
+    let mut all = super::own::settings();
+    #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+    all.extend(of_database());
+    all.extend_from_slice(of_server);
+    all
+}
+
+/// Returns the settings of the database, if the process has opened one.
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+fn of_database() -> impl Iterator<Item = Setting> {
+    use doudou_db::__private::settings::{Source, settings};
+
+    settings().iter().map(|it| Setting {
+        name: it.name,
+        accepts: it.accepts.into(),
+        default: it.default,
+        doc: it.doc,
+        value: Some(it.value.clone()),
+        origin: match it.source {
+            Source::Default => Origin::Default,
+            Source::Environment => Origin::Environment,
+            Source::File => Origin::File,
+            Source::Program => Origin::Program,
+        },
+    })
 }
 
 /// Returns the names of the variables whose fields differ from their defaults.
@@ -115,7 +153,7 @@ fn settings_from(
     process: impl Fn(&str) -> Option<String>,
     all: impl Fn(&str) -> Option<String>,
 ) -> Vec<Setting> {
-    let setting = |variable| {
+    let setting = |variable: &Variable| {
         let is_from =
             |text: Option<String>| text.is_some_and(|text| gives(variable, &text, config));
         let origin = if is_from(process(variable.name)) {
@@ -128,7 +166,8 @@ fn settings_from(
             Origin::Program
         };
         let value = (variable.show)(config).filter(|value| !may_hold_a_secret(value));
-        Setting { variable, value, origin }
+        let Variable { name, accepts, default, doc, .. } = *variable;
+        Setting { name, accepts: accepts.into(), default, doc, value, origin }
     };
     VARIABLES.iter().map(setting).collect()
 }
@@ -275,7 +314,7 @@ mod tests {
     use super::*;
 
     fn of<'a>(settings: &'a [Setting], name: &str) -> (Option<&'a str>, Origin) {
-        let setting = settings.iter().find(|setting| setting.variable.name == name).unwrap();
+        let setting = settings.iter().find(|setting| setting.name == name).unwrap();
         (setting.value.as_deref(), setting.origin)
     }
 

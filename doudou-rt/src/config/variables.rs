@@ -52,8 +52,8 @@ impl Variable {
     }
 }
 
-const SWITCH: &str = "`on` or `off` (or `true`, `false`)";
-const DURATION: &str = "a duration like `15s`, `500ms`, `1m30s`, or whole seconds";
+pub(super) const SWITCH: &str = "`on` or `off` (or `true`, `false`)";
+pub(super) const DURATION: &str = "a duration like `15s`, `500ms`, `1m30s`, or whole seconds";
 const POSITIVE_DURATION: &str = "a duration above 0 like `500ms` or `2s`, or whole seconds";
 const MILLIS: &str = "a duration like `500ms`, `5s`, or whole milliseconds";
 const POSITIVE_MILLIS: &str = "a duration above 0 like `500ms`, `5s`, or whole milliseconds";

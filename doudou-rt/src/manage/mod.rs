@@ -222,8 +222,14 @@ impl Manage {
             ("routes", false) => {
                 self.page(name, ROUTES_INTRO, &routes::html(&self.services, &self.root))
             }
-            ("config", true) => json_response(&settings::json(&self.settings)),
-            ("config", false) => self.page(name, CONFIG_INTRO, &settings::html(&self.settings)),
+            ("config", true) => {
+                json_response(&settings::json(&config::all_settings(&self.settings)))
+            }
+            ("config", false) => self.page(
+                name,
+                CONFIG_INTRO,
+                &settings::html(&config::all_settings(&self.settings)),
+            ),
             #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
             ("tables", true) => json_response(&tables::Tables::read().await.json()),
             #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]

@@ -1,4 +1,4 @@
-//! The server's settings, as an HTML page and as JSON. Secrets are hidden.
+//! The settings, as an HTML page and as JSON. Secrets are hidden.
 
 use serde_json::{Value, json};
 
@@ -10,17 +10,16 @@ use crate::config::{Origin, Setting};
 pub(super) fn html(settings: &[Setting]) -> Html {
     let columns = ["Variable", "Value", "From", "Default", "Meaning"];
     let rows = settings.iter().map(|setting| {
-        let variable = setting.variable;
         let class = if setting.origin == Origin::Default { "unset" } else { "set" };
         [
-            Html::code(variable.name),
+            Html::code(setting.name),
             match &setting.value {
                 Some(value) => Html::code(value),
                 None => Html::faint("not shown"),
             },
             Html::badge(class, setting.origin.name()),
-            Html::code(variable.default),
-            with_code(variable.doc),
+            Html::code(setting.default),
+            with_code(setting.doc),
         ]
     });
     let script = Html::fixed("<script src=\"config/filter.js\"></script>\n");
@@ -39,16 +38,15 @@ pub(super) fn with_code(doc: &str) -> Html {
 /// Renders the settings as JSON. The value of a secret is null.
 pub(super) fn json(settings: &[Setting]) -> Value {
     let settings = settings.iter().map(|setting| {
-        let variable = setting.variable;
         json!({
-            "name": variable.name,
+            "name": setting.name,
             "value": setting.value,
             "secret": setting.value.is_none(),
             "isSet": setting.origin != Origin::Default,
             "from": setting.origin.name(),
-            "default": variable.default,
-            "accepts": variable.accepts,
-            "doc": variable.doc,
+            "default": setting.default,
+            "accepts": setting.accepts,
+            "doc": setting.doc,
         })
     });
     json!({ "variables": settings.collect::<Value>() })

@@ -14,6 +14,7 @@ mod log;
 mod management;
 mod manual;
 mod overrides;
+mod own_settings;
 mod panics;
 mod peer;
 mod per_core;

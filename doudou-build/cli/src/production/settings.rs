@@ -270,9 +270,7 @@ fn check_expansions(
 
 /// Whether a value of a committed file must stay out of manifests all the same.
 fn is_confidential(name: &str, value: &str) -> bool {
-    let endings = ["DATABASE_URL", "KEY", "PASS", "PASSWD", "PASSWORD", "SECRET", "TOKEN"];
-    let name = name.to_ascii_uppercase();
-    endings.iter().any(|ending| name.ends_with(ending))
+    dotenv::is_secret_name(name)
         || value.contains("PRIVATE KEY-----")
         || url::Url::parse(value).is_ok_and(|url| url.password().is_some())
 }

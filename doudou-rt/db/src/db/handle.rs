@@ -57,7 +57,9 @@ impl Db {
     /// Connects with the given options. Fails at once with [`Error::Connection`] if the database is
     /// not reachable.
     pub async fn connect_with(options: Options) -> Result<Self> {
-        Ok(Self::new(Box::pin(backend::open(&options)).await?, options))
+        let pool = Box::pin(backend::open(&options)).await?;
+        crate::options::settings::publish(&options);
+        Ok(Self::new(pool, options))
     }
 
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {

@@ -1,5 +1,7 @@
 //! Connection settings.
 
+pub(crate) mod settings;
+
 use std::fmt;
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
@@ -11,6 +13,7 @@ use doudou_schema::target::Variable;
 use doudou_text::parse_duration;
 
 use crate::error::{Error, Result};
+use settings::{Setting, Source, describe};
 
 /// The limits of [`Options::rollback_window`].
 const WINDOWS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24 * 365);
@@ -81,6 +84,8 @@ pub struct Options {
     pub is_development: bool,
     /// Whether to warn of filters that no index serves. Default: in development.
     pub warn_unindexed: bool,
+    /// The values and their sources, before any code changed them.
+    pub(crate) as_read: Vec<Setting>,
 }
 
 impl Options {
@@ -105,7 +110,13 @@ impl Options {
             rollback_window: Duration::from_hours(24),
             is_development: development,
             warn_unindexed: development,
+            as_read: Vec::new(),
         }
+        .with_sources(|name| if name == "DATABASE_URL" { Source::Program } else { Source::Default })
+    }
+
+    fn with_sources(self, source: impl Fn(&str) -> Source) -> Self {
+        Self { as_read: describe(&self, source), ..self }
     }
 
     /// Reads the variables from the environment and the `.env` files; see [`Self::from_variables`].
@@ -119,7 +130,8 @@ impl Options {
     /// Like [`from_env`](Self::from_env), for options that no code will change.
     pub(crate) fn only_from_env() -> Result<Self> {
         let lookup = crate::env::load()?;
-        Ok(Self { is_sync_unset: lookup("DB_SYNC").is_none(), ..Self::read(lookup)? })
+        let options = Self { is_sync_unset: lookup("DB_SYNC").is_none(), ..Self::read(&lookup)? };
+        Ok(options.with_sources(|name| source(&lookup, name)))
     }
 
     /// Reads the variables through a lookup function. Fails with [`Error::Config`].
@@ -166,13 +178,21 @@ impl Options {
                 })
             })?,
             ..base
-        })
+        }
+        .with_sources(|name| source(&lookup, name)))
     }
 
     /// Returns the rollback window, within its limits.
     pub(crate) fn window(&self) -> Duration {
         self.rollback_window.clamp(*WINDOWS.start(), *WINDOWS.end())
     }
+}
+
+/// Returns the source of a variable. `DB_HOST` of the environment may replace a file's URL.
+fn source(lookup: impl Fn(&str) -> Option<Variable>, name: &str) -> Source {
+    let names: &[&str] = if name == "DATABASE_URL" { &[name, "DB_HOST"] } else { &[name] };
+    let in_file = names.iter().filter_map(|name| Some(lookup(name)?.file.is_some())).min();
+    in_file.map_or(Source::Default, |it| if it { Source::File } else { Source::Environment })
 }
 
 fn invalid(error: impl fmt::Display) -> Error {

@@ -1,0 +1,88 @@
+//! The settings that a service declares itself, with `#[derive(Settings)]`.
+
+mod format;
+mod reader;
+mod secret_file;
+
+use std::sync::{Mutex, PoisonError};
+
+use doudou_text::dotenv::Files;
+
+pub use format::{Format, Parsed};
+pub use reader::{Field, Reader};
+
+use super::{ConfigError, Setting};
+
+/// The fields of all structs that this process has read from its environment.
+static READ: Mutex<Vec<Setting>> = Mutex::new(Vec::new());
+
+/// A struct whose fields come from variables. Implement it with `#[derive(Settings)]`.
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use doudou_rt::{Settings, config::Secret};
+///
+/// #[derive(Debug, Settings)]
+/// struct Shop {
+///     /// The relay for mails. Without it, mails are only logged.
+///     smtp_relay: Option<std::net::SocketAddr>,
+///     /// Time after which an abandoned cart is emptied.
+///     #[default("24h")]
+///     cart_lifetime: Duration,
+///     /// The key of the payment provider.
+///     payment_key: Secret,
+/// }
+///
+/// let shop = Shop::from_values([("PAYMENT_KEY", "k-1")])?;
+/// assert_eq!(shop.cart_lifetime, Duration::from_hours(24));
+/// assert_eq!(shop.payment_key.expose(), "k-1");
+/// # Ok::<(), doudou_rt::ConfigError>(())
+/// ```
+///
+/// A field reads the variable of its name in upper case. Its type is a `Duration`, a `bool`, a
+/// [`Secret`](super::Secret) or any type with `FromStr`, or an `Option` or a comma-separated `Vec`
+/// of those. Any other field than an `Option` or a `Vec` needs a value or a `#[default]`. A `Secret`
+/// can also come from the file that `NAME_FILE` names.
+pub trait Settings: Sized {
+    /// Reads every field, and returns `None` if the reader has noted a mistake.
+    #[doc(hidden)]
+    fn read(reader: &mut Reader<'_>) -> Option<Self>;
+
+    /// Reads the environment and the `.env` files, and adds the fields to `/go-doudou/config`.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a list of all missing and invalid values, or if a `.env` file is malformed.
+    fn from_env() -> Result<Self, ConfigError> {
+        let files = super::dotenv::load()?;
+        let mut reader = Reader::new(&|name| std::env::var_os(name), &files);
+        let settings = Self::read(&mut reader);
+        let (settings, fields) = reader.finish(settings)?;
+        let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
+        read.retain(|old| fields.iter().all(|new| new.name != old.name));
+        read.extend(fields);
+        Ok(settings)
+    }
+
+    /// Reads only the given variables, for a test.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a list of all missing and invalid values.
+    fn from_values<'a>(
+        values: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> Result<Self, ConfigError> {
+        let values: Vec<_> = values.into_iter().collect();
+        let look_up = |name: &str| Some(values.iter().rfind(|it| it.0 == name)?.1.into());
+        let files = Files::default();
+        let mut reader = Reader::new(&look_up, &files);
+        let settings = Self::read(&mut reader);
+        Ok(reader.finish(settings)?.0)
+    }
+}
+
+/// Returns the fields of the structs that [`Settings::from_env`] has read.
+pub(crate) fn settings() -> Vec<Setting> {
+    READ.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}

@@ -23,6 +23,10 @@ fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
     for variant in &error.variants {
         push_write(variant, code);
     }
+    for (variant, field) in &error.causes {
+        let convert = "::doudou_rt::codec::of_cause(self, cause)";
+        lines!(code, "Self::{variant} {{ {field}: cause, .. }} => {convert},");
+    }
     if error.has_internal {
         code.push("_ => ::doudou_rt::Problem::internal(self),");
     }

@@ -330,6 +330,10 @@ impl<'a> Server<'a> {
             code.push("#[allow(deprecated)]");
         }
         let reads = methods.iter().any(|method| takes_body(method) || is_multipart(method));
+        let (before, after) = match service.invalid_status {
+            400 => (String::new(), ""),
+            status => (format!("::doudou_rt::codec::with_invalid_status({status}, "), ")"),
+        };
         lines!(
             code,
             "#[inline]
@@ -342,7 +346,7 @@ impl<'a> Server<'a> {
             {bounds}
             {{
                 let server = ::core::clone::Clone::clone(server);
-                ::doudou_rt::tower::allocate().respond({envelope}, async move {{
+                ::doudou_rt::tower::allocate().respond({envelope}, {before}async move {{
                     let ({}service, parts, {}body) = (&*server.service, &mut head, &mut body);",
             unused_unless(!methods.is_empty()),
             unused_unless(reads),
@@ -354,7 +358,7 @@ impl<'a> Server<'a> {
             self.push_admission(methods, code);
             self.push_match(number * GROUP, methods, code);
         }
-        code.push("})\n}");
+        lines!(code, "}}){after}\n}}");
     }
 
     /// Emits the steps before a method: finding its route, authentication and reading the body.

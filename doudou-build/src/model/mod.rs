@@ -64,6 +64,8 @@ pub struct Service {
     pub errors: Vec<ErrorDef>,
     /// The type of `#[errors(…)]`, which replaces problem details.
     pub(crate) envelope: Option<TypeRef>,
+    /// The status for invalid requests: that of `#[invalid(…)]`, or 400.
+    pub(crate) invalid_status: u16,
     /// For each of `types`, whether decoding it needs the work limit.
     pub(crate) costly_types: Vec<bool>,
     /// For each type, whether a request is checked against its shape before decoding.
@@ -354,6 +356,9 @@ pub struct ErrorDef {
     pub variants: Vec<ErrorVariant>,
     /// Whether any variant lacks a `#[status]`. Such variants are sent as a 500 without details.
     pub has_internal: bool,
+    /// The variants without `#[status]` that have a `#[from]` field, each with that field's name or
+    /// index.
+    pub(crate) causes: Vec<(String, String)>,
 }
 
 /// An error variant that is sent to the client.

@@ -83,6 +83,7 @@ pub(crate) fn parse(
             types: Vec::new(),
             errors: Vec::new(),
             envelope: types.read_envelope(root, &item.attrs),
+            invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),
             costly_types: Vec::new(),
             checked_types: crate::model::buffering::checked_types(&types.defs),
             takes_violations: types.takes_violations(),

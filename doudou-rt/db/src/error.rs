@@ -17,7 +17,9 @@ pub struct Index {
 }
 
 /// The failure of a database operation. The first four variants are caused by the data.
-#[derive(Debug, thiserror::Error)]
+///
+/// `Debug` prints the message, as `main` should show it.
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// No row has the given key.
@@ -99,6 +101,12 @@ pub enum Error {
     /// Any other error of the database or the driver.
     #[error(transparent)]
     Other(BoxError),
+}
+
+impl std::fmt::Debug for Error {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::fmt::Display::fmt(self, f)
+    }
 }
 
 impl Error {

@@ -82,6 +82,8 @@ pub use urlencoded::{Encoded, form_fields, query_fields};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
 pub use valid::{Checkable, Findings, Name, Names, Survey, Unchecked};
+#[doc(hidden)]
+pub use {crate::error::of_cause, rejection::with_invalid_status};
 
 /// The former name of [`Rejection`].
 #[deprecated(note = "renamed to `Rejection`")]

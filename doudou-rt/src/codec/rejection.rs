@@ -3,6 +3,7 @@
 use super::shorten;
 use crate::service::RouteError;
 use crate::{Problem, ProblemType, Response};
+use futures_util::TryFutureExt;
 use http::HeaderMap;
 
 /// An error response: problem details or a routing error.
@@ -20,19 +21,21 @@ enum Kind {
 struct Refusal {
     problem: Problem,
     headers: HeaderMap,
+    /// Whether the runtime found the request invalid, as opposed to the service's own code.
+    is_invalid_request: bool,
 }
 
 impl Rejection {
     /// Creates a rejection with additional response headers.
     pub(crate) fn with_headers(problem: Problem, headers: HeaderMap) -> Self {
-        Self(Kind::Problem(Box::new(Refusal { problem, headers })))
+        Self(Kind::Problem(Box::new(Refusal { problem, headers, is_invalid_request: false })))
     }
 
     /// Builds the response.
     pub fn into_response(self) -> Response {
         match self.0 {
             Kind::Problem(refusal) => {
-                let Refusal { problem, headers } = *refusal;
+                let Refusal { problem, headers, .. } = *refusal;
                 let mut response = problem.into_response();
                 response.headers_mut().extend(headers);
                 response
@@ -55,7 +58,9 @@ impl Rejection {
 impl From<Problem> for Rejection {
     /// Shortens `detail` and `errors`, which may quote the request.
     fn from(problem: Problem) -> Self {
-        Self::with_headers(shorten::problem(problem), HeaderMap::new())
+        let (is_invalid_request, problem) = (problem.status == 400, shorten::problem(problem));
+        let refusal = Refusal { problem, headers: HeaderMap::new(), is_invalid_request };
+        Self(Kind::Problem(Box::new(refusal)))
     }
 }
 
@@ -69,6 +74,22 @@ impl From<RouteError> for Rejection {
 #[expect(clippy::needless_pass_by_value, reason = "generated code passes it to `map_err`")]
 pub fn failed<E: ProblemType>(error: E) -> Rejection {
     Rejection::with_headers(error.to_problem(), HeaderMap::new())
+}
+
+/// Replaces the 400 for an invalid request by the status of `#[invalid(…)]`.
+pub fn with_invalid_status<F: Future<Output = Result<Response, Rejection>>>(
+    status: u16,
+    answer: F,
+) -> impl Future<Output = F::Output> {
+    answer.map_err(move |mut rejection| {
+        if let Kind::Problem(refusal) = &mut rejection.0
+            && refusal.is_invalid_request
+        {
+            let Problem { status, title, .. } = Problem::new(status);
+            (refusal.problem.status, refusal.problem.title) = (status, title);
+        }
+        rejection
+    })
 }
 
 #[cfg(test)]

@@ -1,9 +1,11 @@
 //! Service errors and their conversion to problem details (RFC 9457).
 
+mod cause;
 mod envelope;
 mod message;
 mod problem;
 
+pub use cause::of_cause;
 pub use envelope::Envelope;
 pub(crate) use message::Message;
 pub use problem::{Problem, ProblemType};
@@ -21,8 +23,9 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 ///
 /// It holds one of two kinds of errors:
 ///
-/// - Every [`std::error::Error`] becomes one with `?`. The caller sees a bare 500, the log gets
-///   the message and its causes.
+/// - Every [`std::error::Error`] and every [`BoxError`] becomes one with `?`. The caller sees a bare
+///   500, the log gets the message and its causes. But a missing row of the data layer is a 404, a
+///   duplicate or a broken reference a 409, and an invalid value a 422.
 /// - An error that is meant for the caller is made with [`Error::new`], with one of the
 ///   constructors that are named for a status, or from a [`Problem`]. The caller sees its text.
 ///
@@ -99,7 +102,9 @@ impl Error {
     pub fn status(&self) -> StatusCode {
         match &*self.0 {
             Kind::Shown(problem) => problem.status,
-            Kind::Hidden(_) => StatusCode::INTERNAL_SERVER_ERROR,
+            Kind::Hidden(error) => {
+                cause::of_boxed(error).map_or(StatusCode::INTERNAL_SERVER_ERROR, |it| it.status)
+            }
         }
     }
 
@@ -123,9 +128,9 @@ impl Error {
     }
 }
 
-impl<E: std::error::Error + Send + Sync + 'static> From<E> for Error {
+impl<E: Into<BoxError>> From<E> for Error {
     fn from(error: E) -> Self {
-        Self::boxed(Box::new(error))
+        Self::boxed(error.into())
     }
 }
 
@@ -133,7 +138,9 @@ impl ProblemType for Error {
     fn to_problem(&self) -> Problem {
         match &*self.0 {
             Kind::Shown(problem) => problem.clone(),
-            Kind::Hidden(error) => Problem::internal(&**error),
+            Kind::Hidden(error) => {
+                cause::of_boxed(error).unwrap_or_else(|| Problem::internal(&**error))
+            }
         }
     }
 
@@ -213,6 +220,17 @@ mod tests {
         assert_eq!(error.status(), 402);
         assert_eq!(error.to_problem().code(), Some("Unpaid"));
         assert_eq!(error.to_string(), "402 Payment Required: pay first");
+    }
+
+    #[test]
+    fn a_boxed_error_converts_with_the_question_mark() {
+        fn start(boxed: BoxError) -> Result<()> {
+            Err(boxed)?
+        }
+        let error = start(Saving(std::io::Error::other("the disk is full")).into()).unwrap_err();
+        assert_eq!(format!("{error:?}"), "saving the user failed: the disk is full");
+        assert!(error.downcast_ref::<Saving>().is_some());
+        assert_eq!(start("a text".into()).unwrap_err().to_string(), "a text");
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::model::{BodyFormat, ErrorVariant, Method, Statuses};
 
 const PROBLEM: &str = "application/problem+json";
 
-/// The statuses that the runtime can return for any request.
+/// The statuses that the runtime can return for any request, besides that of `#[invalid]`.
 const RUNTIME_STATUSES: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
@@ -19,7 +19,7 @@ pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
         add_download_statuses(schemas, method, &mut responses);
     }
     let declared = method.error_variants(schemas.service).iter().map(|variant| variant.statuses);
-    let implied = expected(method).map(Statuses::Exact).chain([Statuses::Default]);
+    let implied = expected(schemas, method).map(Statuses::Exact).chain([Statuses::Default]);
     for statuses in declared.chain(implied).collect::<BTreeSet<_>>() {
         responses.set(&statuses.to_string(), failure(schemas, statuses, method));
     }
@@ -32,7 +32,7 @@ pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Nod
         methods.iter().any(|method| {
             variants_for(schemas, statuses, method).is_empty()
                 && (statuses == Statuses::Default
-                    || expected(method).any(|it| it == statuses.first()))
+                    || expected(schemas, method).any(|it| it == statuses.first()))
         })
     };
     let described = |text: &str, of_problem: &str| {
@@ -40,7 +40,7 @@ pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Nod
         generic(schemas, &format!("{text}{more}"))
     };
     let mut responses = object();
-    if is_used(Statuses::Exact(400)) {
+    if is_used(Statuses::Exact(schemas.service.invalid_status)) {
         let text = "A parameter or the body is missing or invalid";
         responses.set("BadRequest", described(text, "; see `errors`"));
     }
@@ -88,9 +88,9 @@ fn challenged(response: Node) -> Node {
 }
 
 /// Returns the error statuses implied by a method's parameters and security.
-fn expected(method: &Method) -> impl Iterator<Item = u16> {
+fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> + use<> {
     let refusals = [
-        (400, !method.params.is_empty()),
+        (schemas.service.invalid_status, !method.params.is_empty()),
         (401, !method.security.is_empty()),
         (403, !method.roles.is_empty()),
     ];
@@ -155,9 +155,10 @@ fn variants_for<'a>(
 }
 
 fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
-    let variants = variants_for(schemas, statuses, method);
+    let (variants, invalid) =
+        (variants_for(schemas, statuses, method), schemas.service.invalid_status);
     match (&variants[..], statuses) {
-        ([], Statuses::Exact(400)) => return shared("BadRequest"),
+        ([], Statuses::Exact(status)) if status == invalid => return shared("BadRequest"),
         ([], Statuses::Exact(401)) => return shared("Unauthorized"),
         ([], Statuses::Exact(403)) => {
             return generic(
@@ -169,7 +170,8 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         _ => {}
     }
     // The runtime can send these statuses with a generic problem.
-    let is_shared = RUNTIME_STATUSES.iter().any(|status| statuses.range().contains(status));
+    let is_shared =
+        RUNTIME_STATUSES.iter().chain([&invalid]).any(|status| statuses.range().contains(status));
     let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
     let mut union = Some(any_variant(&problems));
     let alternatives = variants.iter().map(|variant| {

@@ -106,6 +106,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The body of all errors, in place of problem details.",
     ),
     spec(
+        "invalid",
+        &[Target::Trait],
+        "#[invalid(422)]",
+        "The status for a request that can't be decoded or breaks a rule, in place of 400.",
+    ),
+    spec(
         "summary",
         &[Target::Method],
         "#[summary(\"Finds a user\")]",

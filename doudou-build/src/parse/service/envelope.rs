@@ -1,4 +1,4 @@
-//! Parser for `#[errors(T)]`, the error body of a whole service.
+//! Parsers for the attributes that shape the errors of a whole service: `#[errors]` and `#[invalid]`.
 
 use syn::Attribute;
 use syn::spanned::Spanned;
@@ -47,6 +47,28 @@ impl Types<'_> {
             return self.refuse(module, ty.span(), message, Some(help.into()));
         }
         Some(envelope)
+    }
+
+    /// Reads the status of `#[invalid(…)]` among the attributes of the trait.
+    pub(crate) fn read_invalid_status(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+    ) -> Option<u16> {
+        let attribute = self.single_attribute(module, attrs, "invalid")?;
+        match attribute.parse_args::<syn::LitInt>().and_then(|it| it.base10_parse()) {
+            // Clients react to the others: they log in, or repeat the request.
+            Ok(status @ 400..=499) if ![401, 407, 408, 425, 429].contains(&status) => Some(status),
+            _ => {
+                let message = "`#[invalid]` takes a 4xx status that asks for no login and no retry";
+                self.refuse(
+                    module,
+                    attribute.span(),
+                    message,
+                    Some("write `#[invalid(422)]`".into()),
+                )
+            }
+        }
     }
 
     /// Whether the type is an enum that derives `Problem` but not `Serialize`.

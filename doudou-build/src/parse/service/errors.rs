@@ -113,6 +113,7 @@ impl Types<'_> {
             span: self.modules.span(module, item.ident.span()),
             variants: Vec::new(),
             has_internal: false,
+            causes: Vec::new(),
         });
         self.error_items.push(id);
         self.check_display(id, item);
@@ -130,6 +131,7 @@ impl Types<'_> {
             match variant.attrs.iter().find(|attribute| attribute.path().is_ident("status")) {
                 None => {
                     self.errors[number].has_internal = true;
+                    self.errors[number].causes.extend(cause(variant));
                     if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
                         let message =
                             "a variant without `#[status]` sends no body or headers of its own";
@@ -239,6 +241,14 @@ impl Types<'_> {
             fields,
         })
     }
+}
+
+/// Returns the name of a variant and of its `#[from]` field, if it has one.
+fn cause(variant: &syn::Variant) -> Option<(String, String)> {
+    let mut fields = variant.fields.iter().filter(|field| cfg::hold(&field.attrs)).enumerate();
+    let (index, field) = fields.find(|(_, field)| has(&field.attrs, "from"))?;
+    let member = field.ident.as_ref().map_or_else(|| index.to_string(), Ident::to_string);
+    Some((variant.ident.to_string(), member))
 }
 
 /// Whether the attribute belongs to `thiserror`.

@@ -30,6 +30,11 @@ impl Db {
         self.select("find", &first_only(self.prepare(query))).await?.first()
     }
 
+    /// Returns the first row of a query, or [`Error::NotFound`].
+    pub async fn one<Q: IntoQuery>(&self, query: Q) -> Result<Q::Row> {
+        self.find(query).await?.ok_or(Error::NotFound { table: Q::Table::shape().name() })
+    }
+
     /// Returns all rows of a query, in key order unless it is sorted.
     pub async fn list<Q: IntoQuery>(&self, query: Q) -> Result<Vec<Q::Row>> {
         self.select("list", &self.prepare(query)).await?.all()

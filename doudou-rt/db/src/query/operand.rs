@@ -81,7 +81,8 @@ accept!([] Now => time::PrimitiveDateTime, |_| Right::Now, Change::Now);
 #[cfg(feature = "time")]
 accept!([] Now => time::UtcDateTime, |_| Right::Now, Change::Now);
 
-/// An `Option` or a reference to one: the argument of the `…_some` methods.
+/// An `Option` or a reference to one: the argument of the `…_some` methods. `set_some` also takes
+/// a `doudou_rt::Maybe`.
 #[diagnostic::on_unimplemented(
     message = "expected an `Option`, found `{Self}`",
     note = "use the method without `_some`"

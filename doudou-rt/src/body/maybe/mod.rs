@@ -72,6 +72,32 @@ impl<T> Maybe<T> {
     }
 }
 
+/// Yields the new value of a patch: nothing if the key is missing, and `None` for `null`.
+impl<T> IntoIterator for Maybe<T> {
+    type Item = Option<T>;
+    type IntoIter = std::option::IntoIter<Option<T>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.into_option().into_iter()
+    }
+}
+
+/// Yields a clone of the new value of a patch.
+impl<T: Clone> IntoIterator for &Maybe<T> {
+    type Item = Option<T>;
+    type IntoIter = std::option::IntoIter<Option<T>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.clone().into_iter()
+    }
+}
+
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+impl<T> doudou_db::Maybe for Maybe<T> {}
+
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+impl<T: Clone> doudou_db::Maybe for &Maybe<T> {}
+
 impl<T> From<Option<T>> for Maybe<T> {
     /// Converts `None` to [`Maybe::Null`].
     fn from(value: Option<T>) -> Self {

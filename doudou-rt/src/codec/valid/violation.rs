@@ -39,6 +39,25 @@ impl Violation {
         self.rule
     }
 
+    /// Returns the lower bound of `length` or `range`, if the value is below it.
+    pub fn min(&self) -> Option<&str> {
+        self.bound("lower than ")
+    }
+
+    /// Returns the upper bound of `length` or `range`, if the value is above it.
+    pub fn max(&self) -> Option<&str> {
+        self.bound("greater than ")
+    }
+
+    /// garde reports a bound only in its message.
+    fn bound(&self, comparison: &str) -> Option<&str> {
+        match self.rule {
+            "length" => self.detail.strip_prefix("length is ")?.strip_prefix(comparison),
+            "range" => self.detail.strip_prefix(comparison),
+            _ => None,
+        }
+    }
+
     /// Returns garde's message, such as `greater than 100`.
     pub fn detail(&self) -> &str {
         &self.detail

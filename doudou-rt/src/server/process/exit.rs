@@ -11,8 +11,8 @@ use crate::server::ServeError;
 
 /// Converts the result of a program to its exit code, and writes an error to standard error.
 ///
-/// This equals returning the result from `main`, except that the error is a JSON log line with
-/// `GDD_LOG_FORMAT=json`.
+/// This equals returning the result from `main`, except that a text has no quotes, and the error is
+/// a JSON log line with `GDD_LOG_FORMAT=json`.
 ///
 /// ```no_run
 /// # async fn serve() -> doudou_rt::Result<()> { Ok(()) }
@@ -25,6 +25,8 @@ use crate::server::ServeError;
 pub fn exit_code(result: Result<(), impl Debug>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
     let error = format!("{error:?}");
+    // A text, boxed or not, is printed as a string literal.
+    let error = serde_json::from_str(&error).unwrap_or(error);
     let line = json_line(Level::ERROR, &error).unwrap_or_else(|| format!("Error: {error}"));
     let _ = writeln!(io::stderr(), "{line}");
     ExitCode::FAILURE

@@ -1,0 +1,66 @@
+//! The responses for failures that a request's data causes in the database.
+
+use std::any::Any;
+
+use super::{BoxError, Problem, ProblemType};
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+use doudou_db::Error as DbError;
+
+/// Converts an error variant without `#[status]`, whose `#[from]` field is `cause`.
+///
+/// A cause that the caller may see becomes the variant of `E` that has the name of its code, if
+/// there is one. All other causes are logged and hidden.
+pub fn of_cause<E: ProblemType + std::error::Error>(error: &E, cause: &dyn Any) -> Problem {
+    let shown = match cause.downcast_ref::<BoxError>() {
+        Some(boxed) => of_boxed(boxed),
+        None => cause.downcast_ref().and_then(of_database),
+    };
+    match shown.map(E::from_problem) {
+        Some(Ok(variant)) => variant.to_problem(),
+        Some(Err(problem)) => problem,
+        None => Problem::internal(error),
+    }
+}
+
+/// Returns the response for an error, if it is one of the database that the caller may see.
+pub(super) fn of_boxed(error: &BoxError) -> Option<Problem> {
+    error.downcast_ref().and_then(of_database)
+}
+
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+fn of_database(error: &DbError) -> Option<Problem> {
+    let words = |name: &str| name.replace('_', " ");
+    let problem =
+        |status, code, detail: String| Problem::new(status).with_code(code).with_detail(detail);
+    Some(match error {
+        DbError::NotFound { table, .. } => {
+            problem(404, "NotFound", format!("there is no such {}", words(table)))
+                .with("table", table)
+        }
+        DbError::Duplicate(index) => {
+            // Only a generated name tells the columns.
+            let detail = match index.name.strip_suffix("_idx") {
+                Some(columns) => {
+                    format!("another {} has the same {}", words(index.table), words(columns))
+                }
+                None => format!("this {} exists already", words(index.table)),
+            };
+            problem(409, "Duplicate", detail).with("table", index.table).with("index", index.name)
+        }
+        DbError::ForeignKey { .. } => {
+            let detail = "the request refers to something that doesn't exist, or removes something \
+                          that is in use";
+            problem(409, "ForeignKey", detail.to_owned())
+        }
+        DbError::Invalid { message, .. } => {
+            problem(422, "Invalid", message.clone()).with("reason", message)
+        }
+        _ => return None,
+    })
+}
+
+/// Without the data layer, no error is one of the database.
+#[cfg(not(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
+fn of_database(never: &std::convert::Infallible) -> Option<Problem> {
+    match *never {}
+}

@@ -111,6 +111,15 @@ impl<'a> Rule<'a> {
     }
 }
 
+/// Whether the text of an existing rule may be that of a recorded one. A server respells the
+/// condition of an index.
+pub(super) fn may_be(existing: &str, recorded: &str) -> bool {
+    match [existing, recorded].map(|text| text.split_once(") where ")) {
+        [Some((one, _)), Some((other, _))] => one == other,
+        _ => existing == recorded,
+    }
+}
+
 /// Removes a column from a table, with the rules that use it.
 pub(super) fn remove_column(table: &mut Table, column: &str) {
     table.columns.retain(|it| it.name != column);

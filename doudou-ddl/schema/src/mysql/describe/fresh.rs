@@ -112,7 +112,9 @@ fn spelled(table: &Table, column: &str) -> String {
 }
 
 fn index(index: &Index, table: &Table) -> declared::Index {
-    let parts = index.parts.iter().map(|part| declared::IndexPart {
+    let condition = index.condition().map(str::to_owned);
+    let parts = &index.parts[..index.parts.len() - usize::from(condition.is_some())];
+    let parts = parts.iter().map(|part| declared::IndexPart {
         prefix: part.prefix,
         descending: part.descending,
         ..declared::IndexPart::new(match &part.key {
@@ -125,6 +127,7 @@ fn index(index: &Index, table: &Table) -> declared::Index {
         is_named: true,
         kind: index.kind,
         parts: parts.collect(),
+        condition,
         method: index.method.as_deref().map(str::to_lowercase),
         parser: index.parser.clone(),
         key_block_size: index.key_block_size,

@@ -58,14 +58,14 @@ pub(super) fn indexes(
             Some(old) if same_index(new, old) => {
                 clauses.extend(revalidated(pair, new, &object));
                 if remade(new) {
-                    clauses.push(drop(old));
+                    clauses.push(drop(pair, old));
                     clauses.push(add(pair, new));
                 } else if new.invisible != old.invisible {
                     clauses.push(visibility(pair, new, object));
                 }
             }
             Some(old) => {
-                clauses.push(drop(old));
+                clauses.push(drop(pair, old));
                 clauses.push(add_again(pair, new, old));
                 let reason = format!("{} → {}", parts(old), parts(new));
                 clauses.push(Clause::of(index_change(
@@ -80,7 +80,9 @@ pub(super) fn indexes(
                 let twin = gone.iter().position(|old| {
                     same_index(new, old) && new.invisible == old.invisible && !remade(new)
                 });
-                if let Some(twin) = twin.filter(|_| pair.renames_indexes()) {
+                // The column of a condition is named after its index.
+                let has_column = sql::condition_column(new, pair.server).is_some();
+                if let Some(twin) = twin.filter(|_| pair.renames_indexes() && !has_column) {
                     let old = gone.remove(twin);
                     clauses.extend(revalidated(pair, new, &object));
                     let (from, to) = (identifier(&old.name), identifier(&new.name));
@@ -103,12 +105,12 @@ pub(super) fn indexes(
             kept.push(Kept::undeclared("index", &old.name));
             clauses.extend(revalidated(pair, old, &Object::Index(&old.name).to_string()));
             if remade(old) {
-                clauses.extend([drop(old), add(pair, old)]);
+                clauses.extend([drop(pair, old), add(pair, old)]);
             }
             continue;
         }
         let change = Change::safe(Sign::Remove, Object::Index(&old.name).to_string(), parts(old));
-        clauses.push(drop(old).with(change));
+        clauses.push(drop(pair, old).with(change));
     }
     clauses
 }
@@ -139,8 +141,10 @@ fn revalidated(pair: &Pair<'_>, index: &Index, object: &str) -> Option<Clause> {
     })
 }
 
-fn drop(index: &Index) -> Clause {
-    Clause::new(Group::DropIndex, format!("DROP INDEX {}", identifier(&index.name)))
+fn drop(pair: &Pair<'_>, index: &Index) -> Clause {
+    let mut sql = format!("DROP INDEX {}", identifier(&index.name));
+    sql.extend(sql::condition_column(index, pair.server).map(|it| format!(", DROP COLUMN {it}")));
+    Clause::new(Group::DropIndex, sql)
 }
 
 fn add(pair: &Pair<'_>, index: &Index) -> Clause {
@@ -148,7 +152,10 @@ fn add(pair: &Pair<'_>, index: &Index) -> Clause {
         IndexKind::Primary => pair.declared.primary_key.as_ref(),
         _ => pair.declared.index(&index.name),
     };
-    let sql = format!("ADD {}", sql::index(declared.unwrap_or(index), pair.server));
+    let written = declared.unwrap_or(index);
+    let column = sql::condition_definition(written, pair.server);
+    let column = column.map(|it| format!("ADD COLUMN {it}, ")).unwrap_or_default();
+    let sql = format!("{column}ADD {}", sql::index(written, pair.server));
     match index.kind {
         IndexKind::Fulltext => Clause::new(Group::AddFulltext, sql),
         _ => Clause::new(Group::AddIndex, sql),

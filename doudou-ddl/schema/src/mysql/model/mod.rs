@@ -271,6 +271,21 @@ impl Index {
         }
     }
 
+    /// Returns the condition of a partial unique index. It is kept in a last part that is `NULL` for
+    /// all other rows, so that they are no duplicates.
+    pub(crate) fn condition(&self) -> Option<&str> {
+        let [_, .., last] = &self.parts[..] else { return None };
+        let IndexKey::Expression(sql) = &last.key else { return None };
+        let sql = sql.strip_prefix('(').and_then(|sql| sql.strip_suffix(')')).unwrap_or(sql);
+        let (start, rest) = sql.split_at_checked("case when ".len())?;
+        let (condition, end) =
+            rest.split_at_checked(rest.len().checked_sub(" then 1 end".len())?)?;
+        let is_condition = start.eq_ignore_ascii_case("case when ")
+            && end.eq_ignore_ascii_case(" then 1 end")
+            && !condition.to_ascii_lowercase().contains(" when ");
+        (is_condition && self.kind == IndexKind::Unique && !last.descending).then_some(condition)
+    }
+
     /// Returns the indexed columns, skipping expression parts.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match &part.key {

@@ -115,7 +115,10 @@ fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
     let name = name(server);
     let mut found = Vec::new();
     let is_expression = |key: &IndexKey| matches!(key, IndexKey::Expression(_));
-    if index.parts.iter().any(|part| is_expression(&part.key)) && !server.mysql(8, 0, 13) {
+    let as_column = usize::from(sql::condition_column(index, server).is_some());
+    if index.parts.iter().filter(|part| is_expression(&part.key)).count() > as_column
+        && !server.mysql(8, 0, 13)
+    {
         found.push(format!(
             "{what} uses an expression, which {name} doesn't support: index a generated column"
         ));

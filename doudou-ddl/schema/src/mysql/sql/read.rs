@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::SqlError;
 use super::cursor::Cursor;
 use super::lex::Token;
+use super::partial::fold_conditions;
 use super::types::column_type;
 use super::values::{clock, default_value, without_brackets};
 use crate::mysql::model::{
@@ -40,6 +41,7 @@ pub fn read_table(create: &str) -> Result<Table, SqlError> {
         table.partitioning = Some(format!("PARTITION BY {}", cursor.rest()));
     }
     fold_json(&mut table);
+    fold_conditions(&mut table);
     Ok(table)
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{identifier, string};
+use super::{condition_column, condition_definition, identifier, string};
 use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
     Server, Table, TableOptions,
@@ -134,7 +134,10 @@ pub fn index(index: &Index, server: &Server) -> String {
         IndexKind::Fulltext => format!("FULLTEXT KEY {}", identifier(&index.name)),
         IndexKind::Spatial => format!("SPATIAL KEY {}", identifier(&index.name)),
     };
-    let parts: Vec<_> = index.parts.iter().map(index_part).collect();
+    let mut parts: Vec<_> = index.parts.iter().map(index_part).collect();
+    if let Some((column, last)) = condition_column(index, server).zip(parts.last_mut()) {
+        *last = column;
+    }
     push(&mut sql, &[&format!("({})", parts.join(","))]);
     if let Some(size) = index.key_block_size {
         push(&mut sql, &[&format!("KEY_BLOCK_SIZE={size}")]);
@@ -241,6 +244,8 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
             false => column(it, check, server),
         }
     });
+    let columns =
+        columns.chain(table.indexes.iter().filter_map(|it| condition_definition(it, server)));
     let indexes = table.primary_key.iter().chain(&table.indexes).map(|it| index(it, server));
     let keys = table.foreign_keys.iter().filter(|_| foreign_keys).map(foreign_key);
     let checks = table.checks.iter().filter(|it| !of_column(it)).map(|it| check(it, server));

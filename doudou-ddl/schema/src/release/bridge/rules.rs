@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::state::Pair;
 use crate::declared::{Deferral, Index, IndexKind};
 use crate::release::difference::{Verdict, labels};
-use crate::release::rule::Rule;
+use crate::release::rule::{Rule, may_be};
 use crate::release::usage::{TableUse, former_name};
 use crate::release::version::Version;
 
@@ -31,7 +31,7 @@ impl<'a> Pair<'a> {
             |text: &&String| !text.starts_with("check") && !text.starts_with("primary");
         let old: BTreeSet<_> = existing.iter().filter(is_spelled).chain(checks).cloned().collect();
         for text in old.difference(&declared) {
-            let needing = self.having(|table| table.rules.contains(text));
+            let needing = self.having(|table| table.rules.iter().any(|it| may_be(text, it)));
             if let Some(waits) = Verdict::waits(&needing) {
                 self.bridge.keeps_undeclared = true;
                 self.note(format!("drop the {text}"), waits);
@@ -132,7 +132,8 @@ impl<'a> Pair<'a> {
             .find(is_replaced)?;
         let text = Rule::Index(old).text();
         let is_declared = Rule::all(self.own).any(|rule| rule.text() == text);
-        let needing = self.having(|table| !is_declared && table.rules.contains(&text));
+        let needing =
+            self.having(|table| !is_declared && table.rules.iter().any(|it| may_be(&text, it)));
         Some((old, Verdict::waits(&needing)?))
     }
 }

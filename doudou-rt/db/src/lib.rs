@@ -19,17 +19,23 @@ mod table;
 mod value;
 
 pub use backend::Backend;
-pub use db::{Db, Page, Release, Slice, Transaction};
+pub use db::{
+    Db, IntoRelated, Load, Many, Page, Parent, Related, Release, Slice, Sqlx, Transaction,
+    children, linked, parent,
+};
 pub use doudou_macros::Value;
 pub use error::{BoxError, Error, Index, Result};
 #[doc(hidden)]
 pub use metrics::gather;
 pub use options::{Isolation, Options, SyncMode};
 pub use query::{
-    Aggregate, Assign, Column, Condition, Expr, Filter, Insert, IntoInsert, IntoQuery, Maybe, Now,
-    Operand, Optional, Order, Presence, Query, Required, Selection, Set, Sortable, count, now,
+    Aggregate, Assign, Column, Condition, Expr, Filter, Having, Insert, IntoInsert, IntoQuery,
+    Joined, Maybe, Now, Operand, Optional, Order, Presence, Query, Required, Selection, Set,
+    Sortable, count, now,
 };
 pub use sql::Sql;
+/// The version of sqlx that [`Db::sqlx`] lends its connections to.
+pub use sqlx;
 pub use table::{Keyed, Shape, Table, Tables};
 pub use value::{Arguments, Bound, Cell, Cells, Document, Field, Json, Number, Read, Value};
 

@@ -25,15 +25,21 @@
 //! ```
 
 #[allow(missing_docs)]
+pub mod blog;
+#[allow(missing_docs)]
 pub mod domain;
 #[allow(missing_docs)]
 pub mod native;
 pub mod notes;
 #[allow(missing_docs)]
+pub mod places;
+#[allow(missing_docs)]
 pub mod releases;
 
+doudou_db::include_tables!(pub mod blog_dao, "blog");
 doudou_db::include_tables!(pub mod dao, "domain");
 doudou_db::include_tables!(pub mod native_dao, "native");
+doudou_db::include_tables!(pub mod places_dao, "places");
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../doudou-rt/db/src/front.md")]

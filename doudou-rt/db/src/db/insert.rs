@@ -31,7 +31,7 @@ pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
 }
 
 /// Sets the columns of a new row whose defaults the database may lack.
-fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Column]) {
+pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Column]) {
     for &at in shape.lost_defaults() {
         match &columns[at].default {
             _ if row.get(at).is_some() => {}
@@ -72,13 +72,13 @@ impl Db {
             rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
         }
         let batches = batches(&mut rows, &session.builder.can);
-        let inserted = session.insert_batches(shape, batches).await;
+        let inserted = session.insert_batches(shape, batches, None).await;
         session.end(inserted).await
     }
 }
 
 /// Splits rows into the statements of `insert_many`.
-fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
+pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
     let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
     let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
     let size = |(_, change): &(usize, Change)| match change {
@@ -106,10 +106,12 @@ fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Chan
 }
 
 impl Session<'_> {
-    async fn insert_batches(
+    /// Returns the number of inserted rows. For `lock`, see [`InsertMode::lock`].
+    pub(super) async fn insert_batches(
         &mut self,
         shape: &'static Shape,
         batches: Vec<&mut [Changes]>,
+        lock: Option<Index>,
     ) -> Result<u64> {
         let layout = self.builder.layout(shape);
         let narrow_id = layout.columns.iter().position(Column::outgrows_field);
@@ -119,7 +121,8 @@ impl Session<'_> {
         let mut inserted = 0;
         for batch in batches {
             self.check_defaults(shape, &layout.columns, &batch[0])?;
-            let statement = self.builder.insert(shape, batch, InsertMode::default())?;
+            let statement =
+                self.builder.insert(shape, batch, InsertMode { returning: false, lock })?;
             inserted += self.write(statement, false, batch, None).await?.affected;
         }
         if let Some(column) = narrow_id {

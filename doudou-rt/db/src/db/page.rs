@@ -199,9 +199,9 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
 /// Returns the query for a page plus one row that shows whether more follow, and its ranges.
 fn continue_at(select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;
-    if select.sorts.iter().any(|sort| sort.term.function.is_some()) {
+    if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
         return Err(Error::Unsupported(
-            "pages by key cannot be sorted by a function; use `page`".into(),
+            "pages by key cannot be sorted by a function or by another table; use `page`".into(),
         ));
     }
     let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");

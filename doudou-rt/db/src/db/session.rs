@@ -68,8 +68,8 @@ impl Session<'_> {
 
     /// Commits or undoes the statements since [`Self::begin`], if it was called.
     pub(super) async fn end<T>(&mut self, mut result: Result<T>) -> Result<T> {
-        let connection = self.lease.connection();
-        if let (Ok(_), Ok(connection)) = (&result, connection)
+        if result.is_ok()
+            && let Ok(connection) = self.lease.connection()
             && connection.depth > self.depth
             && let Err(error) = connection.commit(self.depth).await
         {

@@ -9,7 +9,7 @@ use super::lease::Slot;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 
-/// The settings of [`Db::transaction_with`].
+/// The settings of a transaction, which [`run`](Self::run) begins.
 #[derive(Debug, Clone, Copy, Default)]
 #[must_use]
 pub struct Transaction {
@@ -33,6 +33,18 @@ impl Transaction {
     /// A deadlock undoes the outermost transaction, so only that one is repeated.
     pub const fn retries(self, retries: u32) -> Self {
         Self { retries, ..self }
+    }
+
+    /// Runs a closure in a [`transaction`](Db::transaction) with these settings.
+    ///
+    /// Each attempt runs a clone of the closure. So it can move and change the values that it owns,
+    /// and a retry starts from their first state, as the database does.
+    pub async fn run<T, E, F>(self, db: &Db, body: impl FnOnce(Db) -> F + Clone) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<Error>,
+    {
+        db.transaction_with(self, move |db| body.clone()(db)).await
     }
 }
 
@@ -80,7 +92,23 @@ impl Db {
         self.attempt(Transaction::new(), body, &mut false).await
     }
 
-    /// Runs a closure in a [`transaction`](Self::transaction) with an isolation level or retries.
+    /// Runs a closure in a [`transaction`](Self::transaction) with an isolation level.
+    pub async fn transaction_at<T, E, F>(
+        &self,
+        level: Isolation,
+        body: impl FnOnce(Self) -> F,
+    ) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<Error>,
+    {
+        self.attempt(Transaction::new().isolation(level), body, &mut false).await
+    }
+
+    /// Like [`Transaction::run`], but calls the same closure for each attempt.
+    ///
+    /// An `async` closure can then only read its captures. A plain one can also change them before
+    /// it returns its future.
     pub async fn transaction_with<T, E, F>(
         &self,
         settings: Transaction,

@@ -38,6 +38,7 @@ fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'stati
         Node::List(_, nodes) => return nodes.iter().all(|node| is_indexed(shape, node, lacking)),
         Node::Compare(term, ..)
         | Node::In(term, _)
+        | Node::InQuery(term, _)
         | Node::IsNull(term, _)
         | Node::Matches(term, Pattern::StartsWith, _) => term,
         other => return matches!(other, Node::Has(..) | Node::Raw(..)),

@@ -17,7 +17,7 @@ fn found(shape: &'static Shape, rows: u64) -> Result<()> {
 }
 
 /// Returns the change that marks a row as deleted, if the table has a column for it.
-fn mark(shape: &Shape) -> Option<Changes> {
+pub(super) fn mark(shape: &Shape) -> Option<Changes> {
     let column = shape.deleted?;
     let is_time = shape.columns()[column].nullable;
     Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
@@ -82,7 +82,7 @@ impl Db {
     }
 
     /// Updates rows, or deletes them if `changes` is `None`.
-    async fn change_rows(
+    pub(super) async fn change_rows(
         &self,
         operation: &'static str,
         rows: Rows,
@@ -113,10 +113,16 @@ impl Db {
 
 impl Session<'_> {
     /// Updates rows. It may leave a transaction for [`Self::end`].
-    async fn update(&mut self, rows: &Rows, changes: &Changes, returning: bool) -> Result<Outcome> {
+    pub(super) async fn update(
+        &mut self,
+        rows: &Rows,
+        changes: &Changes,
+        returning: bool,
+    ) -> Result<Outcome> {
         let statement = self.builder.update(rows, changes, returning)?;
-        for (at, change) in changes.0.iter().filter(|(_, change)| matches!(change, Change::By(_))) {
-            // The column accepts sums that its field could not read.
+        let is_computed = |it: &&(usize, Change)| matches!(it.1, Change::By(_) | Change::From(_));
+        for (at, change) in changes.0.iter().filter(is_computed) {
+            // The column accepts values that its field could not read.
             let layout = self.builder.layout(rows.shape);
             let column = &layout.columns[*at];
             if !column.is_always_readable || layout.forms[*at].is_foreign {

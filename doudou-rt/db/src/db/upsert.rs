@@ -13,18 +13,19 @@ use crate::table::{Column, PRIMARY, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
-const RETRIES: u32 = 10;
+pub(super) const RETRIES: u32 = 10;
 
 /// Reads the primary key of a whole row.
-type KeyOf = fn(&Fetched) -> Result<Vec<Bound>>;
+pub(super) type KeyOf = fn(&Fetched) -> Result<Vec<Bound>>;
 
-fn key_of<T: Table>(found: &Fetched) -> Result<Vec<Bound>> {
+pub(super) fn key_of<T: Table>(found: &Fetched) -> Result<Vec<Bound>> {
     let row: T = found.read(0, 0)?;
     Ok(T::shape().key().iter().map(|column| row.bind_column(*column)).collect())
 }
 
 /// The values that an upsert gives an existing row.
-enum Update {
+#[derive(Clone)]
+pub(super) enum Update {
     /// Those of the new row.
     Given,
     /// Those of the new row, except for the columns that the database maintains.
@@ -34,25 +35,27 @@ enum Update {
 
 /// A write that may meet a concurrent one with the same unique values.
 #[derive(Clone, Copy)]
-enum Write<'a> {
+pub(super) enum Write<'a> {
     Upsert(&'a Upsert),
+    /// Upserts that share their statements.
+    Batch(&'a [Upsert]),
     Insert(&'static Shape, &'a Changes),
 }
 
-struct Upsert {
-    shape: &'static Shape,
-    index: Index,
+pub(super) struct Upsert {
+    pub(super) shape: &'static Shape,
+    pub(super) index: Index,
     /// The rows that the index covers.
-    among: Rows,
+    pub(super) among: Rows,
     /// Whether the index has a condition. Only the database can tell whether the new row meets it.
-    is_partial: bool,
+    pub(super) is_partial: bool,
     /// The columns of the index, and the row's values in them.
-    columns: Vec<usize>,
-    values: Vec<Bound>,
+    pub(super) columns: Vec<usize>,
+    pub(super) values: Vec<Bound>,
     /// The values for a new row, and for an existing one.
-    row: Changes,
-    changes: Changes,
-    key_of: KeyOf,
+    pub(super) row: Changes,
+    pub(super) changes: Changes,
+    pub(super) key_of: KeyOf,
 }
 
 impl Db {
@@ -100,7 +103,7 @@ impl Db {
 }
 
 impl Session<'_> {
-    fn plan(
+    pub(super) fn plan(
         &self,
         shape: &'static Shape,
         mut row: Changes,
@@ -131,22 +134,29 @@ impl Session<'_> {
         };
         let nulls = pairs.extract_if(.., |it| declared.nulls_not_distinct && it.1 == Bound::Null);
         let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
-        let tests = tests.chain(declared.condition.as_deref().map(Node::Declared));
-        let among = tests.fold(Node::Absent, |all, test| all.combine(BinOper::And, test));
+        // A new row that is not deleted meets the condition of an index that ignores deleted rows.
+        let is_live = unmarked(shape).is_some_and(|(at, unmarked)| {
+            let is_unmarked =
+                |own: &Change| matches!((own, &unmarked), (Change::To(a), Change::To(b)) if a == b);
+            ignores_deleted(declared, &shape.columns()[at]) && row.get(at).is_none_or(is_unmarked)
+        });
+        let condition = declared.condition.as_deref().filter(|_| !is_live);
+        let tests = tests.chain(condition.map(Node::Declared));
+        let node = tests.fold(Node::Absent, |all, test| all.combine(BinOper::And, test));
         let (among, is_partial) =
-            (Rows::new(shape, among).with_deleted(), declared.condition.is_some());
+            (Rows { shape, node, with_deleted: !is_live }, condition.is_some());
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = pairs.into_iter().map(stored).unzip();
-        if let Some(column) = shape.deleted.filter(|column| changes.get(*column).is_none()) {
-            let is_time = shape.columns()[column].nullable;
-            let restored = Change::To(if is_time { Bound::Null } else { false.into() });
+        if let Some((column, restored)) = unmarked(shape).filter(|it| changes.get(it.0).is_none())
+            && among.with_deleted
+        {
             changes.set(column, row.get(column).cloned().unwrap_or(restored));
         }
         Ok(Upsert { shape, index, among, is_partial, columns, values, row, changes, key_of })
     }
 
     /// Runs a write so that it waits for a concurrent one, and then sees the row which that left.
-    async fn contend(&mut self, write: Write<'_>) -> Result<Fetched> {
+    pub(super) async fn contend(&mut self, write: Write<'_>) -> Result<Fetched> {
         if self.depth > 0 {
             self.lease.connection()?.write_latest(true).await?;
             let result = self.attempt(write).await;
@@ -165,6 +175,10 @@ impl Session<'_> {
     async fn attempt(&mut self, write: Write<'_>) -> Result<Fetched> {
         match write {
             Write::Upsert(upsert) => self.upsert(upsert).await,
+            Write::Batch(batch) => {
+                let stored = Box::pin(self.upsert_batch(batch)).await;
+                self.undo_failed(stored).await
+            }
             Write::Insert(shape, row) => {
                 let any = Index { table: shape.name(), name: PRIMARY };
                 self.insert(shape, row.clone(), Some(any)).await
@@ -222,6 +236,24 @@ impl Session<'_> {
         }
         Err(Error::Duplicate(*index))
     }
+}
+
+/// Returns the column that marks deleted rows, with its value in the other rows.
+pub(super) fn unmarked(shape: &Shape) -> Option<(usize, Change)> {
+    let column = shape.deleted?;
+    let is_time = shape.columns()[column].nullable;
+    Some((column, Change::To(if is_time { Bound::Null } else { false.into() })))
+}
+
+/// Returns whether the condition of an index is just that `marker` does not mark a row as deleted.
+fn ignores_deleted(index: &declared::Index, marker: &declared::Column) -> bool {
+    let plain = |sql: &str| {
+        sql.to_lowercase().replace(|it: char| it.is_whitespace() || "`\"()".contains(it), "")
+    };
+    let spellings: &[&str] =
+        if marker.nullable { &["?isnull"] } else { &["not?", "!?", "?=false", "?=0", "?isfalse"] };
+    let (condition, name) = (index.condition.as_deref().map(plain), plain(&marker.name));
+    spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))
 }
 
 /// Returns the columns of a unique index, each with a row's value.

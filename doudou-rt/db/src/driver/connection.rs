@@ -25,6 +25,8 @@ pub(crate) struct Connection {
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
     state: State,
+    /// Whether other code has had the connection. In a transaction, it ran in the last savepoint.
+    is_lent: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,7 +42,7 @@ enum State {
 
 impl Connection {
     pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
-        Self { held: Some((link, place)), depth: 0, state: State::Ready }
+        Self { held: Some((link, place)), depth: 0, state: State::Ready, is_lent: false }
     }
 
     pub(crate) fn link(&mut self) -> Result<&mut dyn Link> {
@@ -116,6 +118,25 @@ impl Connection {
         self.control(step, self.depth + 1).await
     }
 
+    /// Prepares for statements of other code. The next [`Self::roll_back`] takes it back.
+    pub(crate) async fn lend(&mut self) -> Result<()> {
+        if self.depth > 0 {
+            self.begin(None).await?;
+        }
+        self.is_lent = true;
+        Ok(())
+    }
+
+    /// Returns to `depth` after other code has had the connection, and keeps its work.
+    async fn take_back(&mut self, depth: usize) -> Result<()> {
+        if depth == 0 {
+            // This may fail because no transaction is open.
+            return self.control(Step::Rollback, 0).await.or_else(|_| self.link().map(drop));
+        }
+        // The savepoint is gone if the transaction has ended.
+        self.control(Step::Release(depth), depth).await.map_err(|_| Error::Aborted)
+    }
+
     /// Commits the transaction or savepoint that was begun at `depth`.
     pub(crate) async fn commit(&mut self, depth: usize) -> Result<()> {
         self.roll_back(depth + 1).await?;
@@ -124,6 +145,9 @@ impl Connection {
 
     /// Rolls back everything that is deeper than `depth`.
     pub(crate) async fn roll_back(&mut self, depth: usize) -> Result<()> {
+        if std::mem::take(&mut self.is_lent) && self.depth <= depth + 1 {
+            return Box::pin(self.take_back(depth)).await;
+        }
         if self.depth <= depth {
             return Ok(());
         }
@@ -137,7 +161,7 @@ impl Connection {
     /// a task ends these first and keeps the place in the pool until then.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
         let ((mut link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
-        if self.state == State::Ready && self.depth == 0 {
+        if self.state == State::Ready && self.depth == 0 && !self.is_lent {
             place.release(link, runtime);
             return None;
         }

@@ -36,6 +36,9 @@ pub(crate) trait Link: Any + Send {
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()>;
 
+    /// Returns sqlx's connection.
+    fn driver(&mut self) -> &mut dyn Any;
+
     /// Returns whether the reads of the open transaction take shared locks.
     fn reads_lock(&self) -> bool {
         false

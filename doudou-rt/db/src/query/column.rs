@@ -11,7 +11,7 @@ use super::expr::Expr;
 use super::filter::{Filter, Presence};
 use super::operand::{Assign, Maybe, Now, Operand};
 use super::order::Order;
-use crate::sql::tree::{Change, Function, Node, Relation, Right, Term};
+use crate::sql::tree::{Change, Function, Relation, Right, Step, Term};
 use crate::table::Table;
 use crate::value::{Field, Number, Value as _};
 
@@ -35,7 +35,7 @@ impl<T, V, R> Column<T, V, R> {
         Self(Expr::new(Term::column(position)), PhantomData)
     }
 
-    const fn position(self) -> usize {
+    pub(crate) const fn position(self) -> usize {
         self.0.0.column
     }
 
@@ -73,6 +73,12 @@ impl<T, V, R> Column<T, V, R> {
 }
 
 impl<T, V: Field, R> Column<T, V, R> {
+    /// Sets the column to another column of its row, or to a function of one, as that was before
+    /// the update. Both need the same type and precision, but texts and integers may differ in size.
+    pub fn set_from<W: Field<Plain = V::Plain>>(self, source: impl Into<Expr<T, W>>) -> Set<T> {
+        self.change(Some(Change::From(source.into().0)))
+    }
+
     /// The smallest value, or `None` without values. Enums compare by their stored text here.
     pub const fn min(self) -> Aggregate<T, Option<V::Plain>> {
         self.aggregate(Function::Min)
@@ -139,10 +145,19 @@ impl<T, V: Field<Plain: AsRef<str>>, R> Column<T, V, R> {
 impl<T: Table, V, R: Table> Column<T, V, R> {
     /// Matches rows whose referenced row matches `filter`. An omitted filter stays omitted.
     pub fn has<P: Presence>(self, filter: Filter<R, P>) -> Filter<T, P> {
-        Filter::new(match filter.0.node {
-            Node::Absent => Node::Absent,
-            _ => Node::Has(self.relation(), Box::new(filter.0)),
-        })
+        Filter::new(filter.0.related_through(self.relation()))
+    }
+
+    pub(crate) const fn to_parent(self) -> Step {
+        Step { resolve: |column| Self::new(column).relation(), column: self.position() }
+    }
+
+    pub(crate) const fn to_children(self) -> Step {
+        let resolve = |column| {
+            let key = Self::new(column).relation().target_column;
+            Relation { column: key, target: T::shape(), target_column: column }
+        };
+        Step { resolve, column: self.position() }
     }
 
     pub(crate) fn relation(self) -> Relation {
@@ -156,6 +171,12 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
             .and_then(|key| target.position(key.references.first()?))
             .expect("the generator sets `R` only for a declared foreign key");
         Relation { column, target, target_column }
+    }
+}
+
+impl<T, V, R> From<Column<T, V, R>> for Expr<T, V> {
+    fn from(column: Column<T, V, R>) -> Self {
+        column.0
     }
 }
 

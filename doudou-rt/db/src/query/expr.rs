@@ -9,6 +9,7 @@ use super::Marker;
 use super::filter::{Condition, Filter};
 use super::operand::{Maybe, Operand};
 use super::order::Order;
+use super::select::Query;
 use crate::sql::tree::{Node, Pattern, Right, Term};
 use crate::table::Table;
 use crate::value::{Bound, Document, Field, Value};
@@ -75,6 +76,13 @@ impl<T: Table, V: Field> Expr<T, V> {
         /// row.
         is_in, is_in_some(IntoIterator<Item: Operand<T, V::Plain>>)
             => |term, values| Node::In(term, values.into_iter().map(Operand::into_right).collect());
+    }
+
+    /// Matches rows where this expression is among the results of a query, which selects one value.
+    ///
+    /// Results that are `NULL` are left out, so they do not keep `not()` from matching.
+    pub fn in_query<S, W: Field<Plain = V::Plain>>(&self, query: Query<S, W>) -> Condition<T> {
+        Filter::new(Node::InQuery(self.0, Box::new(query.finish())))
     }
 
     /// Matches rows where this expression is between the two values, including both.

@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use sea_query::BinOper;
 
 use super::Marker;
+use super::inference::Settled;
 use crate::sql::tree::{Node, Rows};
 use crate::table::Table;
 use crate::value::Arguments;
@@ -13,8 +14,10 @@ use crate::value::Arguments;
 ///
 /// Reads accept it. Updates and deletes need a [`Condition`], so that one `None` cannot widen them
 /// to the whole table.
+///
+/// The third parameter is always `()`. It only serves type inference.
 #[must_use]
-pub struct Filter<T, P = Optional>(pub(crate) Rows, Marker<(T, P)>);
+pub struct Filter<T, P = Optional, Unit = ()>(pub(crate) Rows, Marker<(T, P, Unit)>);
 wrapper!(Filter<T, P>);
 
 /// A [`Filter`] without optional parts. `into()` turns it into a `Filter`.
@@ -32,14 +35,19 @@ pub enum Required {}
 pub trait Presence {
     /// The marker of two combined filters. It is `Required` only if both are `Required`.
     type With<Other: Presence>: Presence;
+    /// `Other` if [`Self::With`] drops it, so that no later use can decide it.
+    #[doc(hidden)]
+    type Dropped<Other>;
 }
 
 impl Presence for Optional {
     type With<Other: Presence> = Self;
+    type Dropped<Other> = Other;
 }
 
 impl Presence for Required {
     type With<Other: Presence> = Other;
+    type Dropped<Other> = ();
 }
 
 impl<T: Table> Filter<T> {
@@ -57,7 +65,7 @@ impl<T: Table> Condition<T> {
 }
 
 impl<T: Table, P: Presence> Filter<T, P> {
-    pub(super) fn new(node: Node) -> Self {
+    pub(crate) fn new(node: Node) -> Self {
         Self(Rows::new(T::shape(), node), PhantomData)
     }
 
@@ -69,13 +77,25 @@ impl<T: Table, P: Presence> Filter<T, P> {
     }
 
     /// Matches rows that match both sides. An omitted side leaves only the other.
-    pub fn and<Q: Presence>(self, other: Filter<T, Q>) -> Filter<T, P::With<Q>> {
-        Filter(combine(self.0, BinOper::And, other.0), PhantomData)
+    pub fn and<Q: Presence>(
+        self,
+        other: Filter<T, Q, impl Settled<P::Dropped<Q>>>,
+    ) -> Filter<T, P::With<Q>>
+    where
+        (): Settled<P>,
+    {
+        Filter(self.0.combine(BinOper::And, other.0), PhantomData)
     }
 
     /// Matches rows that match either side. An omitted side leaves only the other.
-    pub fn or<Q: Presence>(self, other: Filter<T, Q>) -> Filter<T, P::With<Q>> {
-        Filter(combine(self.0, BinOper::Or, other.0), PhantomData)
+    pub fn or<Q: Presence>(
+        self,
+        other: Filter<T, Q, impl Settled<P::Dropped<Q>>>,
+    ) -> Filter<T, P::With<Q>>
+    where
+        (): Settled<P>,
+    {
+        Filter(self.0.combine(BinOper::Or, other.0), PhantomData)
     }
 
     /// Negates the condition. An omitted condition stays omitted.
@@ -93,11 +113,6 @@ impl<T: Table, P: Presence> Filter<T, P> {
     pub fn with_deleted(self) -> Self {
         Self(self.0.with_deleted(), PhantomData)
     }
-}
-
-fn combine(left: Rows, operator: BinOper, right: Rows) -> Rows {
-    let with_deleted = left.with_deleted || right.with_deleted;
-    Rows { shape: left.shape, node: left.node.combine(operator, right.node), with_deleted }
 }
 
 impl<T> From<Condition<T>> for Filter<T> {

@@ -16,7 +16,7 @@ pub const fn now() -> Now {
 }
 
 /// A right-hand operand for a column of type `V` in table `T`: a `V`, a reference to one, another
-/// column of the table, or [`now`].
+/// column of the table, a query that selects one value, or [`now`].
 #[diagnostic::on_unimplemented(
     message = "a column of `{V}` cannot be compared with `{Self}`",
     note = "for an `Option`, use `eq_some` (`None` omits the condition) or `is` (`None` is NULL)"

@@ -3,22 +3,40 @@
 use std::marker::PhantomData;
 
 use super::Marker;
+use super::column::Column;
 use crate::error::{Error, Result};
-use crate::sql::tree::{Sort, Term};
+use crate::sql::tree::{Path, Sort, Term};
+use crate::table::Table;
 
 /// One sort key with its direction, made by `asc` or `desc`.
 #[must_use]
-pub struct Order<T>(pub(super) Sort, Marker<T>);
+pub struct Order<T>(pub(crate) Sort, Marker<T>);
 wrapper!(Order<T>: Copy);
 
 impl<T> Order<T> {
     pub(super) const fn new(term: Term, descending: bool) -> Self {
-        Self(Sort { term, descending, breaks_ties: false }, PhantomData)
+        Self(Sort { term, path: Path::EMPTY, descending, breaks_ties: false }, PhantomData)
     }
 
     /// Returns the same sort key with the opposite direction.
     pub const fn reverse(self) -> Self {
-        Self::new(self.0.term, !self.0.descending)
+        Self(Sort { descending: !self.0.descending, ..self.0 }, PhantomData)
+    }
+}
+
+impl<T: Table> Order<T> {
+    /// Sorts rows by the row that `column` refers to. A missing one counts as `NULL`.
+    ///
+    /// `user::NAME.asc().of_parent(post::AUTHOR_ID)` sorts posts by the names of their authors.
+    pub const fn of_parent<C: Table, V>(self, column: Column<C, V, T>) -> Order<C> {
+        Order(Sort { path: self.0.path.after(column.to_parent(), false), ..self.0 }, PhantomData)
+    }
+
+    /// Sorts rows by an aggregate of the rows that refer to them through `column`.
+    ///
+    /// `count().desc().of_children(post::AUTHOR_ID)` sorts users by the number of their posts.
+    pub const fn of_children<P: Table, V>(self, column: Column<T, V, P>) -> Order<P> {
+        Order(Sort { path: self.0.path.after(column.to_children(), true), ..self.0 }, PhantomData)
     }
 }
 

@@ -2,15 +2,20 @@
 
 use std::marker::PhantomData;
 
+use sea_query::BinOper;
+
 use super::Marker;
 use super::column::{Aggregate, Column};
 use super::expr::Expr;
 use super::filter::Filter;
+use super::having::Having;
+use super::inference::Settled;
+use super::operand::Operand;
 use super::order::Order;
 use crate::backend::Backend;
 use crate::error::Result;
 use crate::sql::Sql;
-use crate::sql::tree::{Projection, Select, Term};
+use crate::sql::tree::{Node, Projection, Right, Select, Term};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -43,7 +48,10 @@ impl<T: Table, R: Read> IntoQuery for Query<T, R> {
     }
 }
 
-impl<T: Table, P> IntoQuery for Filter<T, P> {
+impl<T: Table, P> IntoQuery for Filter<T, P>
+where
+    (): Settled<P>,
+{
     type Table = T;
     type Row = T;
 
@@ -56,6 +64,21 @@ impl<T, R> Query<T, R> {
     /// Appends sort keys. The primary key breaks ties, in the direction of the last one.
     pub fn sort(mut self, orders: impl IntoIterator<Item = Order<T>>) -> Self {
         self.0.sorts.extend(orders.into_iter().map(|order| order.0));
+        self
+    }
+
+    /// Returns equal rows once. The query must [`select`](Self::select) columns, and can be sorted
+    /// by those or by aggregates.
+    pub fn distinct(mut self) -> Self {
+        self.0.having.get_or_insert_with(|| Box::new(Node::Absent));
+        self
+    }
+
+    /// Groups the rows by the columns of [`select`](Self::select), and keeps the groups that meet a
+    /// condition such as `count().ge(2)`.
+    pub fn having(mut self, condition: Having<T>) -> Self {
+        let earlier = self.0.having.map_or(Node::Absent, |node| *node);
+        self.0.having = Some(Box::new(earlier.combine(BinOper::And, condition.0)));
         self
     }
 
@@ -92,6 +115,14 @@ impl<T, R> Query<T, R> {
         Ok(backend.builder()?.select(&self.clone().finish())?.into_sql())
     }
 
+    /// Changes the columns of the result.
+    pub(super) fn reshape<New>(
+        self,
+        change: impl FnOnce(Projection) -> Projection,
+    ) -> Query<T, New> {
+        Query(Select { projection: change(self.0.projection), ..self.0 }, PhantomData)
+    }
+
     /// Returns the untyped query, with the extra sort keys that break ties.
     pub(crate) fn finish(mut self) -> Select {
         self.0.sorts = self.0.total_order();
@@ -100,24 +131,18 @@ impl<T, R> Query<T, R> {
 }
 
 impl<T: Table> Query<T> {
-    /// Returns each row together with the row that `column` refers to.
-    ///
-    /// A nullable column yields an `Option`. A soft-deleted target counts as missing: it is `None`
-    /// for a nullable column, and omits the pair otherwise.
-    pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
-        let projection = Projection::Joined { relation: column.relation(), outer: V::NULLABLE };
-        Query(Select { projection, ..self.0 }, PhantomData)
-    }
-
     /// Returns only the given values. With an aggregate among them, the others form the groups.
     pub fn select<S: Selection<T>>(self, selection: S) -> Query<T, S::Row> {
         let mut terms = Vec::new();
         selection.push_terms(&mut terms);
-        Query(Select { projection: Projection::Terms(terms), ..self.0 }, PhantomData)
+        self.reshape(|_| Projection::Terms(terms))
     }
 }
 
-impl<T: Table, P> Filter<T, P> {
+impl<T: Table, P> Filter<T, P>
+where
+    (): Settled<P>,
+{
     /// Creates a query that sorts the matching rows. See [`Query::sort`].
     pub fn sort(self, orders: impl IntoIterator<Item = Order<T>>) -> Query<T> {
         self.into_query().sort(orders)
@@ -159,6 +184,26 @@ impl<T: Table, P> Filter<T, P> {
         self.clone().into_query().to_sql(backend)
     }
 }
+
+/// A query stands for its first value, or for `NULL` if it has no row.
+#[diagnostic::do_not_recommend]
+impl<T, V, S, W: Field<Plain: Comparable<V>>> Operand<T, V> for Query<S, W> {
+    fn into_right(self) -> Right {
+        Right::Query(Box::new(self.finish()))
+    }
+}
+
+/// The result of a subquery that a column of type `V` can be compared with: a `V`, or an average if
+/// `V` is a number.
+pub trait Comparable<V> {}
+
+impl<V> Comparable<V> for V {}
+
+macro_rules! averages {
+    ($($number:ty),*) => {$(impl Comparable<$number> for f64 {})*};
+}
+
+averages!(i8, i16, i32, i64, u8, u16, u32, u64, f32, rust_decimal::Decimal);
 
 /// A column, function or aggregate of the table `T`, or a tuple of up to 12 of them.
 #[diagnostic::on_unimplemented(message = "`{Self}` cannot be selected from `{T}`")]

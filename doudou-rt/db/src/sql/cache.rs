@@ -150,6 +150,8 @@ impl Outline {
         let Select {
             rows,
             projection: Projection::Row,
+            owners: None,
+            having: None,
             sorts,
             limit,
             offset,
@@ -163,6 +165,7 @@ impl Outline {
         let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
         self.key.extend([flags, sorts.len()]);
         for sort in sorts {
+            sort.path.is_empty().then_some(())?;
             self.column(scope, sort.term, true)?;
             self.key.push(sort.descending.into());
         }

@@ -3,18 +3,18 @@
 use sea_query::BinOper::{
     self, Equal, GreaterThan, GreaterThanOrEqual, NotEqual, SmallerThanOrEqual,
 };
-use sea_query::{Expr, ExprTrait as _, Query};
+use sea_query::{CaseStatement, Expr, ExprTrait as _};
 
 use super::coerce::Purpose;
 use super::dialect::Equality;
 use super::scope::{Scope, invalid};
-use super::tree::{Elements, Node, Pattern, Relation, Right, Rows, Term};
+use super::tree::{Elements, Node, Pattern, Right, Rows, Term};
 use crate::error::{Error, Result};
 use crate::table::Type;
 use crate::value::Bound;
 
 /// Joins expressions in a balanced tree: databases limit the depth, and so does the stack.
-fn balanced(operator: BinOper, mut parts: Vec<Expr>) -> Expr {
+pub(super) fn balanced(operator: BinOper, mut parts: Vec<Expr>) -> Expr {
     if parts.len() > 8 {
         let right = parts.split_off(parts.len() / 2);
         return balanced(operator, parts).binary(operator, balanced(operator, right));
@@ -28,6 +28,7 @@ impl Scope<'_> {
         match right {
             Right::Value(value) => self.argument(left, value.clone()),
             Right::Term(term) => self.term(*term),
+            Right::Query(_) => unreachable!("`compare` handles queries"),
             Right::Now => (self.dialect.now(self.compared(left), Purpose::Compare))
                 .map_err(|reason| invalid(None, &reason)),
         }
@@ -37,11 +38,14 @@ impl Scope<'_> {
         term.function.map_or(self.layout.forms[term.column].equality, |_| Equality::Operator)
     }
 
-    fn members(&self, term: Term) -> Option<Vec<&str>> {
+    pub(super) fn members(&self, term: Term) -> Option<Vec<&str>> {
         self.layout.columns[term.column].members().filter(|_| term.function.is_none())
     }
 
-    fn compare(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
+    pub(super) fn compare(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
+        if let Right::Query(select) = right {
+            return self.compare_query(left, operator, select);
+        }
         if !matches!(operator, Equal | NotEqual) {
             return self.compare_order(left, operator, right);
         }
@@ -91,13 +95,14 @@ impl Scope<'_> {
     }
 
     /// Returns a term in a form that can be compared with one of another column.
-    fn comparable(&self, term: Term) -> Result<Expr> {
+    pub(super) fn comparable(&self, term: Term) -> Result<Expr> {
         let value = self.ordered(term)?;
         Ok(self.compared(term).into_iter().fold(value, |it, ty| self.dialect.comparable(it, ty)))
     }
 
     fn is_in(&self, term: Term, values: &[Right]) -> Result<Expr> {
-        let has_columns = values.iter().any(|value| matches!(value, Right::Term(_)));
+        let has_columns =
+            values.iter().any(|value| matches!(value, Right::Term(_) | Right::Query(_)));
         if values.is_empty() || has_columns || matches!(self.equality(term), Equality::Template(_))
         {
             let equal = values.iter().map(|value| self.compare(term, Equal, value));
@@ -107,21 +112,17 @@ impl Scope<'_> {
         Ok(self.term(term)?.is_in(values.collect::<Result<Vec<_>>>()?))
     }
 
-    fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
-        let target = self.builder.scope(rows.shape, Some(self.builder.table(rows.shape).into()));
-        let key = target.column(relation.target_column);
-        let mut keys = Query::select();
-        keys.expr_as(key.clone(), "k")
-            .from(self.builder.table_ref(rows.shape))
-            .and_where(key.is_not_null());
-        keys.and_where_option(target.filter(rows)?);
-        if std::ptr::eq(rows.shape, self.shape) {
-            // Some servers change a table that a subquery reads only if that is materialized.
-            keys = Query::select().column("k").from_subquery(keys.distinct().take(), "t").take();
+    /// Returns the value for the first condition that a row meets, or else `other`.
+    pub(super) fn cases<'n>(
+        &self,
+        cases: impl Iterator<Item = (&'n Node, Result<Expr>)>,
+        other: Option<Expr>,
+    ) -> Result<Expr> {
+        let mut all = CaseStatement::new();
+        for (node, value) in cases {
+            all = all.case(self.node(node)?, value?);
         }
-        // The null tests make `not()` match the rows without a reference.
-        let column = self.column(relation.column);
-        Ok(column.clone().is_not_null().and(column.in_subquery(keys)))
+        Ok(other.into_iter().fold(all, CaseStatement::finally).into())
     }
 
     /// Returns the view of a column whose field is a JSON document or a list.
@@ -170,6 +171,7 @@ impl Scope<'_> {
             Node::Constant(value) => Expr::Constant((*value).into()),
             Node::Compare(left, operator, right) => self.compare(*left, *operator, right)?,
             Node::In(term, values) => self.is_in(*term, values)?,
+            Node::InQuery(term, select) => self.in_query(*term, select)?,
             Node::IsNull(term, true) => self.bare(*term)?.is_null(),
             Node::IsNull(term, false) => self.bare(*term)?.is_not_null(),
             Node::Matches(term, pattern, text) => {
@@ -187,7 +189,10 @@ impl Scope<'_> {
                 self.dialect.condition(sql, values, &self.builder.table(self.shape))?
             }
             Node::Has(relation, rows) => self.has(*relation, rows)?,
-            Node::Not(node) => self.node(node)?.not(),
+            Node::Not(node) => match &**node {
+                Node::Has(relation, rows) => self.lacks(*relation, rows)?,
+                node => self.node(node)?.not(),
+            },
             Node::List(operator, nodes) => balanced(
                 *operator,
                 nodes.iter().map(|node| self.node(node)).collect::<Result<_>>()?,

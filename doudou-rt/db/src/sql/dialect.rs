@@ -39,6 +39,8 @@ pub(crate) struct Capabilities {
     pub(crate) joins_ranges: bool,
     /// Whether a limit is an argument. Otherwise it is in the text, where the planner sees it.
     pub(crate) binds_limit: bool,
+    /// Whether an argument gets its type from the expression around it.
+    pub(crate) infers_arguments: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.
     pub(crate) has_zero_dates: bool,
     /// Whether a fixed binary column pads its values, and a set takes a number for its members.
@@ -174,6 +176,11 @@ pub(crate) trait Dialect: Send + Sync {
 
     /// Returns a value of this type in a form that compares with one of another precision.
     fn comparable(&self, value: Expr, _: &Type) -> Expr {
+        value
+    }
+
+    /// Returns a computed decimal in a form that compares as a number.
+    fn decimal(&self, value: Expr) -> Expr {
         value
     }
 

@@ -81,6 +81,12 @@ impl Scope<'_> {
         }
     }
 
+    /// Returns a column as a subquery must name it.
+    pub(super) fn qualified(&self, column: usize) -> Expr {
+        let table = self.qualifier.clone().unwrap_or_else(|| self.builder.table(self.shape).into());
+        Expr::col((table, self.shape.columns()[column].name.as_str()))
+    }
+
     /// Returns a value of a column in the form that a result needs.
     pub(super) fn readable(&self, column: usize, value: Expr) -> Expr {
         self.layout.forms[column].read.into_iter().fold(value, |value, it| fill(it, value))
@@ -155,10 +161,23 @@ impl Scope<'_> {
         })
     }
 
+    /// Makes the value of a term compare as a number if it is an aggregate of decimals.
+    pub(super) fn by_number(&self, term: Term, value: Expr) -> Expr {
+        let column = &self.layout.columns[term.column];
+        let is_decimal = matches!(column.field.kind, FieldKind::Decimal(_))
+            || matches!(column.ty, Type::Decimal { .. });
+        match term.function {
+            Some(Function::Min | Function::Max | Function::Sum) if is_decimal => {
+                self.dialect.decimal(value)
+            }
+            _ => value,
+        }
+    }
+
     /// Returns a term for `<` and `>`. An enum becomes its position, counted from 1.
     pub(super) fn ordered(&self, term: Term) -> Result<Expr> {
         if term.function.is_some() {
-            return self.term(term);
+            return Ok(self.by_number(term, self.term(term)?));
         }
         let Some(members) = self.layout.columns[term.column].members() else {
             return Ok(self.by_value(term.column));
@@ -271,6 +290,34 @@ impl Scope<'_> {
         Ok(value)
     }
 
+    /// Returns a term as the new value of a column. No database may have to convert it, because each
+    /// would round and spell by its own rules.
+    fn copy(&self, source: Term, column: usize) -> Result<Expr> {
+        let (from, to) = (&self.layout.forms[source.column], &self.layout.forms[column]);
+        let ty = match source.function {
+            None => &from.stored,
+            Some(Function::Length) => &Type::INTEGER,
+            Some(Function::Date) => &Type::Date,
+            Some(_) => &Type::TEXT,
+        };
+        let is_alike = match (ty, &to.stored) {
+            (Type::Integer { .. }, Type::Integer { .. })
+            | (Type::Text { .. }, Type::Text { .. }) => true,
+            _ if from.is_foreign != to.is_foreign => false,
+            (Type::Decimal { scale, .. }, Type::Decimal { scale: own, .. }) => scale == own,
+            (ty, own) => ty == own,
+        };
+        if !is_alike {
+            let [to, from] = [column, source.column].map(|at| &self.layout.columns[at].name);
+            return Err(Error::Unsupported(format!(
+                "`{to}` cannot be set from `{from}`, whose type or precision differs; declare the \
+                 same type for both, or read the value and `set` it"
+            )));
+        }
+        self.check_fit(column)?;
+        if source.function.is_none() { Ok(self.column(source.column)) } else { self.term(source) }
+    }
+
     /// Returns the new value of a column.
     pub(super) fn change(&self, column: usize, change: Change) -> Result<Expr> {
         let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
@@ -278,6 +325,16 @@ impl Scope<'_> {
         match change {
             Change::To(value) => self.store(column, value).map(Expr::Value),
             Change::Now => self.dialect.now(Some(&form.stored), Purpose::Store).map_err(failed),
+            Change::From(source) => self.copy(source, column),
+            Change::Cases(cases) => {
+                // A server may give an argument that is `NULL` a type, and convert the others to it.
+                let value = |value: &Bound| match value {
+                    Bound::Null => Ok(Expr::cust("NULL")),
+                    value => self.store(column, value.clone()).map(Expr::Value),
+                };
+                let own = self.builder.can.infers_arguments.then(|| self.column(column));
+                self.cases(cases.0.iter().map(|(node, it)| (node, value(it))), own)
+            }
             Change::By(step) => {
                 self.check_fit(column)?;
                 // The server would convert the sum in a way that cannot be checked beforehand.

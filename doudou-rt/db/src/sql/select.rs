@@ -1,22 +1,32 @@
 //! Builds `SELECT` statements.
 
 use doudou_schema::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
-use sea_query::{BinOper, Expr, ExprTrait as _, JoinType, Query, QueryStatement, SelectStatement};
+use sea_query::{BinOper, Expr, ExprTrait as _, Query, QueryStatement, SelectStatement};
 
 use super::builder::{Builder, Effect, Statement, Writer};
 use super::cache::Outline;
 use super::scope::Scope;
-use super::tree::{Change, Function, Node, Projection, Rows, Select, Term};
+use super::tree::{Change, Function, Node, Projection, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
 use crate::table::Shape;
 
 /// The largest limit or offset that every database accepts.
 const UNLIMITED: u64 = i64::MAX.unsigned_abs();
 
+/// The columns of a query that is being built.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    /// Any, since the rows are only counted.
+    None,
+    Results,
+    /// The one value of a subquery, named `k`.
+    Operand,
+}
+
 impl Builder {
     pub(crate) fn select(&self, select: &Select) -> Result<Statement> {
         self.cached(Outline::select(self, select, false), || {
-            Ok(self.windowed(self.writer(), select, self.source(select, true)?))
+            Ok(self.windowed(self.writer(), select, self.source(select, Content::Results)?))
         })
         .map(|statement| reading(statement, select))
     }
@@ -24,7 +34,7 @@ impl Builder {
     /// Selects a page, with the total of all pages as the last column of each row.
     pub(crate) fn page(&self, select: &Select) -> Result<Statement> {
         self.cached(Outline::select(self, select, true), || {
-            let query = self.source(select, true)?.expr(self.total(select)?).take();
+            let query = self.source(select, Content::Results)?.expr(self.total(select)?).take();
             Ok(self.windowed(self.writer(), select, query))
         })
         .map(|statement| reading(statement, select))
@@ -57,7 +67,7 @@ impl Builder {
             let mut writer = self.writer();
             for (at, part) in parts.iter().enumerate() {
                 writer = writer.text(if at == 0 { "" } else { " UNION ALL " });
-                let query = self.source(part, true)?;
+                let query = self.source(part, Content::Results)?;
                 writer = self.write_select(writer.text("SELECT * FROM ("), part, query);
                 writer = writer.text(") AS part");
             }
@@ -71,7 +81,7 @@ impl Builder {
             return Ok(reading(self.windowed(self.writer(), select, self.total(select)?), select));
         }
         let writer = self.writer().text("SELECT count(*) FROM (");
-        let writer = self.write_select(writer, select, self.source(select, false)?);
+        let writer = self.write_select(writer, select, self.source(select, Content::None)?);
         Ok(reading(writer.text(") AS counted").finish(select.rows.shape), select))
     }
 
@@ -93,7 +103,7 @@ impl Builder {
 
     /// Counts the result rows, ignoring limit and offset.
     fn total(&self, select: &Select) -> Result<SelectStatement> {
-        let mut query = self.source(select, false)?;
+        let mut query = self.source(select, Content::None)?;
         if select.groups().is_some() {
             query = Query::select().from_subquery(query, "counted").take();
         }
@@ -115,13 +125,12 @@ impl Builder {
         if !select.for_update || !self.can.locks_rows || self.locks_apart(select) {
             return writer;
         }
-        let writer = match select.projection {
-            Projection::Joined { outer: true, .. } if !self.can.locks_any_query => {
-                let table = self.dialect.quote(&self.table(select.rows.shape));
-                writer.text(" FOR UPDATE OF ").text(&table)
-            }
-            _ => writer.text(" FOR UPDATE"),
-        };
+        let has_outer_join = select.sorts.iter().any(|sort| !sort.path.is_empty())
+            || matches!(&select.projection, Projection::Joined(all) if all.iter().any(|it| it.outer));
+        let mut writer = writer.text(" FOR UPDATE");
+        if has_outer_join && !self.can.locks_any_query {
+            writer = writer.text(" OF ").text(&self.dialect.quote(&self.table(select.rows.shape)));
+        }
         writer.text(if select.skips_locked { " SKIP LOCKED" } else { "" })
     }
 
@@ -141,89 +150,88 @@ impl Builder {
         Ok(query)
     }
 
-    /// Builds a query without its limit. Columns and order are added only `with_content`.
-    fn source(&self, select: &Select, with_content: bool) -> Result<SelectStatement> {
-        let (shape, table) = (select.rows.shape, self.table(select.rows.shape));
-        if select.skips_locked && !self.can.skips_locked {
-            let message = format!(
-                "this version of {} has no `SKIP LOCKED`; upgrade it, or use `for_update`",
-                self.can.name
-            );
-            return Err(Error::Unsupported(message));
-        }
-        if select.skips_locked && select.groups().is_some() {
-            let message = "`skip_locked` selects rows, not groups; remove the aggregate";
-            return Err(Error::Unsupported(message.into()));
-        }
-        let (mut scope, mut related) = (self.scope(shape, None), Vec::new());
-        let relation = match &select.projection {
-            Projection::Joined { relation, .. } | Projection::Child(relation) => Some(relation),
-            _ => None,
+    /// Fails if the parts of a query do not fit together, or need another database.
+    fn check_query(&self, select: &Select) -> Result<()> {
+        let message = if select.skips_locked && !self.can.skips_locked {
+            let name = self.can.name;
+            &format!("this version of {name} has no `SKIP LOCKED`; upgrade it, or use `for_update`")
+        } else if select.skips_locked && select.groups().is_some() {
+            "`skip_locked` selects rows, not groups; remove the aggregate or `distinct`"
+        } else if select.having.is_some() && select.groups().is_none() {
+            "`having` and `distinct` need `select`, which names the columns of the groups"
+        } else {
+            return Ok(());
         };
-        scope.qualifier = relation.map(|_| table.clone().into());
+        Err(Error::Unsupported(message.into()))
+    }
+
+    /// Builds a query without its limit.
+    pub(super) fn source(&self, select: &Select, content: Content) -> Result<SelectStatement> {
+        self.check_query(select)?;
+        let (shape, table) = (select.rows.shape, self.table(select.rows.shape));
+        let joins = match &select.projection {
+            Projection::Joined(joins) => &joins[..],
+            _ => &[],
+        };
+        let mut scope = self.scope(shape, (!joins.is_empty()).then(|| table.clone().into()));
         let mut query = self.matching(&scope, &select.rows, self.locks_apart(select))?;
-        if let Some(relation) = relation {
-            let target = self.scope(relation.target, Some("joined".into()));
-            let mut on = scope.column(relation.column).eq(target.column(relation.target_column));
-            let mut kind = JoinType::InnerJoin;
-            if let Projection::Joined { outer, .. } = select.projection {
-                kind = if outer { JoinType::LeftJoin } else { kind };
-                on = target
-                    .not_deleted()
-                    .filter(|_| !select.rows.with_deleted)
-                    .into_iter()
-                    .fold(on, Expr::and);
-                related.extend(target.row());
-            } else {
-                related.push(target.read(relation.target_column));
-            }
-            query.join_as(kind, self.table_ref(relation.target), "joined", on);
-        }
+        let mut extra = scope.join(&mut query, joins, select.rows.with_deleted);
         let groups = select.groups();
         for term in groups.iter().flatten() {
             query.add_group_by([scope.term(*term)?]);
         }
-        if !with_content {
-            query.expr(Expr::cust(if groups.is_some() { "count(*)" } else { "1" }));
+        if let Some(owners) = &select.owners {
+            extra.push(scope.restrict_to(&mut query, owners, groups.is_some())?);
+        }
+        if let Some(having) = select.having.as_deref().filter(|it| !matches!(it, Node::Absent)) {
+            query.and_having(scope.having(having)?);
+        }
+        match (content, &select.projection) {
+            (Content::None, _) => {
+                query.expr(Expr::cust(if groups.is_some() { "count(*)" } else { "1" }));
+                return Ok(query);
+            }
+            (Content::Operand, Projection::Terms(terms)) => {
+                query.expr_as(scope.operand(terms[0], groups.is_some())?, "k");
+            }
+            (_, Projection::Terms(terms)) => {
+                for &term in terms {
+                    query.expr(match term {
+                        Term { column, function: None } if groups.is_none() => scope.read(column),
+                        Term { column, function: None | Some(Function::Min | Function::Max) } => {
+                            scope.readable(column, scope.term(term)?)
+                        }
+                        _ => scope.term(term)?,
+                    });
+                }
+            }
+            (_, Projection::Numbered(nodes)) => {
+                let numbers = (0_i64..).map(|number| Ok(Expr::Constant(number.into())));
+                query.exprs(scope.row()).expr(scope.cases(nodes.iter().zip(numbers), None)?);
+            }
+            _ => _ = query.exprs(scope.row()),
+        }
+        query.exprs(extra);
+        if content == Content::Operand && !select.is_limited() {
             return Ok(query);
         }
-        if let Projection::Terms(terms) = &select.projection {
-            for &term in terms {
-                query.expr(match term {
-                    Term { column, function: None } if groups.is_none() => scope.read(column),
-                    Term { column, function: None | Some(Function::Min | Function::Max) } => {
-                        scope.readable(column, scope.term(term)?)
-                    }
-                    _ => scope.term(term)?,
-                });
-            }
-        } else {
-            query.exprs(scope.row().chain(related));
-        }
         // A bare name would mean the converted value in the result.
-        if scope.layout.forms.iter().any(|form| form.read.is_some()) {
+        if content == Content::Operand || scope.layout.forms.iter().any(|it| it.read.is_some()) {
             scope.qualifier = Some(table.into());
         }
-        for sort in &select.sorts {
-            let fits = match &groups {
-                Some(groups) => sort.term.is_aggregate() || groups.contains(&sort.term),
-                None => !sort.term.is_aggregate(),
+        for (at, sort) in select.sorts.iter().enumerate() {
+            check_sort(sort, groups.as_deref())?;
+            let (value, moves_null) = if sort.path.is_empty() {
+                if !sort.breaks_ties {
+                    scope.check_order(sort.term)?;
+                }
+                (scope.sorted(sort.term, groups.is_some())?, self.moves_null(select, sort.term))
+            } else {
+                let value =
+                    scope.related_value(&mut query, (at, sort), select.rows.with_deleted)?;
+                (value, !self.can.sorts_null_first)
             };
-            if !fits {
-                let message = "a query sorts by aggregates and selected columns if it selects an \
-                               aggregate, and by columns only if it does not";
-                return Err(Error::Unsupported(message.to_owned()));
-            }
-            if !sort.breaks_ties {
-                scope.check_order(sort.term)?;
-            }
-            let value = scope.sorted(sort.term, groups.is_some())?;
-            self.dialect.sort(
-                &mut query,
-                value,
-                sort.descending,
-                self.moves_null(select, sort.term),
-            );
+            self.dialect.sort(&mut query, value, sort.descending, moves_null);
         }
         Ok(query)
     }
@@ -258,6 +266,26 @@ impl Builder {
         query.and_where(Expr::tuple(columns(&key.columns)).in_subquery(referenced));
         Ok(self.writer().query(&QueryStatement::Select(query)).finish(child))
     }
+}
+
+fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
+    let message = match groups {
+        Some(groups)
+            if !sort.path.is_empty()
+                || !sort.term.is_aggregate() && !groups.contains(&sort.term) =>
+        {
+            "a query with groups sorts by its aggregates and selected columns only"
+        }
+        None if sort.path.branches && !sort.term.is_aggregate() => {
+            "`of_children` needs an aggregate such as `count()` or `max()`"
+        }
+        None if sort.term.is_aggregate() && !sort.path.branches => {
+            "a query without groups sorts by columns only; select an aggregate, or use \
+             `of_children`"
+        }
+        _ => return Ok(()),
+    };
+    Err(Error::Unsupported(message.into()))
 }
 
 fn reading(statement: Statement, select: &Select) -> Statement {

@@ -44,6 +44,8 @@ pub enum Right {
     Value(Bound),
     Term(Term),
     Now,
+    /// The first value of a query.
+    Query(Box<Select>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,12 +56,59 @@ pub(crate) enum Pattern {
     EndsWith,
 }
 
-/// A single-column foreign key.
+/// A single-column foreign key, followed in either direction from `column`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Relation {
     pub(crate) column: usize,
     pub(crate) target: &'static Shape,
     pub(crate) target_column: usize,
+}
+
+/// A [`Relation`] in a form that a constant can hold.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Step {
+    pub(crate) resolve: fn(usize) -> Relation,
+    /// The position of the referring column in its table.
+    pub(crate) column: usize,
+}
+
+impl Step {
+    pub(crate) fn relation(self) -> Relation {
+        (self.resolve)(self.column)
+    }
+}
+
+/// The way from a query's table to the table of a sort key.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Path {
+    /// From the last step to the first.
+    steps: [Option<Step>; Self::MAX_STEPS],
+    length: usize,
+    /// Whether a step leads to children, so that the path can reach several rows.
+    pub(crate) branches: bool,
+}
+
+impl Path {
+    pub(crate) const MAX_STEPS: usize = 3;
+    pub(crate) const EMPTY: Self = Self { steps: [None; _], length: 0, branches: false };
+
+    /// Adds a step at the start.
+    pub(crate) const fn after(mut self, step: Step, branches: bool) -> Self {
+        if self.length < Self::MAX_STEPS {
+            self.steps[self.length] = Some(step);
+        }
+        Self { length: self.length + 1, branches: self.branches || branches, ..self }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.length == 0
+    }
+
+    /// Returns the relations in order, or `None` if there are too many.
+    pub(crate) fn relations(&self) -> Option<Vec<Relation>> {
+        let steps = self.steps.iter().rev().flatten();
+        (self.length <= Self::MAX_STEPS).then(|| steps.map(|step| step.relation()).collect())
+    }
 }
 
 /// A condition.
@@ -70,6 +119,7 @@ pub(crate) enum Node {
     Constant(bool),
     Compare(Term, BinOper, Right),
     In(Term, Vec<Right>),
+    InQuery(Term, Box<Select>),
     IsNull(Term, bool),
     Matches(Term, Pattern, String),
     /// The list in a column has all or any of the elements, which are JSON texts.
@@ -100,6 +150,20 @@ impl Node {
                 Self::List(own, nodes)
             }
             (left, right) => Self::List(operator, vec![left, right]),
+        }
+    }
+
+    /// Returns whether a subquery reads a table with the name of this one.
+    fn reads(&self, shape: &Shape) -> bool {
+        let of_right = |right: &Right| matches!(right, Right::Query(it) if it.rows.reads(shape));
+        match self {
+            Self::Compare(_, _, right) => of_right(right),
+            Self::In(_, values) => values.iter().any(of_right),
+            Self::InQuery(_, select) => select.rows.reads(shape),
+            Self::Has(_, rows) => rows.reads(shape),
+            Self::Not(node) => node.reads(shape),
+            Self::List(_, nodes) => nodes.iter().any(|node| node.reads(shape)),
+            _ => false,
         }
     }
 
@@ -153,6 +217,25 @@ impl Rows {
         Self { node, ..*self }
     }
 
+    /// Returns whether these rows or their condition are from a table with the name of this one.
+    pub(crate) fn reads(&self, shape: &Shape) -> bool {
+        self.shape.name() == shape.name() || self.node.reads(shape)
+    }
+
+    /// Returns the condition that a related row is among these. An omitted one stays omitted.
+    pub(crate) fn related_through(self, relation: Relation) -> Node {
+        match self.node {
+            Node::Absent => Node::Absent,
+            _ => Node::Has(relation, Box::new(self)),
+        }
+    }
+
+    /// Joins two conditions. Soft-deleted rows are included if either includes them.
+    pub(crate) fn combine(self, operator: BinOper, other: Self) -> Self {
+        let with_deleted = self.with_deleted || other.with_deleted;
+        Self { shape: self.shape, node: self.node.combine(operator, other.node), with_deleted }
+    }
+
     pub(crate) fn with_deleted(self) -> Self {
         Self { with_deleted: true, ..self }
     }
@@ -160,7 +243,9 @@ impl Rows {
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sort {
+    /// A term of the table at the end of `path`.
     pub(crate) term: Term,
+    pub(crate) path: Path,
     pub(crate) descending: bool,
     /// Whether the data layer added it to make the order unique.
     pub(crate) breaks_ties: bool,
@@ -170,21 +255,43 @@ pub(crate) struct Sort {
 #[derive(Debug, Clone)]
 pub(crate) enum Projection {
     Row,
-    /// The row and the one it refers to. `outer` keeps rows that refer to none.
-    Joined {
-        relation: Relation,
-        outer: bool,
-    },
-    /// The row and the referenced value, as the referenced row spells it.
-    Child(Relation),
+    /// The row and some that it refers to.
+    Joined(Vec<Join>),
+    /// The row and the position of the first condition that it meets.
+    Numbered(Vec<Node>),
     Terms(Vec<Term>),
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Join {
+    /// Whether it starts at the table of the previous join instead of the query's.
+    pub(crate) continues: bool,
+    pub(crate) relation: Relation,
+    /// Whether rows that refer to none are kept.
+    pub(crate) outer: bool,
+}
+
+/// The rows whose related rows a query selects. Each result ends with the key of its owner.
+#[derive(Debug, Clone)]
+pub(crate) struct Owners {
+    pub(crate) shape: &'static Shape,
+    /// The way to the query's table: one relation, or two through a link table.
+    pub(crate) path: Vec<Relation>,
+    /// The owners' values in the column at which the path starts.
+    pub(crate) keys: Vec<Bound>,
+    /// Whether the keys are read from the owners' table. Under a collation, a related row may spell
+    /// a key differently.
+    pub(crate) is_joined: bool,
 }
 
 /// A `SELECT`.
 #[derive(Debug, Clone)]
-pub(crate) struct Select {
+pub struct Select {
     pub(crate) rows: Rows,
     pub(crate) projection: Projection,
+    pub(crate) owners: Option<Box<Owners>>,
+    /// The condition on the groups, if the query has them even without a selected aggregate.
+    pub(crate) having: Option<Box<Node>>,
     pub(crate) sorts: Vec<Sort>,
     pub(crate) limit: Option<u64>,
     pub(crate) offset: u64,
@@ -198,6 +305,8 @@ impl Select {
         Self {
             rows,
             projection: Projection::Row,
+            owners: None,
+            having: None,
             sorts: Vec::new(),
             limit: None,
             offset: 0,
@@ -211,11 +320,11 @@ impl Select {
         self.limit.is_some() || self.offset > 0
     }
 
-    /// Returns the terms to group by, or `None` if no aggregate is selected.
+    /// Returns the terms to group by, or `None` if the query has no groups.
     pub(crate) fn groups(&self) -> Option<Vec<Term>> {
         let Projection::Terms(terms) = &self.projection else { return None };
         let groups: Vec<Term> = terms.iter().copied().filter(|term| !term.is_aggregate()).collect();
-        (groups.len() < terms.len()).then_some(groups)
+        (groups.len() < terms.len() || self.having.is_some()).then_some(groups)
     }
 
     /// Returns the sort order, made unique by appending the key or the groups.
@@ -229,10 +338,11 @@ impl Select {
             .into_iter()
             .flatten()
             .chain(key.iter().copied().map(Term::column))
-            .map(|term| Sort { term, descending, breaks_ties: true });
+            .map(|term| Sort { term, path: Path::EMPTY, descending, breaks_ties: true });
         let mut sorts: Vec<Sort> = Vec::new();
         for sort in self.sorts.iter().copied().chain(rest) {
-            if sorts.iter().all(|earlier| earlier.term != sort.term) {
+            let is_same = |earlier: &Sort| earlier.term == sort.term && earlier.path.is_empty();
+            if !sort.path.is_empty() || !sorts.iter().any(is_same) {
                 sorts.push(sort);
             }
         }
@@ -247,6 +357,21 @@ pub enum Change {
     Now,
     /// Adds to or subtracts from the current value. The box halves the size of every change.
     By(Box<(BinOper, Bound)>),
+    /// The value that a term of the row had before the update.
+    From(Term),
+    /// The value for the first condition that the row meets.
+    Cases(Cases),
+}
+
+/// Pairs of a condition and a value.
+#[derive(Debug, Clone)]
+pub struct Cases(pub(crate) Vec<(Node, Bound)>);
+
+impl Change {
+    /// Whether the new value is computed from the row.
+    pub(crate) fn reads_row(&self) -> bool {
+        matches!(self, Self::By(_) | Self::From(_) | Self::Cases(_))
+    }
 }
 
 /// Changes of distinct columns, ordered by position.

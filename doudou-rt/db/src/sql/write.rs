@@ -47,9 +47,10 @@ impl Builder {
             let value = match change {
                 Change::To(_) => Expr::Value(Value::String(None)),
                 Change::Now => scope.change(column, Change::Now)?,
-                Change::By(_) => {
+                _ => {
                     return Err(Error::Unsupported(format!(
-                        "a new row has no `{}` to increase or decrease; use `set`",
+                        "a new row has no `{}` to increase or decrease, and no value to copy; use \
+                         `set`",
                         name(column)
                     )));
                 }
@@ -129,9 +130,12 @@ impl Builder {
                 }
             }
         }
-        let is_stepped = changes.0.iter().any(|(_, change)| matches!(change, Change::By(_)));
+        let reads_row = changes.0.iter().any(|(_, change)| change.reads_row());
+        if reads_row {
+            read_before_writing(&mut values, changes)?;
+        }
         let outline = Outline::update(&scope, rows, &values, returning)
-            .filter(|_| !is_stepped && !keeps_times);
+            .filter(|_| !reads_row && !keeps_times);
         self.cached(outline, || {
             let mut query = Query::update();
             query.table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
@@ -171,4 +175,26 @@ impl Builder {
             Ok(self.writer().query(&QueryStatement::Delete(query)).finish(rows.shape))
         })
     }
+}
+
+/// Puts each assignment before that of the column which it copies. Some servers assign from left to
+/// right, and would copy the new value.
+fn read_before_writing(values: &mut [(usize, Expr)], changes: &Changes) -> Result<()> {
+    let copies = |reader: usize, column: usize| {
+        reader != column
+            && matches!(changes.get(reader), Some(Change::From(term)) if term.column == column)
+    };
+    for done in 0..values.len() {
+        let rest = &mut values[done..];
+        let is_unread = |it: &(usize, Expr)| !rest.iter().any(|other| copies(other.0, it.0));
+        let next = rest.iter().position(is_unread).ok_or_else(|| {
+            Error::Unsupported(
+                "columns cannot be set from each other in one update; read the row `for_update` \
+                 and `set` them"
+                    .into(),
+            )
+        })?;
+        rest[..=next].rotate_right(1);
+    }
+    Ok(())
 }

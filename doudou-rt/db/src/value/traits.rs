@@ -87,6 +87,9 @@ pub trait Field {
     fn bind_owned(self) -> Bound;
     #[doc(hidden)]
     fn wrap(value: Self::Plain) -> Self;
+    /// Returns `None` if a value is required but missing.
+    #[doc(hidden)]
+    fn require<R>(found: Option<R>) -> Option<Self::Map<R>>;
 }
 
 impl<V: Value> Field for V {
@@ -105,6 +108,10 @@ impl<V: Value> Field for V {
     fn wrap(value: V) -> Self {
         value
     }
+
+    fn require<R>(found: Option<R>) -> Option<R> {
+        found
+    }
 }
 
 impl<V: Value> Field for Option<V> {
@@ -122,6 +129,10 @@ impl<V: Value> Field for Option<V> {
 
     fn wrap(value: V) -> Self {
         Some(value)
+    }
+
+    fn require<R>(found: Option<R>) -> Option<Option<R>> {
+        Some(found)
     }
 }
 

@@ -25,7 +25,11 @@ async fn write(db: &Db) -> db::Result<()> {
     let row = user::New { name: "Ada".into() }.with(user::EMAIL.set("ada@example.com"));
     assert_eq!(db.upsert(row, user::unique::NAME_IDX).await?.id, ada.id);
 
-    let mut ada = db.patch(ada.id, [user::EMAIL.set(None), user::POINTS.increase(5)]).await?;
+    let again = || user::New { name: "Ada".into() };
+    db.upsert_with(again(), user::unique::NAME_IDX, user::POINTS.increase(2)).await?;
+    assert!(db.insert_or_ignore(again()).await?.is_none());
+
+    let mut ada = db.patch(ada.id, [user::EMAIL.set(None), user::POINTS.increase(3)]).await?;
     ada.points *= 2;
     db.update(&ada).await?;
     db.delete_where(user::NAME.eq("Radia")).await?;
@@ -46,11 +50,6 @@ async fn read(db: &Db, name: Option<String>, team_id: Option<u32>) -> db::Result
     let second = db.page_after(query, first.next.as_deref(), 1).await?;
     assert_eq!(second.items[0].name, "Grace");
 
-    let users: Vec<(User, Option<Team>)> = db.list(user::all().join(user::TEAM_ID)).await?;
-    let teams = db.list(team::all()).await?;
-    let teams: Vec<(Team, Vec<User>)> = db.children(teams, user::TEAM_ID).await?;
-    assert_eq!((users.len(), teams[0].1.len()), (2, 1));
-
     let sizes = db.list(user::all().select((user::TEAM_ID, count()))).await?;
     assert_eq!(sizes, [(None, 1), (Some(1), 1)]);
     let names: Vec<String> = db.query("SELECT name FROM team WHERE id > ?", (0,)).await?;
@@ -59,12 +58,14 @@ async fn read(db: &Db, name: Option<String>, team_id: Option<u32>) -> db::Result
 }
 
 async fn transfer(db: &Db) -> db::Result<()> {
-    db.transaction_with(Transaction::new().retries(3), async |db| -> db::Result<()> {
-        db.patch(1, user::POINTS.decrease(3)).await?;
-        db.patch(2, user::POINTS.increase(3)).await?;
+    let steps = [(1, user::POINTS.decrease(3)), (2, user::POINTS.increase(3))];
+    let transfer = Transaction::new().retries(3).run(db, async move |db| -> db::Result<()> {
+        for (id, step) in steps {
+            db.patch(id, step).await?;
+        }
         Ok(())
-    })
-    .await
+    });
+    transfer.await
 }
 
 #[derive(Debug)]

@@ -313,3 +313,13 @@ pub struct RenameKey {
     #[dd(pk, rename_from = "id")]
     pub number: u64,
 }
+
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Login {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique(where = "NOT gone"))]
+    pub name: String,
+    #[dd(deleted)]
+    pub gone: bool,
+}

@@ -291,3 +291,13 @@ pub struct RenameKey {
     #[dd(pk)]
     pub id: u64,
 }
+
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Login {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique)]
+    pub name: String,
+    #[dd(deleted)]
+    pub gone: bool,
+}

@@ -46,6 +46,7 @@ mod faults;
 mod foreign;
 mod handwritten;
 mod journal;
+mod lent;
 mod lists;
 mod model;
 mod operations;
@@ -55,6 +56,7 @@ mod postgres;
 mod postgres_server;
 mod proxy;
 mod rebuild;
+mod relations;
 mod releases;
 mod running;
 #[path = "../../../tests/ddl/server.rs"]

@@ -41,6 +41,7 @@ impl MySqlDialect {
             sorts_null_first: true,
             joins_ranges: true,
             binds_limit: true,
+            infers_arguments: false,
             has_zero_dates: true,
             rewrites_strings: true,
             names_foreign_keys: true,

@@ -1,5 +1,6 @@
 //! A connection to the server.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -198,6 +199,10 @@ impl Link for MySqlLink {
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
         Box::pin(handwritten::run(self, script))
+    }
+
+    fn driver(&mut self) -> &mut dyn Any {
+        &mut self.inner
     }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {

@@ -8,6 +8,7 @@
 //! A pooler may give each transaction another session. There, every statement runs in a
 //! transaction and is prepared anew, or it could be confused with that of another client.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -248,6 +249,10 @@ impl Link for PostgresLink {
         Box::pin(handwritten::run(self, script))
     }
 
+    fn driver(&mut self) -> &mut dyn Any {
+        &mut self.inner
+    }
+
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             match (step, step.savepoint_sql()) {
@@ -258,6 +263,10 @@ impl Link for PostgresLink {
                 }
                 // A bare `COMMIT` of an aborted transaction would roll back without an error.
                 (Step::Commit, _) => self.end(format!("{RELEASE_GUARD}; COMMIT"), None).await?,
+                // Other code may have begun a transaction. Without one, the server would warn.
+                (Step::Rollback, _) if self.guard.is_none() => {
+                    self.end("BEGIN; ROLLBACK".into(), None).await?;
+                }
                 (Step::Rollback, _) => self.end("ROLLBACK".into(), None).await?,
                 (Step::Savepoint(_), Some(sql)) => {
                     self.send(format!("{RELEASE_GUARD}; {sql}; {SET_GUARD}"), None).await?;

@@ -36,6 +36,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorts_null_first: true,
     joins_ranges: false,
     binds_limit: true,
+    infers_arguments: false,
     has_zero_dates: false,
     rewrites_strings: false,
     names_foreign_keys: false,
@@ -163,6 +164,10 @@ impl Dialect for SqliteDialect {
             Type::Date | Type::DateTime { .. } => fill("? COLLATE doudou_time", value),
             _ => value,
         }
+    }
+
+    fn decimal(&self, value: Expr) -> Expr {
+        fill("(CAST(? AS TEXT) COLLATE decimal)", value)
     }
 
     fn length(&self, text: Expr) -> Expr {

@@ -1,5 +1,6 @@
 //! A connection to the database.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -168,6 +169,10 @@ impl Link for SqliteLink {
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
         Box::pin(handwritten::run(self, script))
+    }
+
+    fn driver(&mut self) -> &mut dyn Any {
+        self.lend()
     }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {

@@ -9,6 +9,8 @@ mod differences;
 mod fields;
 mod model;
 mod operations;
+mod relations;
+mod subqueries;
 mod table;
 
 use std::collections::BTreeSet;

@@ -8,13 +8,13 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 
-use super::Subject;
 use super::differences::{self, Seen};
 use super::fields::Class;
 use super::model::{Key, Test, number};
 use super::table::{self, Any, ID, Pair, Row, column};
+use super::{Subject, subqueries};
 
-type Model = BTreeMap<i64, Row>;
+pub(super) type Model = BTreeMap<i64, Row>;
 
 fn set(at: usize, value: &Bound) -> Set<Row> {
     column(at).set((*value != Bound::Null).then(|| Any(value.clone())))
@@ -92,6 +92,7 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
             assert_eq!(found.as_ref(), Ok(&expected), "{test:?} in {name}: {pairs:?} {model:?}");
         }
     }
+    upsert_many(subjects, pairs, &mut model, random).await;
     for (at, pair) in pairs.iter().enumerate() {
         let descending = random.random();
         for Subject { name, db } in subjects {
@@ -101,6 +102,7 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
             );
             check_order(db, (at, pair), descending, &model, &case).await;
             check_aggregates(db, (at, pair), &model, &case).await;
+            subqueries::check(db, (at, pair), &model, &case).await;
         }
         if pair.field.class == Class::Number {
             increase(subjects, (at, pair), &mut model, random).await;
@@ -115,11 +117,7 @@ async fn change(
     choice: u8,
     random: &mut StdRng,
 ) {
-    let pick = |pair: &Pair| match pair.is_nullable && random.random_bool(0.15) {
-        true => (Bound::Null, Bound::Null),
-        false => pair.values.choose(random).unwrap().clone(),
-    };
-    let (given, values): (Vec<_>, Vec<_>) = pairs.iter().map(pick).unzip();
+    let (given, values) = pick(pairs, random);
     let (id, at) = (random.random_range(1..16), random.random_range(0..pairs.len()));
     let (given, row) = (Row { id, values: given }, Row { id, values });
     let (test, one, exists) =
@@ -137,12 +135,11 @@ async fn change(
         }
         _ => model.extract_if(.., |_, own| few(own)).count() as u64,
     };
-    let primary = Index { table: format!("{:?}", Row::shape()).leak(), name: "PRIMARY" };
     for Subject { name, db } in subjects {
         let result = match choice {
             0 => db.insert(&given).await.map(|_| 1),
             1 => db.insert_many([&given]).await,
-            2 => db.upsert(&given, primary).await.map(|_| 1),
+            2 => db.upsert(&given, primary()).await.map(|_| 1),
             3 => db.update(&given).await.map(|()| 1),
             4 => db.patch(id, one.clone()).await.map(|_| 1),
             5 => db.update_where(test.condition(), one.clone()).await,
@@ -153,10 +150,44 @@ async fn change(
             Err(Error::Duplicate(_) | Error::NotFound { .. }) => assert_eq!(expected, 0, "{case}"),
             result => assert_eq!(result.map_err(|it| it.to_string()), Ok(expected), "{case}"),
         }
-        let keys = |row: &Row| {
-            (row.id, Vec::from_iter(pairs.iter().zip(&row.values).map(|(it, value)| it.key(value))))
-        };
-        assert!(stored(db).await.iter().map(keys).eq(model.values().map(keys)), "{case}");
+        check_rows(db, pairs, model, &case).await;
+    }
+}
+
+/// Returns the values of a random row, as they are given and as they are read.
+fn pick(pairs: &[Pair], random: &mut StdRng) -> (Vec<Bound>, Vec<Bound>) {
+    let pick = |pair: &Pair| match pair.is_nullable && random.random_bool(0.15) {
+        true => (Bound::Null, Bound::Null),
+        false => pair.values.choose(random).unwrap().clone(),
+    };
+    pairs.iter().map(pick).unzip()
+}
+
+fn primary() -> Index {
+    Index { table: format!("{:?}", Row::shape()).leak(), name: "PRIMARY" }
+}
+
+async fn check_rows(db: &Db, pairs: &[Pair], model: &Model, case: &str) {
+    let keys = |row: &Row| {
+        (row.id, Vec::from_iter(pairs.iter().zip(&row.values).map(|(it, value)| it.key(value))))
+    };
+    let found = stored(db).await;
+    assert!(found.iter().map(keys).eq(model.values().map(keys)), "{case}: {found:?}");
+}
+
+async fn upsert_many(subjects: &[Subject], pairs: &[Pair], model: &mut Model, random: &mut StdRng) {
+    let mut rows = Vec::new();
+    for _ in 0..10 {
+        let (id, (given, values)) = (random.random_range(1..16), pick(pairs, random));
+        model.insert(id, Row { id, values });
+        rows.push(Row { id, values: given });
+    }
+    for Subject { name, db } in subjects {
+        let case = format!("upsert of {rows:?} in {name}: {pairs:?}");
+        let found = db.upsert_many(&rows, primary()).await;
+        let found = found.unwrap_or_else(|error| panic!("{case}: {error}"));
+        assert!(found.iter().map(|row| row.id).eq(rows.iter().map(|row| row.id)), "{case}");
+        check_rows(db, pairs, model, &case).await;
     }
 }
 

@@ -104,17 +104,29 @@ fn define(_: &str) -> declared::Table {
     table
 }
 
+/// Adds a foreign key that makes each row its own parent. The databases don't know of it.
+fn define_related(prefix: &str) -> declared::Table {
+    let (mut table, id) = (define(prefix), || vec!["id".to_owned()]);
+    let parent = table.full_name();
+    let key =
+        declared::ForeignKey { columns: id(), parent, references: id(), ..Default::default() };
+    table.foreign_keys.push(key);
+    table
+}
+
 /// Creates a table on each database. From then on, [`Row`] is a row of it.
 pub(super) async fn create(subjects: &[Subject], pairs: &[Pair]) {
     static NONE: Tables = Tables::new(&[]);
     let fields = [FieldType::of::<i64>()].into_iter().chain(pairs.iter().map(|it| it.field.ty));
-    let shape = Box::leak(Box::new(Shape::new(define, None, &NONE, Vec::from_iter(fields).leak())));
+    let fields = &*Vec::from_iter(fields).leak();
+    let [shape, related] = [define, define_related]
+        .map(|define| &*Box::leak(Box::new(Shape::new(define, None, &NONE, fields))));
     NUMBER.set(NUMBER.get() + 1);
     PAIRS.set(pairs.to_vec().leak());
-    SHAPE.set(Some(shape));
+    SHAPE.set(Some(related));
     for Subject { db, .. } in subjects {
         db.execute(&format!("DROP TABLE IF EXISTS t{}", NUMBER.get() - 1), ()).await.unwrap();
-        db.sync(Tables::new(vec![&*shape].leak())).await.unwrap();
+        db.sync(Tables::new(vec![shape].leak())).await.unwrap();
     }
 }
 
@@ -122,7 +134,7 @@ pub(super) fn pairs() -> &'static [Pair] {
     PAIRS.get()
 }
 
-pub(super) const ID: Column<Row, i64> = Column::new(0);
+pub(super) const ID: Column<Row, i64, Row> = Column::new(0);
 
 /// Returns a column, and lets its field read the results of the next query.
 pub(super) fn column(at: usize) -> Column<Row, Option<Any>> {

@@ -7,6 +7,7 @@ mod proof;
 mod starts;
 mod steps;
 mod third;
+mod unique;
 
 use doudou_db::{Db, Shape, SyncMode, Tables};
 

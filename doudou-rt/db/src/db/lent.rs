@@ -1,0 +1,58 @@
+//! The way down to sqlx.
+
+use std::any::type_name;
+use std::fmt;
+use std::marker::PhantomData;
+
+use super::handle::Db;
+use super::lease::Lease;
+use crate::error::{Error, Result};
+
+/// The connection of a [`Db`] as sqlx's type `C`, made by [`Db::sqlx`]. Dropping it gives it back.
+pub struct Sqlx<'a, C> {
+    lease: Lease,
+    /// The borrow ends it before its transaction, whose commit would wait for it.
+    types: PhantomData<(&'a Db, fn() -> C)>,
+}
+
+impl<C: sqlx::Connection + 'static> Sqlx<'_, C> {
+    /// Returns the connection, which sqlx's queries take as their executor.
+    pub fn connection(&mut self) -> &mut C {
+        self.downcast().expect("`Db::sqlx` has checked the type, and the lease keeps the state")
+    }
+
+    fn downcast(&mut self) -> Option<&mut C> {
+        self.lease.connection().ok()?.link().ok()?.driver().downcast_mut()
+    }
+}
+
+impl<C> fmt::Debug for Sqlx<'_, C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Sqlx").field(&type_name::<C>()).finish()
+    }
+}
+
+impl Db {
+    /// Lends the connection to sqlx. In a transaction, its statements are a part of that, and other
+    /// operations of the transaction wait until it is dropped.
+    ///
+    /// They have no time limit, prefix or metrics. They must not begin or end a transaction inside
+    /// one of this crate, which then fails with [`Error::Aborted`]. Outside of one, a transaction
+    /// that they leave open is rolled back.
+    ///
+    /// # Errors
+    /// [`Error::Unsupported`] if `C` is the connection type of another database.
+    pub async fn sqlx<C: sqlx::Connection + 'static>(&self) -> Result<Sqlx<'_, C>> {
+        let session = self.session("").await?;
+        let (name, mut lent) =
+            (session.builder.can.name, Sqlx { lease: session.lease, types: PhantomData });
+        if lent.downcast().is_none() {
+            let asked = type_name::<C>().rsplit("::").next().unwrap_or_default();
+            return Err(Error::Unsupported(format!(
+                "the database is {name}, which has no `{asked}`; `Db::backend` tells which to ask for"
+            )));
+        }
+        lent.lease.connection()?.lend().await?;
+        Ok(lent)
+    }
+}

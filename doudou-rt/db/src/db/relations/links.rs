@@ -1,0 +1,95 @@
+//! Replaces the rows of a link table.
+
+use doudou_schema::declared::IndexKind;
+use futures_util::future::BoxFuture;
+use sea_query::BinOper;
+
+use crate::db::Transaction;
+use crate::db::handle::Db;
+use crate::db::update::mark;
+use crate::db::upsert::{RETRIES, Update, unmarked};
+use crate::error::{Error, Index, Result};
+use crate::query::{Assign, Column};
+use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Term};
+use crate::table::{Shape, Table};
+use crate::value::Bound;
+
+impl Db {
+    /// Makes the rows of a link table that have `key` in `from` exactly those with the `values` in
+    /// `to`. A repeated value counts once, and a link that stays keeps its other columns.
+    ///
+    /// The two columns must be the primary key or a unique index, and all others need defaults. The
+    /// row that `key` refers to is locked meanwhile; if it is missing, that is [`Error::NotFound`].
+    pub fn set_links<Link: Table, V, T: Table, W, R>(
+        &self,
+        from: Column<Link, V, T>,
+        key: impl Assign<V>,
+        to: Column<Link, W, R>,
+        values: impl IntoIterator<Item: Assign<W>>,
+    ) -> BoxFuture<'_, Result<()>> {
+        let bound = |change| match change {
+            Change::To(value) => value,
+            _ => Bound::invalid("a link needs values, not `now()`"),
+        };
+        let links = Links {
+            shape: Link::shape(),
+            owner: from.relation(),
+            key: bound(key.into_change()),
+            column: to.position(),
+            values: values.into_iter().map(|value| bound(value.into_change())).collect(),
+        };
+        Box::pin(async move {
+            let settings = Transaction::new().retries(RETRIES);
+            self.transaction_with(settings, |db| links.store::<Link>(db)).await
+        })
+    }
+}
+
+struct Links {
+    shape: &'static Shape,
+    owner: Relation,
+    key: Bound,
+    column: usize,
+    values: Vec<Bound>,
+}
+
+impl Links {
+    fn index(&self) -> Result<Index> {
+        let table = self.shape.name();
+        let names = [self.owner.column, self.column].map(|at| &*self.shape.columns()[at].name);
+        let index = self.shape.indexes().find(|index| {
+            let has_both = names.iter().all(|name| index.columns().any(|own| own == *name));
+            index.kind <= IndexKind::Unique && index.parts.len() == 2 && has_both
+        });
+        index.map(|index| Index { table, name: &index.name }).ok_or_else(|| {
+            let names = names.join(", ");
+            Error::Unsupported(format!(
+                "`set_links` needs a unique index; add `#[dd(unique(columns({names})))]` to `{table}`"
+            ))
+        })
+    }
+
+    async fn store<Link: Table>(&self, db: Db) -> Result<()> {
+        let (Self { shape, owner, key, column, values }, index) = (self, self.index()?);
+        // The lock makes concurrent calls take turns, so that their lists are not merged.
+        let locked = Rows::by(owner.target, &[owner.target_column], vec![key.clone()]);
+        let locked = Select { for_update: true, ..Select::new(locked) };
+        if db.select("set_links", &locked).await?.is_empty() {
+            return Err(Error::NotFound { table: owner.target.name() });
+        }
+        let link = |value: &Bound| {
+            let mut row = Changes(unmarked(shape).into_iter().collect());
+            row.set(owner.column, Change::To(key.clone()));
+            row.set(*column, Change::To(value.clone()));
+            row
+        };
+        let rows = values.iter().map(link).collect();
+        db.upsert_rows::<Link>(rows, index, Update::Given).await?;
+        // A delete may lock gaps, so inserts after it could deadlock with those for another key.
+        let kept =
+            Node::In(Term::column(*column), values.iter().cloned().map(Right::Value).collect());
+        let mut stale = Rows::by(shape, &[owner.column], vec![key.clone()]);
+        stale.node = stale.node.combine(BinOper::And, Node::Not(Box::new(kept)));
+        db.change_rows("set_links", stale, mark(shape)).await.map(drop)
+    }
+}

@@ -1,0 +1,153 @@
+//! Relations to any number of rows: children, and the rows behind a link table.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use sea_query::BinOper;
+
+use super::fetch::{Fetch, KeyOf, key_of};
+use super::load::{IntoRelated, Load, Related};
+use crate::db::handle::Db;
+use crate::error::Result;
+use crate::query::{Column, Filter, Order, Presence, Selection, count};
+use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Step};
+use crate::table::Table;
+use crate::value::{Field, Read};
+
+/// The rows of `R` that belong to a row of `T`, made by [`children`] or [`linked`].
+///
+/// [`Db::load`] reads them as a `Vec<R>`, in key order unless they are sorted.
+#[must_use]
+pub struct Many<T, R> {
+    /// The step to the children, or to the link table.
+    first: Step,
+    /// The step from the link table.
+    second: Option<Step>,
+    key_of: KeyOf,
+    filter: Option<Rows>,
+    sorts: Vec<Sort>,
+    tables: PhantomData<fn() -> (T, R)>,
+}
+
+/// Returns the relation from a row to the rows that refer to it through `column`.
+pub const fn children<T: Table, R: Table, V: Field>(column: Column<R, V, T>) -> Many<T, R> {
+    Many::new(column.to_children(), None, key_of::<V>)
+}
+
+/// Returns the relation from a row to the rows that a link table pairs it with. `from` refers to
+/// the row, and `to` to the others.
+pub const fn linked<T: Table, R: Table, Link: Table, V: Field, W>(
+    from: Column<Link, V, T>,
+    to: Column<Link, W, R>,
+) -> Many<T, R> {
+    Many::new(from.to_children(), Some(to.to_parent()), key_of::<V>)
+}
+
+impl<T: Table, R: Table> Many<T, R> {
+    const fn new(first: Step, second: Option<Step>, key_of: KeyOf) -> Self {
+        Self { first, second, key_of, filter: None, sorts: Vec::new(), tables: PhantomData }
+    }
+
+    /// Matches the rows of `T` with a related row that matches `filter`. `not()` matches all
+    /// others. An omitted filter stays omitted.
+    pub fn any<P: Presence>(self, filter: Filter<R, P>) -> Filter<T, P> {
+        if matches!(filter.0.node, Node::Absent) {
+            return Filter::new(Node::Absent);
+        }
+        let (first, second) = (self.first.relation(), self.second.map(Step::relation));
+        let mut rows = self.filter(filter).rows();
+        if let Some(second) = second {
+            rows = Rows::new(first.target, rows.related_through(second));
+        }
+        Filter::new(rows.related_through(first))
+    }
+
+    /// Keeps only the related rows that match.
+    pub fn filter<P>(mut self, filter: Filter<R, P>) -> Self {
+        self.filter = Some(self.rows().combine(BinOper::And, filter.0));
+        self
+    }
+
+    /// Appends sort keys for the related rows of each row.
+    pub fn sort(mut self, orders: impl IntoIterator<Item = Order<R>>) -> Self {
+        self.sorts.extend(orders.into_iter().map(|order| order.0));
+        self
+    }
+
+    /// Loads only the given values. With an aggregate among them, the others form the groups.
+    pub fn select<S>(self, selection: S) -> Related<T, Vec<S::Row>>
+    where
+        S: Selection<R, Row: Read + Send + 'static>,
+    {
+        let mut terms = Vec::new();
+        selection.push_terms(&mut terms);
+        Related::rows(self.fetch(Projection::Terms(terms)))
+    }
+
+    /// Loads the number of related rows.
+    pub fn count(self) -> Related<T, u64> {
+        let unsorted = Self { sorts: Vec::new(), ..self };
+        unsorted.select(count()).and_then(|counts| Some(counts.into_iter().sum()))
+    }
+
+    /// Loads whether there is a related row.
+    pub fn exists(self) -> Related<T, bool> {
+        self.count().and_then(|count| Some(count > 0))
+    }
+
+    /// Loads each related row in a tuple with relations of its own.
+    pub fn with<L: Load<Table = R>>(self, relations: L) -> Related<T, Vec<L::Row>> {
+        self.into_related().nest(relations)
+    }
+
+    fn rows(&mut self) -> Rows {
+        self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
+    }
+
+    fn fetch(mut self, projection: Projection) -> Fetch {
+        let rows = self.rows();
+        Fetch {
+            operation: "load",
+            owner: T::shape(),
+            path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
+            is_parent: false,
+            select: Select { projection, sorts: self.sorts, ..Select::new(rows) },
+            key_of: self.key_of,
+        }
+    }
+}
+
+impl<T: Table, R: Table> IntoRelated for Many<T, R> {
+    type Table = T;
+    type Value = Vec<R>;
+
+    fn into_related(self) -> Related<T, Vec<R>> {
+        Related::rows(self.fetch(Projection::Row))
+    }
+}
+
+impl<T, R> Clone for Many<T, R> {
+    fn clone(&self) -> Self {
+        Self { filter: self.filter.clone(), sorts: self.sorts.clone(), ..*self }
+    }
+}
+
+impl<T, R> fmt::Debug for Many<T, R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Many").field("filter", &self.filter).finish_non_exhaustive()
+    }
+}
+
+impl Db {
+    /// Pairs each parent with the rows that refer to it through `column`, in key order.
+    ///
+    /// It is short for [`load`](Self::load) with [`children`].
+    pub async fn children<P: Table, C: Table, V: Field>(
+        &self,
+        parents: Vec<P>,
+        column: Column<C, V, P>,
+    ) -> Result<Vec<(P, Vec<C>)>> {
+        let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
+        self.load(parents, Related::rows(fetch)).await
+    }
+}

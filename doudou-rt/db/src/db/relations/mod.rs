@@ -1,0 +1,11 @@
+//! Relations between tables: filters through them, and loading them for many rows at once.
+
+mod fetch;
+mod links;
+mod load;
+mod many;
+mod parent;
+
+pub use load::{IntoRelated, Load, Related};
+pub use many::{Many, children, linked};
+pub use parent::{Parent, parent};

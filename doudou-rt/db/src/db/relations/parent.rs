@@ -1,0 +1,108 @@
+//! The relation to the row that a column refers to.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use sea_query::BinOper;
+
+use super::fetch::{Fetch, key_of};
+use super::load::{IntoRelated, Load, Related};
+use crate::query::{Column, Filter, Selection};
+use crate::sql::tree::{Node, Projection, Rows, Select, Step};
+use crate::table::Table;
+use crate::value::{Field, Read};
+
+/// The row of `R` that a column of type `V` in `T` refers to, made by [`parent`].
+#[must_use]
+pub struct Parent<T, V, R> {
+    step: Step,
+    filter: Option<Rows>,
+    types: PhantomData<fn() -> Column<T, V, R>>,
+}
+
+/// Returns the relation from a row to the one that `column` refers to.
+///
+/// A nullable column yields an `Option`. A soft-deleted parent counts as missing: it is `None` for
+/// a nullable column, and omits the row otherwise.
+pub const fn parent<T: Table, V: Field, R: Table>(column: Column<T, V, R>) -> Parent<T, V, R> {
+    Parent { step: column.to_parent(), filter: None, types: PhantomData }
+}
+
+impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
+    /// Yields `None` for a parent that does not match or is deleted, and keeps the row.
+    pub fn filter<P>(mut self, filter: Filter<R, P>) -> Parent<T, Option<V::Plain>, R> {
+        let filter = Some(self.rows().combine(BinOper::And, filter.0));
+        Parent { step: self.step, filter, types: PhantomData }
+    }
+
+    /// Loads a soft-deleted parent too.
+    pub fn with_deleted(mut self) -> Self {
+        self.filter = Some(self.rows().with_deleted());
+        self
+    }
+
+    /// Loads only the given values.
+    pub fn select<S>(self, selection: S) -> Related<T, V::Map<S::Row>>
+    where
+        S: Selection<R, Row: Read + Send + 'static>,
+        V::Map<S::Row>: 'static,
+    {
+        let mut terms = Vec::new();
+        selection.push_terms(&mut terms);
+        Self::only(self.list::<S::Row>(Projection::Terms(terms)))
+    }
+
+    /// Loads the parent in a tuple with relations of its own.
+    pub fn with<L: Load<Table = R>>(self, relations: L) -> Related<T, V::Map<L::Row>>
+    where
+        V::Map<L::Row>: 'static,
+    {
+        Self::only(self.list::<R>(Projection::Row).nest(relations))
+    }
+
+    fn rows(&mut self) -> Rows {
+        self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
+    }
+
+    fn list<X: Read + Send + 'static>(mut self, projection: Projection) -> Related<T, Vec<X>> {
+        Related::rows(Fetch {
+            operation: "load",
+            owner: T::shape(),
+            path: vec![self.step.relation()],
+            is_parent: true,
+            select: Select { projection, ..Select::new(self.rows()) },
+            key_of: key_of::<V>,
+        })
+    }
+
+    fn only<X: Send + 'static>(list: Related<T, Vec<X>>) -> Related<T, V::Map<X>>
+    where
+        V::Map<X>: 'static,
+    {
+        list.and_then(|mut rows| V::require(rows.pop()))
+    }
+}
+
+impl<T: Table, V: Field + 'static, R: Table> IntoRelated for Parent<T, V, R>
+where
+    V::Map<R>: Send,
+{
+    type Table = T;
+    type Value = V::Map<R>;
+
+    fn into_related(self) -> Related<T, V::Map<R>> {
+        Self::only(self.list::<R>(Projection::Row))
+    }
+}
+
+impl<T, V, R> Clone for Parent<T, V, R> {
+    fn clone(&self) -> Self {
+        Self { filter: self.filter.clone(), ..*self }
+    }
+}
+
+impl<T, V, R> fmt::Debug for Parent<T, V, R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Parent").field("filter", &self.filter).finish_non_exhaustive()
+    }
+}

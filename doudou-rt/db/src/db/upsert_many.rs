@@ -1,0 +1,180 @@
+//! Upserts of many rows.
+//!
+//! A batch finds its existing rows, inserts the others, updates the former and reads all back. If
+//! that meets a duplicate, the batch is undone and its rows are upserted one by one.
+
+use std::collections::HashSet;
+
+use futures_util::future::BoxFuture;
+use sea_query::BinOper;
+
+use super::handle::Db;
+use super::insert::{add_lost_defaults, batches, omit_computed};
+use super::session::Session;
+use super::transaction::Transaction;
+use super::upsert::{RETRIES, Update, Upsert, Write, key_of};
+use crate::error::{Error, Index, Result};
+use crate::query::IntoInsert;
+use crate::sql::tree::{Cases, Change, Changes, Node, Projection, Right, Rows, Select, Term};
+use crate::table::Table;
+use crate::value::{Bound, Fetched};
+
+/// The maximum size of a batch. The database compares each of its rows with each key.
+const MAX_ROWS: usize = 200;
+
+impl Db {
+    /// Does what [`upsert`](Self::upsert) does for each row in turn, for all or none. Returns the
+    /// stored rows in the same order.
+    ///
+    /// Up to 200 consecutive rows that set the same columns share four statements.
+    pub fn upsert_many<I: IntoInsert, R: IntoIterator<Item = I>>(
+        &self,
+        rows: R,
+        index: Index,
+    ) -> BoxFuture<'_, Result<Vec<I::Table>>> {
+        let rows: Vec<_> = rows.into_iter().map(|row| row.into_insert().0).collect();
+        let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
+        Box::pin(async move {
+            let attempt = |db: Self| {
+                let (rows, update) = (rows.clone(), update.clone());
+                async move { db.upsert_rows(rows, index, update).await }
+            };
+            self.transaction_with(Transaction::new().retries(RETRIES), attempt).await
+        })
+    }
+
+    /// Upserts rows. This handle must be a transaction.
+    pub(super) async fn upsert_rows<T: Table>(
+        &self,
+        mut rows: Vec<Changes>,
+        index: Index,
+        update: Update,
+    ) -> Result<Vec<T>> {
+        let (shape, mut session) = (T::shape(), self.session("upsert_many").await?);
+        let (layout, can) = (session.builder.layout(shape), session.builder.can);
+        rows.iter_mut().for_each(|row| omit_computed(row, &layout.columns));
+        let mut stored = Vec::with_capacity(rows.len());
+        for alike in batches(&mut rows, &can) {
+            let plan = |row: &mut Changes| {
+                session.plan(shape, std::mem::take(row), index, update.clone(), key_of::<T>)
+            };
+            let upserts = alike.iter_mut().map(plan).collect::<Result<Vec<_>>>()?;
+            let mut rest = &upserts[..];
+            while !rest.is_empty() {
+                let batch;
+                (batch, rest) = rest.split_at(batch_size(rest, can.max_arguments));
+                stored.extend(session.upsert_all::<T>(batch).await?);
+            }
+        }
+        Ok(stored)
+    }
+}
+
+/// Returns the number of leading upserts that can share their statements. It is at least 1.
+fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
+    let Upsert { columns, changes, .. } = &upserts[0];
+    // A key can have up to five spellings.
+    let arguments = (changes.0.len() + 2) * (5 * columns.len() + 1);
+    let mut keys = HashSet::new();
+    let can_share = |upsert: &&Upsert| {
+        !upsert.is_partial
+            && matches!(upsert.among.node, Node::Absent)
+            && !upsert.values.contains(&Bound::Null)
+            && keys.insert(upsert.values.iter().map(Bound::to_tagged).collect::<Vec<_>>())
+    };
+    upserts
+        .iter()
+        .take(MAX_ROWS.min(max_arguments / arguments))
+        .take_while(can_share)
+        .count()
+        .max(1)
+}
+
+impl Upsert {
+    fn key(&self) -> Node {
+        Rows::by(self.shape, &self.columns, self.values.clone()).node
+    }
+}
+
+/// Returns the rows with the keys of some upserts. There is at least one.
+fn rows_of(upserts: &[&Upsert]) -> Rows {
+    let node = match upserts[0].columns[..] {
+        [column] => {
+            let values = upserts.iter().map(|it| Right::Value(it.values[0].clone()));
+            Node::In(Term::column(column), values.collect())
+        }
+        _ => upserts.iter().fold(Node::Absent, |all, it| all.combine(BinOper::Or, it.key())),
+    };
+    Rows { node, ..upserts[0].among }
+}
+
+/// Returns the changes that give each row the values of its upsert.
+fn changes_of(upserts: &[&Upsert]) -> Changes {
+    let merge = |(column, change): &(usize, Change)| {
+        let case = |it: &&Upsert| Some((it.key(), it.changes.value(*column)?.clone()));
+        let cases: Vec<_> = upserts.iter().filter_map(case).collect();
+        match cases.iter().all(|it| it.1 == cases[0].1) {
+            true => (*column, change.clone()),
+            false => (*column, Change::Cases(Cases(cases))),
+        }
+    };
+    Changes(upserts[0].changes.0.iter().map(merge).collect())
+}
+
+impl Session<'_> {
+    async fn upsert_all<T: Table>(&mut self, batch: &[Upsert]) -> Result<Vec<T>> {
+        if batch.len() > 1 {
+            let found = self.contend(Write::Batch(batch)).await.and_then(|found| {
+                (0..found.len())
+                    .map(|row| found.read::<(T, u32)>(row, 0))
+                    .collect::<Result<Vec<_>>>()
+            });
+            match self.end(found).await {
+                Err(Error::Duplicate(_)) => {}
+                Err(error) => return Err(error),
+                Ok(mut rows) => {
+                    rows.sort_by_key(|(_, number)| *number);
+                    return Ok(rows.into_iter().map(|(row, _)| row).collect());
+                }
+            }
+        }
+        let mut rows = Vec::with_capacity(batch.len());
+        for upsert in batch {
+            let stored = self.contend(Write::Upsert(upsert)).await;
+            rows.push(self.end_with_row(stored).await?);
+        }
+        Ok(rows)
+    }
+
+    /// Returns the stored rows, each followed by its position. It fails with [`Error::Duplicate`] if
+    /// two rows are equal for the database, or another writer came between the statements.
+    pub(super) async fn upsert_batch(&mut self, batch: &[Upsert]) -> Result<Fetched> {
+        let (Upsert { shape, index, .. }, all) = (&batch[0], Vec::from_iter(batch));
+        let expect = |count: u64, upserts: &[&Upsert]| match count == upserts.len() as u64 {
+            true => Ok(()),
+            false => Err(Error::Duplicate(*index)),
+        };
+        let projection = Projection::Numbered(batch.iter().map(Upsert::key).collect());
+        let select = Select { projection, ..Select::new(rows_of(&all)) };
+        self.begin().await?;
+        let found = self.select(&select).await?;
+        let numbers = (0..found.len()).map(|row| found.read(row, shape.columns().len()));
+        let numbers: HashSet<u32> = numbers.collect::<Result<_>>()?;
+        let part = |exists: bool| {
+            let numbered = (0..).zip(batch).filter(|(at, _)| numbers.contains(at) == exists);
+            numbered.map(|(_, upsert)| upsert).collect::<Vec<_>>()
+        };
+        let (old, new) = (part(true), part(false));
+        if !old.is_empty() && !old[0].changes.0.is_empty() {
+            expect(self.update(&rows_of(&old), &changes_of(&old), false).await?.affected, &old)?;
+        }
+        if !new.is_empty() {
+            let layout = self.builder.layout(shape);
+            let mut rows: Vec<_> = new.iter().map(|upsert| upsert.row.clone()).collect();
+            rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
+            expect(self.insert_batches(shape, vec![&mut rows], Some(*index)).await?, &new)?;
+        }
+        let stored = self.select(&Select { for_update: true, ..select }).await?;
+        expect(stored.len() as u64, &all).map(|()| stored)
+    }
+}

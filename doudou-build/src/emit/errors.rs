@@ -27,7 +27,7 @@ fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
         let convert = "::doudou_rt::codec::of_cause(self, cause)";
         lines!(code, "Self::{variant} {{ {field}: cause, .. }} => {convert},");
     }
-    if error.has_internal {
+    if error.has_others {
         code.push("_ => ::doudou_rt::Problem::internal(self),");
     }
     code.push("}\n}\n\n");

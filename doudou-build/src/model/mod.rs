@@ -359,6 +359,8 @@ pub struct ErrorDef {
     /// The variants without `#[status]` that have a `#[from]` field, each with that field's name or
     /// index.
     pub(crate) causes: Vec<(String, String)>,
+    /// Whether any variant is neither in `variants` nor in `causes`.
+    pub(crate) has_others: bool,
 }
 
 /// An error variant that is sent to the client.

@@ -114,6 +114,7 @@ impl Types<'_> {
             variants: Vec::new(),
             has_internal: false,
             causes: Vec::new(),
+            has_others: false,
         });
         self.error_items.push(id);
         self.check_display(id, item);
@@ -151,6 +152,9 @@ impl Types<'_> {
                 }
             }
         }
+        let error = &mut self.errors[number];
+        let count = item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)).count();
+        error.has_others = count > error.variants.len() + error.causes.len();
         self.in_signature = previous;
         number
     }
